@@ -9,6 +9,7 @@ option(SYNOD_TESTS "Build the tests, and what they need" ${PROJECT_IS_TOP_LEVEL}
 option(SYNOD_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_UNITY "Compile several sources together: a whole build takes a third of the time, a small change takes longer" OFF)
 option(SYNOD_WERROR "Stop at compiler warnings" OFF)
+option(SYNOD_FUZZERS "Build the fuzz targets; needs Clang and the address sanitizer" OFF)
 option(SYNOD_MIMALLOC "Link the servers with mimalloc, which keeps what they hold in huge pages" ON)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -32,6 +33,9 @@ if(PROJECT_IS_TOP_LEVEL)
     # GCC 12 warns of std::string's own insides where strings are joined.
     add_compile_options(-Wshadow=local -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
   endif()
+endif()
+if(SYNOD_FUZZERS)
+  add_compile_options(-fsanitize-coverage=inline-8bit-counters,pc-table) # Tracing comparisons too would slow down all other tests.
 endif()
 add_compile_definitions(SYNOD_VERSION="${PROJECT_VERSION}")
 

@@ -1,10 +1,12 @@
 add_library(synod STATIC
   role/client_session.cpp
   role/cluster.cpp
+  role/digest.cpp
   role/disk.cpp
   role/durable_message.cpp
   role/error_text.cpp
   role/explained.cpp
+  role/message_types.cpp
   role/operation_buffer.cpp
   role/options.cpp
   role/progress.cpp
@@ -14,6 +16,7 @@ add_library(synod STATIC
   role/robust.cpp
   role/state_machine.cpp
   role/upheld.cpp
+  role/user_table.cpp
   acceptor/accepted.cpp
   acceptor/acceptor.cpp
   acceptor/acceptor_role.cpp
@@ -74,6 +77,8 @@ add_library(synod STATIC
   node/built_in.cpp
   node/cluster_file.cpp
   node/command_line.cpp
+  node/config_files.cpp
+  node/credentials.cpp
   node/logging.cpp
   node/process.cpp
   node/run.cpp
@@ -85,7 +90,6 @@ add_library(synod STATIC
   node/local_file.cpp
   node/restore.cpp
   node/verify.cpp
-  node/admission.cpp
   node/connector.cpp
   node/door.cpp
   node/loop_clock.cpp
@@ -93,9 +97,14 @@ add_library(synod STATIC
   node/socket_server.cpp
   node/tcp.cpp
   node/turned_away.cpp
+  node/transport/basp_link.cpp
+  node/transport/cluster_keys.cpp
   node/transport/link_broker.cpp
+  node/transport/link_handshake.cpp
   node/transport/link_middleman.cpp
   node/transport/link_socket.cpp
+  node/transport/tls_stream.cpp
+  node/actor_directory.cpp
   node/agreement.cpp
   node/change.cpp
   node/greeting.cpp
@@ -106,14 +115,14 @@ add_library(synod STATIC
   node/node_changes.cpp
   node/node_members.cpp)
 add_library(synod::synod ALIAS synod)
-target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::caf_io synod::crypto synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11>)
+target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11>)
 target_precompile_headers(synod REUSE_FROM synod_messages)
 set_source_files_properties(node/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON) # The kernel's <linux/tcp.h> excludes libc's.
 synod_unity(synod 13)
 
 # What users include: the contract of roles and state machines, and what main() calls.
 set(api role/backoff.hpp role/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/flow_control.hpp role/operation_buffer.hpp role/options.hpp
-  role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/robust.hpp role/sockets.hpp role/state_machine.hpp role/upheld.hpp
+  role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/remote_actors.hpp role/robust.hpp role/sockets.hpp role/state_machine.hpp role/upheld.hpp
   client/client.hpp node/built_in.hpp node/run.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/actors/)
 target_sources(synod PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${api})

@@ -24,7 +24,7 @@ set_source_files_properties(precompiled.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS O
 synod_unity(synod_messages 13)
 
 # What users include: the whole language.
-set(api ballot.hpp batch.hpp configuration.hpp message.hpp operations.hpp roles.hpp status.hpp)
+set(api ballot.hpp batch.hpp configuration.hpp message.hpp operations.hpp roles.hpp status.hpp versions.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/messages/)
 target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} ${generated_root}
   FILES ${api} ${generated_headers})

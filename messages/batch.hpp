@@ -15,10 +15,6 @@ constexpr uint64_t most_requests = 65536;
 constexpr size_t request_limit_bytes = message_limit_bytes - (4u << 20);
 constexpr size_t pvalue_limit_bytes = message_limit_bytes - (2u << 20);
 
-/// By which the commands of a new batch are performed. Replicas that perform an old one do so as others did before them:
-/// 1: names and numbers of arguments are checked; a command that throws has failed; sessions keep results up to a size alone.
-constexpr uint16_t present_rules = 1;
-
 /// The same for the same value, however it is laid out in its message, and very probably for that one alone.
 uint64_t fingerprint(schema::Batch::Reader value);
 

@@ -9,7 +9,7 @@ $Cxx.namespace("synod::schema");
 struct Hello {
   # To another node, answered with the same. The first one asks for the other's; with the second one the sender takes the other,
   # and both bring the handles of roles beside it. So no role hears of a node before both have looked at each other.
-  version @0 :UInt32;
+  version @0 :UInt32;        # the newest protocol version that the sender supports (versions.hpp)
   cluster @1 :Text;
   node @2 :Text;
   roles @3 :List(Text);      # role names, in the order of the handles
@@ -25,6 +25,7 @@ struct Hello {
   configurations @13 :Configurations; # the last ones that the sender knows
   starts @14 :List(Log.Start); # the last ones of the sender
   record @15 :UInt64;        # the last record of the sender's log that is known to be durable
+  rules @16 :UInt16;         # the newest version of the rules that the sender supports
 }
 
 struct Change {

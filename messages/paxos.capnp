@@ -16,7 +16,7 @@ struct Batch {
   # The value of one slot: commands executed in order, all at once. An empty one is a no-op.
   time @0 :Int64;            # log time, as the proposer carries it on, milliseconds since 1970; 0: it does not move
   requests @1 :List(Client.Request);
-  rules @2 :UInt16;          # by which commands are performed (batch.hpp); 0: those before they had a number
+  rules @2 :UInt16;          # by which commands are performed (versions.hpp); 0: those before they had a number
   lost @3 :Bool;             # no surviving log had a value for this slot (synod-ctl restore --past-gaps)
   fails @4 :Bool;            # all commands count as failed (synod-ctl restore --fail-slot)
 }

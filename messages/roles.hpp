@@ -9,6 +9,7 @@
 #include "synod/messages/node.capnp.h"
 #include "synod/messages/paxos.capnp.h"
 #include "synod/messages/replica.capnp.h"
+#include "synod/messages/versions.hpp"
 
 #include <caf/all.hpp>
 
@@ -25,6 +26,7 @@ struct peer {
   node_id node = 0;
   std::string role;
   caf::strong_actor_ptr handle;
+  uint16_t rules = rules_versions.newest; ///< the newest version of the rules that the node supports
 };
 
 /// Pvalues by slot, one each: those with the highest ballot (pmax).

@@ -31,6 +31,7 @@ add_executable(unit-tests
   ctl/status_test.cpp
   client/client_test.cpp
   gateway/command_table_test.cpp
+  gateway/connection_login_test.cpp
   gateway/connection_test.cpp
   gateway/connection_transaction_test.cpp
   gateway/gateway_test.cpp
@@ -61,11 +62,12 @@ add_executable(unit-tests
   messages/message_test.cpp
   messages/operations_test.cpp
   messages/recent_blocks_test.cpp
-  node/admission_test.cpp
+  node/actor_directory_test.cpp
   node/agreement_test.cpp
   node/change_test.cpp
   node/cluster_test.cpp
   node/connector_test.cpp
+  node/credentials_test.cpp
   node/data_directory_test.cpp
   node/restore_test.cpp
   node/disk_ring_test.cpp
@@ -79,6 +81,8 @@ add_executable(unit-tests
   node/process_test.cpp
   node/transport/link_broker_test.cpp
   node/transport/remote_link_test.cpp
+  node/transport/link_handshake_test.cpp
+  node/transport/bulk_queue_test.cpp
   node/run_test.cpp
   node/socket_server_test.cpp
   node/tcp_test.cpp
@@ -86,6 +90,7 @@ add_executable(unit-tests
   node/verify_test.cpp
   replica/catch_up_test.cpp
   replica/clients_test.cpp
+  replica/common_rules_test.cpp
   replica/decisions_test.cpp
   replica/execution_test.cpp
   replica/followers_test.cpp
@@ -121,16 +126,17 @@ add_executable(unit-tests
   role/record_test.cpp
   role/robust_test.cpp
   role/upheld_test.cpp
+  role/user_table_test.cpp
   simulation/linearizability_test.cpp
+  simulation/network_test.cpp
   simulation/platter_test.cpp
   simulation/simulator_test.cpp)
 set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG_DIRECTORY="${PROJECT_SOURCE_DIR}/config"
   SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON)
 target_link_libraries(unit-tests PRIVATE mutants synod_ctl synod_bench doctest::doctest)
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13) # Later ones would not use the precompiled header.
-  target_compile_options(unit-tests PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>) # Compiles faster, and runs as fast.
-endif()
-target_precompile_headers(unit-tests REUSE_FROM synod_messages)
+# Optimizing the tests takes much longer than it saves. Other options need another precompiled header.
+target_compile_options(unit-tests PRIVATE -O0)
+target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp>)
 synod_unity(unit-tests 13)
 # In three parts, which run at the same time.
 add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*)
@@ -147,6 +153,19 @@ add_test(NAME edits-apply COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/edits -
 add_test(NAME short-simulation COMMAND synod-sim --runs=30 --virtual-seconds=20)
 set_tests_properties(mutants simulation PROPERTIES TIMEOUT 900 RUN_SERIAL ON) # Each uses all processors.
 
+if(SYNOD_FUZZERS)
+  foreach(target client link member)
+    add_executable(fuzz-${target} fuzz/${target}.cpp)
+    target_include_directories(fuzz-${target} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+    target_link_libraries(fuzz-${target} PRIVATE synod_simulation -fsanitize=fuzzer)
+    target_precompile_headers(fuzz-${target} REUSE_FROM synod_messages)
+  endforeach()
+  set(briefly -seed=1 -len_control=0 -max_len=1000 -timeout=60)
+  add_test(NAME fuzz-client COMMAND fuzz-client ${briefly} -runs=10000 -dict=${CMAKE_CURRENT_SOURCE_DIR}/fuzz/client.dict)
+  add_test(NAME fuzz-link COMMAND fuzz-link ${briefly} -runs=5000)
+  add_test(NAME fuzz-member COMMAND fuzz-member ${briefly} -runs=1000)
+endif()
+
 find_package(PkgConfig REQUIRED)
 # tests/run installs what these need; a plain build goes without.
 find_program(SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
@@ -155,10 +174,13 @@ if(SYSTEM_PYTHON AND hiredis_FOUND)
   add_executable(hiredis-client end_to_end/hiredis_client.cpp)
   target_link_libraries(hiredis-client PRIVATE PkgConfig::hiredis)
   set_target_properties(hiredis-client PROPERTIES CXX_EXTENSIONS ON)
+  add_executable(flooding-node end_to_end/flooding_node.cpp)
+  target_link_libraries(flooding-node PRIVATE synod)
+  target_precompile_headers(flooding-node REUSE_FROM synod_messages)
   # They run at the same time, with ports of their own. Those that take longest start first.
   add_test(NAME end-to-end-soak COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/soak/run --minutes=1)
   set(end_to_end identity returns backup survivors old_copies lost_cache network members restarts bench clients threads bad_input faults full_disks leases readme simulator
-    placement clocks differential strangers snapshots large_replies look)
+    links secret_change logins placement clocks differential strangers snapshots large_replies look)
   foreach(test ${end_to_end})
     add_test(NAME end-to-end-${test} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/end_to_end/${test}.py)
   endforeach()

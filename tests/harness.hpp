@@ -216,7 +216,8 @@ inline message<schema::Request> open_request(uint64_t number, bool keep_results 
 }
 
 inline message<schema::Pvalue> pvalue_of(ballot under, slot_number slot, std::vector<message<schema::Request>> requests = {},
-                                         int64_t time = 0, slot_number decided_below = 1, uint16_t rules = present_rules) {
+                                         int64_t time = 0, slot_number decided_below = 1,
+                                         uint16_t rules = rules_versions.newest) {
   builder<schema::Pvalue> built;
   write(under, built->initBallot());
   built->setSlot(slot);

@@ -50,12 +50,12 @@ std::string description(const client_view& x, client_state::time_point now) {
   auto& queue = x.queue;
   return fmt::format("id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db=0 sub=0 psub=0 ssub=0 multi={} watch={} "
                      "qbuf={} qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r cmd={} "
-                     "user=default redir=-1 resp={} lib-name={} lib-ver={}\n",
+                     "user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
                      client.id, client.remote_address, client.local_address, client.name,
                      duration_cast<seconds>(now - client.created).count(), duration_cast<seconds>(now - client.used).count(),
                      queue.open() ? "x" : "N", queue.open() ? static_cast<int64_t>(queue.commands().size()) : -1,
                      queue.watched().size(), x.unparsed_bytes, queue.queued_bytes(), x.unsent_bytes,
-                     x.unparsed_bytes + x.unsent_bytes + queue.queued_bytes(), client.last_command, client.version,
+                     x.unparsed_bytes + x.unsent_bytes + queue.queued_bytes(), client.last_command, client.user(), client.version,
                      client.library_name, client.library_version);
 }
 
@@ -139,12 +139,17 @@ void client_kill(local_context& of, arguments args, resp::writer out) {
 std::span<const gateway_command> client_subcommands() {
   constexpr auto l = gateway_command::kind::local;
   constexpr auto r = command_spec::read;
+  constexpr auto admin = gateway_command::requirement::admin;
 
   static constexpr gateway_command table[] = {
-    {{"client|getname", 2, r}, l, client_getname}, {{"client|help", 2, r}, l, subcommand_help},
-    {{"client|id", 2, r}, l, client_id},           {{"client|info", 2, r}, l, client_info},
-    {{"client|kill", -3, r}, l, client_kill},      {{"client|list", -2, r}, l, client_list},
-    {{"client|setinfo", 4, r}, l, client_setinfo}, {{"client|setname", 3, r}, l, client_setname},
+    {{"client|getname", 2, r}, l, client_getname},
+    {{"client|help", 2, r}, l, subcommand_help},
+    {{"client|id", 2, r}, l, client_id},
+    {{"client|info", 2, r}, l, client_info},
+    {{"client|kill", -3, r}, l, client_kill, nullptr, admin},
+    {{"client|list", -2, r}, l, client_list, nullptr, admin},
+    {{"client|setinfo", 4, r}, l, client_setinfo},
+    {{"client|setname", 3, r}, l, client_setname},
   };
   return table;
 }

@@ -1,9 +1,12 @@
 // A client as its connection knows it: where it is, and what it has chosen.
 #pragma once
 
+#include "synod/actors/role/user_table.hpp"
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace synod {
@@ -24,6 +27,11 @@ struct client_state {
   std::string name{};
   std::string library_name{};
   std::string library_version{};
+  std::optional<synod::login> login{}; ///< `nullopt`: the client has not logged in, or the cluster has no users
+
+  /// The user of `AUTH PASSWORD`, and of every client in a cluster without users.
+  static constexpr std::string_view default_user = "default";
+  std::string_view user() const { return login ? std::string_view{login->user} : default_user; }
 };
 
 /// What CLIENT LIST tells of a client.

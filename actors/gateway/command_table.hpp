@@ -4,6 +4,7 @@
 #include "synod/actors/gateway/resp.hpp"
 #include "synod/actors/role/redis_text.hpp"
 #include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/user_table.hpp"
 
 #include <span>
 #include <string>
@@ -28,11 +29,21 @@ struct gateway_command {
     exec,    ///< the connection submits what was queued
   };
 
+  /// What a client needs in a cluster with users. Commands of the state machine also need the right to read or to write.
+  enum class requirement : uint8_t { nothing, login, admin };
+
   command_spec spec;
   kind how = kind::machine;
   local_function answer = nullptr; ///< of `local`, `at_once` and `info`
   /// Its subcommands, each with its whole name: "client|id".
   std::span<const gateway_command> (*subcommands)() = nullptr;
+  requirement needs = requirement::login;
+
+  bool is_permitted(const user_rights& rights) const {
+    if (how == kind::machine || how == kind::watch)
+      return spec.access == command_spec::write ? rights.write : rights.read;
+    return needs != requirement::admin || rights.admin;
+  }
 };
 
 /// The gateway's own commands and the state machine's; of two with one name the gateway's. Names and texts are not copied.

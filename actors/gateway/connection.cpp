@@ -73,6 +73,7 @@ bool connection::process() {
 /// Parses the next command; one that is none is answered here. False: more bytes are needed.
 bool connection::take_command() {
   using outcome = resp::parser::outcome;
+  parser_.awaits_login(awaits_login());
   switch (parser_.next()) {
     case outcome::command:
       have_command_ = true;
@@ -120,6 +121,8 @@ bool connection::dispatch(arguments args) {
   if (transaction_.waits())
     return false;
   auto found = services_.commands().look_up(args);
+  if (found.error.empty() && services_.users())
+    found.error = denial_of(*found.command);
   auto done = true;
   if (found.error.empty())
     done = perform(*found.command, args);
@@ -130,10 +133,33 @@ bool connection::dispatch(arguments args) {
   return done;
 }
 
+/// Returns the error for a command that this client may not use, or an empty string.
+std::string connection::denial_of(const gateway_command& command) const {
+  if (command.needs == gateway_command::requirement::nothing)
+    return {};
+  if (!client_.login)
+    return "NOAUTH Authentication required.";
+  if (!command.is_permitted(client_.login->rights))
+    return std::string{"NOPERM this user has no permissions to run the '"} + command.spec.name + "' command";
+  if (command.how == gateway_command::kind::exec) // The rights may have changed since the commands were queued.
+    for (auto& each : transaction_.commands())
+      if (auto denial = denial_of(*each.command); !denial.empty())
+        return denial;
+  return {};
+}
+
+bool connection::renew_login(const user_table& users) {
+  if (!client_.login)
+    return true;
+  client_.login = users.authenticate(client_.login->user, client_.login->password_hash);
+  return client_.login.has_value();
+}
+
 void connection::refuse(const gateway_command* command, std::string_view error) {
   if (command && command->how == gateway_command::kind::exec) {
     transaction_.discard(); // Whatever becomes of EXEC, it ends the transaction.
-    return say_error("EXECABORT Transaction discarded because of: " + std::string{error.substr(error.find(' ') + 1)});
+    return say_error("EXECABORT Transaction discarded because of: "
+                     + std::string{error.substr(error.starts_with("ERR ") ? 4 : 0)});
   }
   transaction_.fail();
   say_error(error);
@@ -263,6 +289,7 @@ void connection::perform_locally(const gateway_command& command, arguments args,
   local_context context{client_, transaction_, services_};
   command.answer(context, args, out);
   closing_ |= context.closes;
+  has_logged_in_ |= client_.login.has_value();
 }
 
 /// In its turn: at once, or behind the replies that are still to come.

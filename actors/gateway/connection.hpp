@@ -48,6 +48,15 @@ public:
   void deliver(uint64_t ticket, schema::Reply::Reader reply);
   void deliver_error(uint64_t ticket, std::string_view text);
 
+  /// Returns whether the cluster has users and this client has not logged in.
+  bool awaits_login() const { return !client_.login && services_.users(); }
+  /// Returns whether the client has been connected for longer than `limit` without ever logging in.
+  bool is_late_to_log_in(time_point now, std::chrono::seconds limit) const {
+    return !has_logged_in_ && awaits_login() && now - client_.created > limit;
+  }
+  /// Applies changed users to this client's login. Returns false if its user or password was deleted.
+  bool renew_login(const user_table& users);
+
   /// Bytes for the client; the caller takes them away.
   std::string& output() { return output_; }
   /// While paused, no further command is started. Replies to those in flight are still written.
@@ -94,6 +103,7 @@ private:
   // False: the command could not be submitted yet.
   bool dispatch(arguments args);
   bool perform(const gateway_command& command, arguments args);
+  std::string denial_of(const gateway_command& command) const;
   void refuse(const gateway_command* command, std::string_view error);
   bool submit(arguments args, const gateway_command& command);
   bool watch(arguments keys);
@@ -134,7 +144,8 @@ private:
 
   bool have_command_ = false; // parsed, not yet dispatched
   bool paused_ = false;
-  bool blocked_ = false; // it could not be submitted
+  bool has_logged_in_ = false; // RESET does not undo this
+  bool blocked_ = false;       // it could not be submitted
   bool waits_for_room_ = false;
   bool closing_ = false;
   bool all_parsed_ = true; // of what came, but for the beginning of a command

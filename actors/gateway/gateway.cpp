@@ -167,7 +167,8 @@ void gateway::count_unread(uint64_t id, served& x) {
   auto unread = unsent + x.state.waiting_bytes();
   unread_bytes_ += unread - std::exchange(x.unread_bytes, unread);
   // More than is left of the limit. A quarter of it is kept for replies to commands that were taken before the pause.
-  x.state.pause(unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3);
+  auto has_too_many = unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3;
+  x.state.pause(has_too_many || (unsent > 0 && x.state.awaits_login()));
 }
 
 void gateway::limit_unread() {
@@ -337,9 +338,21 @@ void gateway::on_tick() {
   ask_replica(now);
   give_up_waiting(now);
   close_silent(now);
+  renew_users();
   return_marks(*this, marks_, options_.node);
   flush();
   end_when_answered();
+}
+
+void gateway::renew_users() {
+  auto before = std::exchange(users_, environment_->users());
+  if (users_ == before)
+    return;
+  for (auto& [id, x] : clients_)
+    if (!x.state.renew_login(*users_)) {
+      warn("a client is disconnected because its user or password was deleted", x.state.remote());
+      end_client(id);
+    }
 }
 
 void gateway::give_up_waiting(time_point now) {
@@ -367,7 +380,7 @@ void gateway::close_silent(time_point now) {
     auto stuck = x.unsent_bytes > 0 && x.state.paused() && silence >= options_.unread_timeout;
     if (stuck)
       warn("a client that does not read its replies is disconnected", x.state.remote());
-    if (idle || stuck)
+    if (idle || stuck || x.state.is_late_to_log_in(now, login_timeout))
       silent.push_back(id);
   }
   for (auto id : silent)

@@ -37,6 +37,8 @@ namespace synod {
 /// that is, nothing more is read from it. So a single client may have three eighths of the limit, and two have a quarter each. A
 /// paused client that reads nothing for `unread_timeout` is disconnected; above the limit, the client with the most is
 /// disconnected.
+///
+/// In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
 public:
   struct options {
@@ -55,6 +57,7 @@ public:
   };
 
   static constexpr std::chrono::seconds longest_end{1};
+  static constexpr std::chrono::seconds login_timeout{30};
 
   gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts);
 
@@ -98,6 +101,7 @@ private:
   bool submit_versions(ticket whose, arguments keys, bool decided) override;
   bool has_majority() const override;
   bool can_watch() const override { return options_.machine->version({}) != state_machine::no_versions; }
+  const user_table* users() const override { return users_.get(); }
   const command_table& commands() const override { return commands_; }
   time_point now() const override { return clock().now(); }
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
@@ -140,12 +144,14 @@ private:
   void give_up_waiting(time_point now);
   void close_silent(time_point now);
   void limit_unread();
+  void renew_users();
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
   std::shared_ptr<sockets> sockets_;
   options options_;
   command_table commands_;
+  std::shared_ptr<const user_table> users_ = environment_->users();
 
   std::unordered_map<uint64_t, served> clients_;
   std::vector<uint64_t> dirty_; // to be settled at the end of the turn

@@ -27,12 +27,23 @@ void echo(local_context&, arguments args, resp::writer out) {
   out.bulk(args[1]);
 }
 
-/// There is one user, and no password is asked of it.
-constexpr std::string_view only_user = "default";
 constexpr const char* wrong_password = "WRONGPASS invalid username-password pair or user is disabled.";
 
+/// Returns false if the password is wrong. As in Redis, an earlier login of the connection then stays valid.
+bool log_in(local_context& of, std::string_view user, std::string_view password) {
+  auto* users = of.services.users();
+  if (!users)
+    return user == client_state::default_user;
+  auto accepted = users->authenticate(user, user_table::hash(password));
+  if (accepted)
+    of.client.login = accepted;
+  else
+    of.services.warn("a login with a wrong user name or password is refused", of.client.remote_address);
+  return accepted.has_value();
+}
+
 /// Does what HELLO's options say, one by one; false: an error is answered, and those before it hold, as with Redis.
-bool take_hello_options(client_state& client, arguments options, resp::writer out) {
+bool take_hello_options(local_context& of, arguments options, resp::writer out) {
   auto refuse = [&](const std::string& error) {
     out.error(error);
     return false;
@@ -40,13 +51,13 @@ bool take_hello_options(client_state& client, arguments options, resp::writer ou
   for (size_t i = 0; i < options.size();) {
     auto follow = options.size() - i - 1; // So many words come behind it.
     if (equals_ignoring_case(options[i], "auth") && follow >= 2) {
-      if (options[i + 1] != only_user)
+      if (!log_in(of, options[i + 1], options[i + 2]))
         return refuse(wrong_password);
       i += 3;
     } else if (equals_ignoring_case(options[i], "setname") && follow >= 1) {
       if (auto problem = problem_with_client_text("Client names", options[i + 1]); !problem.empty())
         return refuse(problem);
-      client.name = options[i + 1];
+      of.client.name = options[i + 1];
       i += 2;
     } else {
       return refuse("ERR Syntax error in HELLO option '" + redis::told(options[i]) + "'");
@@ -66,8 +77,11 @@ void hello(local_context& of, arguments args, resp::writer out) {
       return out.error("NOPROTO unsupported protocol version");
     version = static_cast<int>(*asked);
   }
-  if (!take_hello_options(client, args.subspan(std::min<size_t>(args.size(), 2)), out))
+  if (!take_hello_options(of, args.subspan(std::min<size_t>(args.size(), 2)), out))
     return;
+  if (of.services.users() && !client.login)
+    return out.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
+                     "option can be used to authenticate the client and select the RESP protocol version at the same time");
   client.version = version;
   // The reply is in the version just chosen: `out` is of the one before, but writes to the same bytes.
   auto reply = out.in_version(version);
@@ -88,16 +102,28 @@ void hello(local_context& of, arguments args, resp::writer out) {
   reply.array(0);
 }
 
-void auth(local_context&, arguments args, resp::writer out) {
+void auth(local_context& of, arguments args, resp::writer out) {
   if (args.size() > 3)
     out.error(errors::syntax);
-  else if (args.size() == 2)
+  else if (args.size() == 2 && !of.services.users())
     out.error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration "
               "is correct?");
-  else if (args[1] != only_user)
+  else if (!log_in(of, args.size() == 2 ? client_state::default_user : args[1], args.back()))
     out.error(wrong_password);
   else
     out.status("OK");
+}
+
+void acl_whoami(local_context& of, arguments, resp::writer out) {
+  out.bulk(of.client.user());
+}
+
+std::span<const gateway_command> acl_subcommands() {
+  static constexpr gateway_command table[] = {
+    {{"acl|help", 2, command_spec::read}, gateway_command::kind::local, subcommand_help},
+    {{"acl|whoami", 2, command_spec::read}, gateway_command::kind::local, acl_whoami},
+  };
+  return table;
 }
 
 void select(local_context&, arguments args, resp::writer out) {
@@ -114,6 +140,7 @@ void reset(local_context& of, arguments, resp::writer out) {
   of.queue.discard();
   of.client.version = 2;
   of.client.name.clear();
+  of.client.login.reset();
   out.in_version(2).status("RESET");
 }
 
@@ -206,7 +233,7 @@ std::span<const gateway_command> config_subcommands() {
   constexpr auto l = gateway_command::kind::local;
   constexpr auto r = command_spec::read;
   static constexpr gateway_command table[] = {
-    {{"config|get", -3, r}, l, config_get},
+    {{"config|get", -3, r}, l, config_get, nullptr, gateway_command::requirement::admin},
     {{"config|help", 2, r}, l, subcommand_help},
   };
   return table;
@@ -238,15 +265,17 @@ void unwatch(local_context& of, arguments, resp::writer out) {
 
 std::span<const gateway_command> local_commands() {
   using kind = gateway_command::kind;
+  constexpr auto no_login = gateway_command::requirement::nothing;
   constexpr auto r = command_spec::read;
   static constexpr gateway_command table[] = {
     {{"ping", -1, r}, kind::local, ping},
     {{"echo", 2, r}, kind::local, echo},
-    {{"hello", -1, r}, kind::local, hello},
-    {{"auth", -2, r}, kind::local, auth},
+    {{"hello", -1, r}, kind::local, hello, nullptr, no_login},
+    {{"auth", -2, r}, kind::local, auth, nullptr, no_login},
+    {{"acl", -2, r}, kind::local, nullptr, acl_subcommands},
     {{"select", 2, r}, kind::local, select},
-    {{"quit", -1, r}, kind::at_once, quit},
-    {{"reset", 1, r}, kind::at_once, reset},
+    {{"quit", -1, r}, kind::at_once, quit, nullptr, no_login},
+    {{"reset", 1, r}, kind::at_once, reset, nullptr, no_login},
     {{"client", -2, r}, kind::local, nullptr, client_subcommands},
     {{"command", -1, r}, kind::local, all_commands, command_subcommands},
     {{"info", -1, r}, kind::info, info},

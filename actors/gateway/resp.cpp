@@ -112,6 +112,8 @@ parser::outcome parser::next() {
       return result;
     if (!count || *count > most_arguments)
       return fail("Protocol error: invalid multibulk length");
+    if (awaits_login_ && *count > max_arguments_before_login)
+      return fail("Protocol error: unauthenticated multibulk length");
     remaining_ = std::max<int64_t>(*count, 0);
     command_bytes_ = 0;
     too_large_ = false;
@@ -194,6 +196,8 @@ parser::outcome parser::read_bulk() {
         return result;
       if (!size || *size < 0 || *size > most_bulk_bytes)
         return fail("Protocol error: invalid bulk length");
+      if (awaits_login_ && *size > max_bulk_bytes_before_login)
+        return fail("Protocol error: unauthenticated bulk length");
       command_bytes_ += static_cast<uint64_t>(*size) + 16;
       if (command_bytes_ > limits_.command_bytes && !too_large_) {
         too_large_ = true;

@@ -15,9 +15,11 @@ struct limits {
   size_t command_bytes = 8u << 20; ///< all arguments of one command; a larger one is refused, its bytes are skipped
 };
 
-constexpr int64_t most_arguments = INT32_MAX;    ///< announced numbers above it end the connection, as with Redis
-constexpr int64_t most_bulk_bytes = 512ll << 20; ///< announced lengths above it end the connection, as with Redis
-constexpr size_t line_bytes = 64u << 10;         ///< an inline command or a length line
+constexpr int64_t most_arguments = INT32_MAX;             ///< announced numbers above it end the connection, as with Redis
+constexpr int64_t most_bulk_bytes = 512ll << 20;          ///< announced lengths above it end the connection, as with Redis
+constexpr size_t line_bytes = 64u << 10;                  ///< an inline command or a length line
+constexpr int64_t max_arguments_before_login = 10;        ///< as with Redis
+constexpr int64_t max_bulk_bytes_before_login = 16 << 10; ///< as with Redis
 
 /// Splits a byte stream into commands: arrays of bulk strings, or inline lines.
 /// Holds what it was fed and has not given out, and about as much of what it has; little when nothing is left.
@@ -33,6 +35,8 @@ public:
   explicit parser(limits bounds) : limits_{bounds} {}
 
   void feed(std::string_view bytes);
+  /// While set, a command above the limits `…_before_login` breaks the stream.
+  void awaits_login(bool on) { awaits_login_ = on; }
 
   /// The next command; empty lines and empty arrays are passed over.
   outcome next();
@@ -72,6 +76,7 @@ private:
   std::vector<std::string_view> arguments_;
   std::string error_;
   bool broken_ = false;
+  bool awaits_login_ = false;
 };
 
 /// Empties a string or a list, and frees what it held: assigned an empty one it may keep that.

@@ -35,6 +35,8 @@ public:
   virtual bool has_majority() const = 0;
   /// The state machine knows when a key has changed, which WATCH needs.
   virtual bool can_watch() const = 0;
+  /// Returns the users that may log in, or null if clients need no password.
+  virtual const user_table* users() const = 0;
   virtual const command_table& commands() const = 0;
   virtual client_state::time_point now() const = 0;
   virtual int64_t wall_clock_us() const = 0;

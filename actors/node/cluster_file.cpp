@@ -1,16 +1,14 @@
 #include "synod/actors/node/cluster_file.hpp"
 
+#include "synod/actors/node/config_files.hpp"
 #include "synod/actors/node/tcp.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 // Bad input is an error here, never an abort: the library asserts on some of it in builds without NDEBUG.
 #define TOML_ASSERT(expression) static_cast<void>(0)
 #define TOML_HEADER_ONLY 0 // The library is linked.
 #include <spdlog/fmt/fmt.h>
 #include <toml++/toml.h>
-
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
@@ -22,52 +20,11 @@ namespace {
 
 constexpr size_t most_nodes = 64;
 constexpr size_t max_name_bytes = 64;
-constexpr size_t shortest_secret = 16, longest_secret = 1024;
-constexpr size_t largest_secret_file = 4096; // With what follows the secret.
-constexpr size_t largest_cluster_file = 1 << 20;
 
 bool is_name(const std::string& text) {
   return !text.empty() && text.size() <= max_name_bytes && std::all_of(text.begin(), text.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
   });
-}
-
-struct file_content {
-  std::string text;
-  mode_t mode = 0;     // of the file that was read, whatever has its name now
-  std::string problem; // why there is none
-};
-
-file_content read_from(int opened, size_t most) {
-  struct stat info {};
-  if (::fstat(opened, &info) != 0)
-    return {{}, 0, "cannot be read"};
-  if (!S_ISREG(info.st_mode)) // One that ends.
-    return {{}, 0, "cannot be read: expected a regular file"};
-  std::string text(most + 1, '\0');
-  size_t size = 0;
-  while (size < text.size()) {
-    auto count = ::read(opened, text.data() + size, text.size() - size);
-    if (count < 0)
-      return {{}, 0, "cannot be read"};
-    if (count == 0)
-      break;
-    size += static_cast<size_t>(count);
-  }
-  if (size > most)
-    return {{}, 0, fmt::format("is too large: expected at most {} bytes", most)};
-  text.resize(size);
-  return {std::move(text), info.st_mode, {}};
-}
-
-/// All of a regular file, or of what a link leads to.
-file_content content_of(const std::filesystem::path& file, size_t most) {
-  auto opened = ::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK); // A pipe that nobody writes to is not waited for.
-  if (opened < 0)
-    return {{}, 0, "cannot be read"};
-  auto found = read_from(opened, most);
-  ::close(opened);
-  return found;
 }
 
 /// Reads one file; the first thing wrong ends it.
@@ -129,7 +86,8 @@ private:
   }
 
   void read_document(const toml::table& document) {
-    std::vector<std::string> tables{"cluster", "allow-plain-traffic", "secret-file", "state-machine", "node"};
+    std::vector<std::string> tables{"cluster",    "allow-plain-traffic", "secret-file", "users-file",
+                                    "[resp-tls]", "state-machine",       "node"};
     for (auto& [name, role] : known_.roles()) {
       tables.push_back("[" + name + "]");
       result_.role_options.emplace(name, option_values{role.options});
@@ -142,6 +100,10 @@ private:
         result_.allow_plain_traffic = flag(value, name);
       else if (name == "secret-file")
         read_named_secret(value);
+      else if (name == "users-file")
+        result_.users_file = path_in(value, name);
+      else if (name == "resp-tls")
+        read_resp_tls(value);
       else if (name == "state-machine")
         read_state_machine(value);
       else if (name == "node")
@@ -160,28 +122,48 @@ private:
                                                   + std::to_string(max_name_bytes) + ", found '" + result_.name + "'");
   }
 
-  /// From a file beside the cluster file, or anywhere; so this one need not be kept secret.
+  /// A relative path starts at the folder of the cluster file.
+  std::filesystem::path path_in(const toml::node& value, const std::string& key) const {
+    if (text(value, key).empty())
+      refuse(value.source(), "key '" + key + "': expected the path of a file, found an empty string");
+    return std::filesystem::path{file_}.parent_path() / text(value, key);
+  }
+
   void read_named_secret(const toml::node& value) {
-    auto path = std::filesystem::path{file_}.parent_path() / text(value, "secret-file");
-    if (result_.secret.empty()) // Otherwise another file counts, and this one may not be readable here.
+    auto path = path_in(value, "secret-file");
+    if (result_.secrets.empty()) // Otherwise --secret-file replaces this file, which may not be readable here.
       read_secret(value.source(), "key 'secret-file'", path, true);
   }
 
   void read_secret(const toml::source_region& where, const std::string& named_by, const std::filesystem::path& path,
                    bool is_required) {
-    auto wrong = [&](const std::string& what) { refuse(where, named_by + ": " + path.string() + ": " + what); };
-    auto found = content_of(path, largest_secret_file);
-    if (!found.problem.empty())
-      wrong(found.problem);
-    if ((found.mode & S_IROTH) != 0)
-      wrong("everybody on this host can read it: expected a file that others cannot read (chmod o=)");
-    auto end = found.text.find_last_not_of(" \t\r\n");
-    result_.secret = found.text.substr(0, end == std::string::npos ? 0 : end + 1);
-    if (result_.secret.empty() && !is_required)
-      return;
-    if (result_.secret.size() < shortest_secret || result_.secret.size() > longest_secret)
-      wrong(fmt::format("expected {} to {} bytes, found {}: for example what \"openssl rand -base64 32\" says", shortest_secret,
-                        longest_secret, result_.secret.size()));
+    auto secrets = read_secrets(path, !is_required);
+    if (!secrets)
+      refuse(where, named_by + ": " + text_of(secrets.error()));
+    result_.secrets = std::move(*secrets);
+    if (!result_.secrets.empty())
+      result_.secret_file = path;
+  }
+
+  void read_resp_tls(const toml::node& value) {
+    auto* table = value.as_table();
+    if (!table)
+      refuse(value.source(), "key 'resp-tls': expected a table with 'certificate' and 'key', found a " + type_of(value));
+    tls_files files;
+    for (auto&& [key, each] : *table) {
+      std::string name{key.str()};
+      if (name == "certificate")
+        files.certificate = path_in(each, name);
+      else if (name == "key")
+        files.key = path_in(each, name);
+      else if (name == "client-authorities")
+        files.client_authorities = path_in(each, name);
+      else
+        unknown_key(key.source(), name, "[resp-tls]", {"certificate", "key", "client-authorities"});
+    }
+    if (files.certificate.empty() || files.key.empty())
+      refuse(value.source(), "[resp-tls]: expected both 'certificate' and 'key'");
+    result_.resp_tls = std::move(files);
   }
 
   const state_machine_definition* choose_machine(const toml::source_region& where, const std::string& name) {
@@ -333,9 +315,9 @@ private:
 
   /// Where the node listens: nobody else may, and not everybody is to reach it.
   void read_places(const toml::table& table, const node_description& node) {
-    read_place(*table.get("address"), "address", node, node.address, "traffic between nodes is not encrypted");
+    read_place(*table.get("address"), "address", node, node.address);
     if (node.resp)
-      read_place(*table.get("resp"), "resp", node, *node.resp, "clients need no password and nothing is encrypted");
+      read_place(*table.get("resp"), "resp", node, *node.resp);
   }
 
   /// The same loopback address is another place on each host.
@@ -345,8 +327,7 @@ private:
     return is_everywhere && !is_loopback(node.address.host) ? text + " of " + plain_host(node.address.host) : text;
   }
 
-  void read_place(const toml::node& value, const std::string& key, const node_description& description, const endpoint& where,
-                  const std::string& why) {
+  void read_place(const toml::node& value, const std::string& key, const node_description& description, const endpoint& where) {
     auto& node = description.name;
     auto line = value.source().begin.line;
     auto [taken, fresh] = places_.try_emplace(place_of(description, where), place{node, key, line});
@@ -354,10 +335,8 @@ private:
       refuse(value.source(), fmt::format("key '{}': node '{}' has the {} of node '{}' in line {}, {}: expected one of its own",
                                          key, node, taken->second.key, taken->second.node, taken->second.line, taken->first));
     if (!is_loopback(where.host))
-      open_places_.push_back({value.source(), fmt::format("key '{}': node '{}': others can reach {}, and {}: expected a loopback"
-                                                          " address, or allow-plain-traffic = true in the file if this network is"
-                                                          " yours alone",
-                                                          key, node, to_string(where), why)});
+      exposed_.try_emplace(key, value.source(),
+                           fmt::format("key '{}': node '{}': others can reach {}", key, node, to_string(where)));
   }
 
   void read_roles(const toml::node& value, node_description& node) {
@@ -387,8 +366,19 @@ private:
         refuse({}, std::string{"no node has the role '"} + role + "': "
                      + (role == std::string{"acceptor"} ? "there would be no majority of acceptors"
                                                         : "nothing would be decided or performed"));
-    if (!open_places_.empty() && !result_.allow_plain_traffic)
-      refuse(open_places_.front().first, open_places_.front().second);
+    if (result_.secrets.empty())
+      refuse_if_exposed("address",
+                        "the cluster has no secret: expected a loopback address, or a secret-file (synod-ctl make-secret)");
+    if (!result_.allow_plain_traffic && (result_.users_file.empty() || !result_.resp_tls))
+      refuse_if_exposed("resp",
+                        std::string{result_.users_file.empty() ? "clients need no password" : "passwords are not encrypted"}
+                          + ": expected a loopback address, or both users-file and [resp-tls], or allow-plain-traffic = true"
+                            " if this network is yours alone");
+  }
+
+  void refuse_if_exposed(const std::string& key, const std::string& why) const {
+    if (auto first = exposed_.find(key); first != exposed_.end())
+      refuse(first->second.first, first->second.second + ", and " + why);
   }
 
   struct place {
@@ -403,7 +393,7 @@ private:
   cluster result_;
   std::vector<toml::source_region> node_lines_;
   std::map<std::string, place> places_;
-  std::vector<std::pair<toml::source_region, std::string>> open_places_; // that need consent, and what is said of them
+  std::map<std::string, std::pair<toml::source_region, std::string>> exposed_; // by key: the first address that is not loopback
 };
 
 } // namespace
@@ -414,10 +404,10 @@ caf::expected<cluster> parse_cluster(std::string_view text, const std::string& n
 
 caf::expected<cluster> read_cluster(const std::filesystem::path& file, const registry& known,
                                     const std::filesystem::path& secret_file) {
-  auto found = content_of(file, largest_cluster_file);
-  if (!found.problem.empty())
-    return caf::make_error(caf::sec::cannot_open_file, file.string() + ": " + found.problem);
-  return reader{file.string(), known, secret_file}.read(found.text);
+  auto text = read_config_file(file);
+  if (!text)
+    return text.error();
+  return reader{file.string(), known, secret_file}.read(*text);
 }
 
 cluster local_cluster(size_t count, uint16_t first_port, const registry& known) {

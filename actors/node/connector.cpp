@@ -1,6 +1,7 @@
 #include "synod/actors/node/connector.hpp"
 
 #include "synod/actors/node/tcp.hpp"
+#include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 
 #include <poll.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <future>
 #include <memory>
 #include <optional>
@@ -26,42 +28,27 @@ bool is_readable(int socket, clock::time_point until) {
   return ::poll(&wait, 1, static_cast<int>(std::max<int64_t>(0, limit))) == 1;
 }
 
-/// As many bytes as the limit lets come; fewer: no more come.
-std::string read_exactly(int socket, size_t count, clock::time_point until) {
-  std::string bytes(count, '\0');
-  size_t got = 0;
-  while (got < count && is_readable(socket, until)) {
-    auto size = ::recv(socket, bytes.data() + got, count - got, 0);
-    if (size <= 0)
-      break;
-    got += static_cast<size_t>(size);
-  }
-  bytes.resize(got);
-  return bytes;
-}
-
 /// Of a process that stands still, for example: the kernel takes connections for it.
 const std::string silent = "it is connected with, and does not answer";
 
-/// Why the other end and this one do not take each other; none: they do. An empty text: it says nothing.
-std::optional<std::string> refusal_by(int socket, admission greeting) {
-  auto until = clock::now() + admission_limit;
-  while (greeting.wants() > 0) {
-    auto bytes = greeting.output();
-    if (::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) != static_cast<ssize_t>(bytes.size()))
-      return std::string{};
-    auto answer = read_exactly(socket, greeting.wants(), until);
-    if (answer.empty())
-      return std::string{};
-    greeting.input(answer);
+/// Runs the handshake until it is complete or refused, or until the other side stops answering.
+void run_handshake(int socket, link_handshake& handshake) {
+  std::array<char, 4096> piece;
+  for (auto until = clock::now() + handshake_limit;;) {
+    auto bytes = handshake.take_output();
+    auto sent = ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
+    if (!sent || handshake.is_complete() || !handshake.refusal().empty())
+      return;
+    auto size = is_readable(socket, until) ? ::recv(socket, piece.data(), piece.size(), 0) : 0;
+    if (size <= 0)
+      return;
+    handshake.receive({piece.data(), static_cast<size_t>(size)});
   }
-  return greeting.admitted() ? std::nullopt : std::optional{greeting.refusal()};
 }
 
 class connector : public connector_actor::base {
 public:
-  connector(caf::actor_config& config, const cluster_key& key, std::string name)
-    : connector_actor::base{config}, key_{key}, name_{std::move(name)} {}
+  connector(caf::actor_config& config, link_handshake::options opts) : connector_actor::base{config}, options_{std::move(opts)} {}
 
   const char* name() const override { return "connector"; }
 
@@ -77,7 +64,6 @@ public:
   }
 
 private:
-  // The seam for encrypted connections: what wraps the socket is chosen here.
   caf::error connect(const endpoint& where) {
     if (other_ && !remote_link::is_gone(other_) && to_string(where) == to_string(where_))
       return {};
@@ -85,15 +71,17 @@ private:
     auto socket = connect_to(where, connect_limit);
     if (socket < 0)
       return caf::sec::cannot_connect_to_node;
-    if (auto refusal = refusal_by(socket, {admission::side::connects, key_, name_, fresh_random_bytes()})) {
+    link_handshake handshake{tls_side::connects, options_};
+    run_handshake(socket, handshake);
+    if (!handshake.is_complete()) {
       ::close(socket);
-      return refusal->empty() ? caf::make_error(caf::sec::cannot_connect_to_node, silent)
-                              : caf::make_error(caf::sec::invalid_argument, *refusal);
+      return handshake.refusal().empty() ? caf::make_error(caf::sec::cannot_connect_to_node, silent)
+                                         : caf::make_error(caf::sec::invalid_argument, handshake.refusal());
     }
     auto shown = std::make_shared<std::promise<caf::strong_actor_ptr>>();
     auto comes = shown->get_future();
     where_ = where;
-    remote_link::connect(system(), socket, [shown](auto& other) { shown->set_value(other); });
+    remote_link::connect(system(), handshake.finish(socket), [shown](auto& other) { shown->set_value(other); });
     if (comes.wait_for(first_word_limit) == std::future_status::ready && (other_ = comes.get()))
       return {};
     drop();
@@ -102,16 +90,17 @@ private:
 
   void drop() { remote_link::close_of(std::exchange(other_, nullptr)); }
 
-  cluster_key key_;
-  std::string name_;
+  link_handshake::options options_;
   endpoint where_;              // the link leads
   caf::strong_actor_ptr other_; // its end's node actor
 };
 
 } // namespace
 
-connector_actor spawn_connector(caf::actor_system& system, const cluster_key& key, const std::string& name) {
-  return system.spawn<connector, caf::detached + caf::hidden>(key, name);
+connector_actor spawn_connector(caf::actor_system& system, std::shared_ptr<const cluster_keys> keys, const std::string& name,
+                                const std::string& expected) {
+  return system.spawn<connector, caf::detached + caf::hidden>(
+    link_handshake::options{std::move(keys), name, to_string(system.node()), expected});
 }
 
 } // namespace synod

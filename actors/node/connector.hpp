@@ -1,7 +1,7 @@
 // Connections to other nodes that do not wait for each other.
 #pragma once
 
-#include "synod/actors/node/admission.hpp"
+#include "synod/actors/node/transport/cluster_keys.hpp"
 
 #include <caf/all.hpp>
 
@@ -12,7 +12,7 @@ namespace synod {
 
 /// How long a connection may take to come up, and then the other end to take this one, and to show its node actor.
 constexpr std::chrono::milliseconds connect_limit{1000};
-constexpr std::chrono::milliseconds admission_limit{3000};
+constexpr std::chrono::milliseconds handshake_limit{3000};
 constexpr std::chrono::milliseconds first_word_limit{3000};
 
 /// For one peer, in a thread of its own; answers with the other end's node actor. Each connection shows first that it comes from
@@ -21,7 +21,8 @@ constexpr std::chrono::milliseconds first_word_limit{3000};
 using connector_actor =
   caf::typed_actor<caf::replies_to<caf::connect_atom, std::string, uint16_t>::with<caf::strong_actor_ptr>>; // host, port
 
-/// `name`: this node's; empty: a tool.
-connector_actor spawn_connector(caf::actor_system& system, const cluster_key& key, const std::string& name);
+/// `name`: the name of this node; empty for a tool. `expected`: the name of the other node; empty: every node is accepted.
+connector_actor spawn_connector(caf::actor_system& system, std::shared_ptr<const cluster_keys> keys, const std::string& name,
+                                const std::string& expected = {});
 
 } // namespace synod

@@ -93,7 +93,8 @@ void door::accept_all() {
     if (waiting_.size() >= options_.most_waiting)
       make_room();
     waiting_.push_back({came.socket, came.from.host, to_string(came.from), clock::now() + options_.wait_limit,
-                        admission{admission::side::accepts, options_.key, options_.name, fresh_random_bytes()}});
+                        std::make_unique<link_handshake>(
+                          tls_side::accepts, link_handshake::options{options_.keys, options_.name, options_.process})});
   }
 }
 
@@ -112,53 +113,49 @@ void door::make_room() {
     ++hosts[each.host];
   auto most = std::max_element(hosts.begin(), hosts.end(), [](auto& a, auto& b) { return a.second < b.second; })->first;
   auto oldest = std::find_if(waiting_.begin(), waiting_.end(), [&](auto& x) { return x.host == most; });
-  end(*oldest, "too many connections wait that have not shown where they come from");
+  end(*oldest, "too many handshakes are incomplete");
   waiting_.erase(oldest);
 }
 
 void door::drop_late() {
   while (!waiting_.empty() && waiting_.front().until <= clock::now()) {
-    end(waiting_.front(), "it has not shown in time where it comes from");
+    end(waiting_.front(), "it did not complete the handshake in time");
     waiting_.pop_front();
   }
 }
 
 /// False: it waits no longer.
 bool door::go_on(waiting& x) {
-  std::array<char, admission::hello_bytes> piece;
-  auto left = x.greeting.wants() - x.bytes.size();
-  auto size = ::recv(x.socket, piece.data(), left, 0); // Not a byte more: what comes behind is for others.
+  std::array<char, 4096> piece;
+  auto size = ::recv(x.socket, piece.data(), piece.size(), 0);
   if (size < 0 && (errno == EAGAIN || errno == EINTR))
     return true;
   if (size <= 0) {
-    end(x, "it has closed the connection before it has shown where it comes from");
+    end(x, "it closed the connection during the handshake");
     return false;
   }
-  x.bytes.append(piece.data(), static_cast<size_t>(size));
-  if (static_cast<size_t>(size) < left)
-    return true;
-  x.greeting.input(std::exchange(x.bytes, {}));
+  x.handshake->receive({piece.data(), static_cast<size_t>(size)});
   auto sent = send(x);
-  if (!x.greeting.refusal().empty() || !sent) {
-    end(x, x.greeting.refusal().empty() ? "it takes no bytes" : x.greeting.refusal());
+  if (!x.handshake->refusal().empty() || !sent) {
+    end(x, x.handshake->refusal().empty() ? "the handshake cannot be sent to it" : x.handshake->refusal());
     return false;
   }
-  if (!x.greeting.admitted())
+  if (!x.handshake->is_complete())
     return true;
-  options_.refused->let_in(x.greeting.other());
-  options_.let_in(x.socket);
+  options_.refused->let_in(x.handshake->other_node());
+  options_.let_in(x.handshake->finish(x.socket));
   return false;
 }
 
 /// A few bytes, for which a new connection has room.
 bool door::send(waiting& x) {
-  auto bytes = x.greeting.output();
+  auto bytes = x.handshake->take_output();
   return bytes.empty() || ::send(x.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
 }
 
 void door::end(waiting& x, const std::string& why) {
   ::close(x.socket);
-  if (auto line = options_.refused->refused(x.from, x.greeting.other(), why, clock::now()))
+  if (auto line = options_.refused->refused(x.from, x.handshake->other_node(), why, clock::now()))
     options_.log->warn("{}", *line);
 }
 

@@ -1,7 +1,7 @@
 // Where other nodes connect.
 #pragma once
 
-#include "synod/actors/node/admission.hpp"
+#include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/turned_away.hpp"
 #include "synod/actors/role/seldom_told.hpp"
 
@@ -21,21 +21,23 @@ class logger;
 
 namespace synod {
 
-/// Lets connections prove that they come from this cluster (admission.hpp), in a thread of its own, and hands on those that do.
+/// Accepts connections from other processes and runs their handshakes (link_handshake.hpp). Uses its own thread, so that
+/// strangers cannot delay the roles.
 ///
-/// Bounds: `most_waiting` connections that have not proven it yet, of which each holds less than a hello; one more, and the
-/// oldest goes of the host that has most of them. Whoever takes longer than `wait_limit` goes, too.
+/// Bounds: `most_waiting` incomplete handshakes, each for `wait_limit`. One more connection closes the oldest one from the host
+/// that has the most.
 class door {
 public:
   /// Connections that may wait where there may be so many open files for a node.
   static size_t room(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 8, 64); }
 
   struct options {
-    cluster_key key;
-    std::string name; ///< this node's
+    std::shared_ptr<const cluster_keys> keys;
+    std::string name;    ///< this node's
+    std::string process; ///< the random id of this process
     std::shared_ptr<turned_away> refused;
     std::shared_ptr<spdlog::logger> log;
-    std::function<void(int socket)> let_in; ///< takes the socket; called in the door's thread
+    std::function<void(peer_connection)> let_in; ///< called in the door's thread
     size_t most_waiting = room(UINT64_MAX);
     std::chrono::milliseconds wait_limit{3000};
   };
@@ -60,8 +62,7 @@ private:
     std::string host;
     std::string from;
     clock::time_point until;
-    admission greeting;
-    std::string bytes{}; // of what it wants
+    std::unique_ptr<link_handshake> handshake;
   };
   using waiting_list = std::list<waiting>; // the oldest first
 

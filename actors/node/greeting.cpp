@@ -29,7 +29,8 @@ message<schema::Hello> greeting::refusing(const std::string& why) const {
 
 message<schema::Hello> greeting::make(const std::vector<std::string>* roles, const std::string& refusal) const {
   builder<schema::Hello> built;
-  built->setVersion(protocol_version);
+  built->setVersion(protocol_versions.newest);
+  built->setRules(rules_versions.newest);
   built->setCluster(config_->name);
   built->setNode(self().name);
   built->setToken(token_);
@@ -69,8 +70,6 @@ uint64_t start_of(schema::Hello::Reader x) {
 }
 
 std::string greeting::refusal_of(schema::Hello::Reader x) const {
-  if (x.getVersion() != protocol_version)
-    return fmt::format("protocol version {}, expected {}", x.getVersion(), protocol_version);
   if (x.getCluster() != config_->name.c_str())
     return fmt::format("cluster '{}', expected '{}'", x.getCluster().cStr(), config_->name);
   if (auto wrong = refusal_of_members(x); !wrong.empty())
@@ -121,7 +120,7 @@ std::string greeting::refusal_of_directories(schema::Hello::Reader x) const {
 }
 
 bool greeting::has_seen_later_start(schema::Hello::Reader x) const {
-  if (x.getVersion() != protocol_version || x.getCluster() != config_->name.c_str())
+  if (x.getCluster() != config_->name.c_str())
     return false;
   for (auto each : x.getKnown().getNodes())
     if (each.getNode() == self().name.c_str() && each.getToken() == token_ && each.getStart() != 0)

@@ -5,6 +5,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"
+#include "synod/messages/versions.hpp"
 
 #include <memory>
 #include <string>
@@ -19,8 +20,6 @@ namespace synod {
 /// left yet, is taken, too: it counts for nothing.
 class greeting {
 public:
-  static constexpr uint32_t protocol_version = 8;
-
   /// `config`: as the node knows the cluster now. `token`: of this node's data directory.
   greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t token, std::shared_ptr<const known_nodes> known);
 

@@ -21,8 +21,6 @@ constexpr int told_every = 20; // rounds
 
 /// What keeps the node from joining; empty: nothing.
 std::string refusal(const cluster& file, const node_description& self, schema::Hello::Reader x) {
-  if (x.getVersion() != greeting::protocol_version)
-    return fmt::format("protocol version {}, expected {}", x.getVersion(), greeting::protocol_version);
   if (x.getCluster() != file.name.c_str())
     return fmt::format("cluster '{}', expected '{}'", x.getCluster().cStr(), file.name);
   auto now = file;
@@ -44,7 +42,7 @@ message<schema::Hello> ask_greeting(caf::scoped_actor& asker, const cluster& fil
   message<schema::Hello> got;
   caf::strong_actor_ptr node;
   auto failed = [&](const caf::error& why) { problem = text_of(why); };
-  auto connector = spawn_connector(asker->system(), key_of(file), {});
+  auto connector = spawn_connector(asker->system(), std::make_shared<cluster_keys>(file), {});
   asker->request(connector, answer_limit, caf::connect_atom::value, where.host, where.port)
     .receive([&](const caf::strong_actor_ptr& found) { node = found; }, failed);
   if (node)

@@ -1,5 +1,6 @@
 #include "synod/actors/node/node.hpp"
 
+#include "synod/actors/node/actor_directory.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/robust.hpp"
@@ -68,7 +69,7 @@ node::behavior_type node::make_behavior() {
     [this](const message<schema::Query>& x) { hand_to_replica(caf::make_message(x)); },
     [this](const message<schema::AskSnapshot>& x) { hand_to_replica(caf::make_message(x)); },
     [this](caf::get_atom) { return greeting_.asking(); },
-    [this](status_atom) { return ask_roles([](auto&) { return true; }, status_atom_v); },
+    [this](status_atom) { return ask_roles([](auto& x) { return x.name != actor_directory_name; }, status_atom_v); },
     [this](explain_atom, uint64_t slot) { return ask_roles([](auto& x) { return x.explains; }, explain_atom_v, slot); },
   };
 }
@@ -131,7 +132,7 @@ void node::connect_instead(node_id other) {
                      to_string(link.address));
   if (!options_.connects)
     return; // There is no network.
-  link.connector = spawn_connector(system(), key_of(*config_), self().name);
+  link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
   connect(other);
 }
 
@@ -362,7 +363,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
     send(caf::actor_cast<node_actor>(link.other), told_);
   for (unsigned i = 0; i < names.size() && i < roles.size(); ++i) {
     link.roles.emplace_back(names[i].cStr());
-    tell_roles({other, link.roles.back(), roles[i]});
+    tell_roles({other, link.roles.back(), roles[i], hello_of_other.getRules()});
   }
   return true;
 }

@@ -57,6 +57,7 @@ public:
     bool connects = true; ///< false when all nodes are in this process: they are given to each other
     uint64_t seed = 1;    ///< for jitter
     uint64_t token = 0;   ///< of this node's data directory
+    std::shared_ptr<const cluster_keys> keys;
     std::shared_ptr<known_nodes> known;
     disk* files = nullptr;                ///< where `known` is kept; outlives the node
     std::shared_ptr<turned_away> refused; ///< at this node's door; null: it has none

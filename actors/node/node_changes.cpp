@@ -115,15 +115,14 @@ std::string node::no_majority(const configuration& next, const node_set& reached
   return why.empty() ? why : "no majority would be left: " + why;
 }
 
-/// As the cluster file's rule: what others could listen to needs consent. Empty: nothing new is open.
+/// Applies the rule of the cluster file to new addresses. Returns why one is refused, or an empty string.
 std::string node::open_address(const configuration& next) const {
-  if (config_->allow_plain_traffic)
+  if (!config_->secrets.empty())
     return {};
   for (auto& each : next.nodes())
     if (auto* before = options_.members.all().latest().find(each.id);
         !is_loopback(each.host) && (!before || before->host != each.host))
-      return fmt::format("others can reach {}:{}, and traffic between nodes is not encrypted: expected a loopback address, or "
-                         "allow-plain-traffic = true in the cluster file if this network is yours alone",
+      return fmt::format("others can reach {}:{}, and the cluster has no secret: expected a loopback address, or a secret-file",
                          each.host, each.port);
   return {};
 }

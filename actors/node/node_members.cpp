@@ -1,6 +1,7 @@
 // A node, and which nodes there are.
 #include "synod/actors/node/node.hpp"
 
+#include "synod/actors/node/actor_directory.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -65,7 +66,7 @@ void node::look_at_members() {
       link.lost = clock().now();
     auto connects = !link.connector && !link.other && connects_to(each);
     if (connects)
-      link.connector = spawn_connector(system(), key_of(*config_), self().name);
+      link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
     if (link.other && is_remembered(*config_->find(each.id)))
       meet({{each.name, {link.token, link.start}}}, [] {});
     if (connects && has_begun_)
@@ -112,7 +113,8 @@ void node::note_greeting(node_id other, const schema::Hello::Reader& hello) {
   link.name = hello.getNode().cStr();
   link.guest = member{other, link.name, hello.getHost().cStr(), hello.getPort(), {}, 0, link.token};
   for (auto role : hello.getRoles())
-    link.guest->roles.emplace_back(role.cStr());
+    if (role != actor_directory_name)
+      link.guest->roles.emplace_back(role.cStr());
   std::sort(link.guest->roles.begin(), link.guest->roles.end());
 }
 

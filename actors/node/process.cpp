@@ -1,5 +1,6 @@
 #include "synod/actors/node/process.hpp"
 
+#include "synod/actors/node/actor_directory.hpp"
 #include "synod/actors/node/agreement.hpp"
 #include "synod/actors/node/command_line.hpp"
 #include "synod/actors/node/data_directory.hpp"
@@ -115,12 +116,14 @@ public:
   const std::filesystem::path& data_directory() const override { return directory_.path(); }
 
   caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override {
-    auto clients = socket_server::make(process_.system_, log_);
+    auto clients = socket_server::make(process_.system_, log_, [&from = *process_.credentials_] { return from.client_tls(); });
     if (auto problem = clients->listen(where.host, where.port); !problem.empty())
       return caf::make_error(caf::sec::cannot_open_port, "gateway: " + problem);
     clients_at = {where.host, clients->port()};
     return std::shared_ptr<sockets>{std::move(clients)};
   }
+
+  std::shared_ptr<const user_table> users() const override { return process_.credentials_->users(); }
 
   std::unique_ptr<state_machine> make_state_machine() override {
     return process_.known_.machine(process_.config_->state_machine)->make(process_.config_->machine_options, random());
@@ -175,6 +178,13 @@ std::optional<int> process::start(const node_description& self, const std::files
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
     loop.on_warning([log](const std::string& what) { log->warn("{}", what); });
   }});
+  if (!credentials_) {
+    credentials_.emplace(config_, started.environment->shared_log());
+    auto has_gateway = connects ? self.has("gateway") : !config_->nodes_with("gateway").empty();
+    if (auto problem = credentials_->load(has_gateway))
+      return bad_arguments(text_of(problem));
+    credentials_->start_polling();
+  }
   auto refuse = [](const data_directory::failure& wrong) {
     std::cerr << "error: " << wrong.text << std::endl;
     return wrong.kind == data_directory::fault::wrong_directory ? exit_status::bad_arguments : exit_status::failed;
@@ -182,8 +192,10 @@ std::optional<int> process::start(const node_description& self, const std::files
   if (auto wrong = started.environment->open(directory, self, members))
     return refuse(*wrong);
   identity who{config_, self.id, started.environment->incarnation()};
+  started.roles.push_back({actor_directory_name, spawn_actor_directory(known_, started.environment, self.id)});
+  remote_actors actors{started.roles.back().handle, self.id};
   for (auto& name : self.roles) {
-    auto problem = start_role(started, name, who);
+    auto problem = start_role(started, name, who, actors);
     if (!problem)
       continue;
     std::cerr << "error: node " << self.name << ": role " << name << " does not start: " << text_of(problem) << std::endl;
@@ -212,6 +224,7 @@ std::optional<int> process::start(const node_description& self, const std::files
   options.roles = started.roles;
   options.connects = connects;
   options.token = started.environment->token();
+  options.keys = credentials_->keys();
   options.known = started.environment->known;
   options.files = &started.environment->files();
   options.refused = started.refused = std::make_shared<turned_away>(config_);
@@ -227,10 +240,11 @@ std::optional<int> process::start(const node_description& self, const std::files
 }
 
 /// Goes on when it answers: half a node is worse than none.
-caf::error process::start_role(running& of, const std::string& name, const identity& who) {
+caf::error process::start_role(running& of, const std::string& name, const identity& who, const remote_actors& actors) {
   caf::expected<caf::actor> spawned{caf::sec::runtime_error};
   try {
-    spawned = known_.role(name)->spawn({who, config_->options_of(name), of.environment, of.environment->has_stored(name)});
+    spawned =
+      known_.role(name)->spawn({who, config_->options_of(name), of.environment, of.environment->has_stored(name), actors});
   } catch (...) {
     return caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
   }
@@ -258,15 +272,12 @@ std::optional<int> process::publish() {
     auto& where = each.self->address;
     if (where.port == 0) // Of a cluster without a file.
       continue;
-    if (!is_loopback(where.host) && config_->secret.empty())
-      each.environment->log().warn("the cluster file names no secret-file: whoever knows the cluster's name can connect to {}",
-                                   to_string(where));
-    auto let_in = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(each.actor)](int socket) {
-      remote_link::accept(system_, socket, actor);
+    auto let_in = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(each.actor)](peer_connection with) {
+      remote_link::accept(system_, std::move(with), actor);
     };
-    each.door =
-      std::make_unique<door>(door::options{key_of(*config_), each.self->name, each.refused, each.environment->shared_log(),
-                                           std::move(let_in), door::room(most_open_files() / nodes_.size())});
+    each.door = std::make_unique<door>(door::options{credentials_->keys(), each.self->name, to_string(system_.node()),
+                                                     each.refused, each.environment->shared_log(), std::move(let_in),
+                                                     door::room(most_open_files() / nodes_.size())});
     auto problem = each.door->open(door_of(*each.self));
     if (problem.empty())
       continue;

@@ -1,6 +1,7 @@
 // A process: the nodes in it, and what lies around their roles.
 #pragma once
 
+#include "synod/actors/node/credentials.hpp"
 #include "synod/actors/node/door.hpp"
 #include "synod/actors/node/node.hpp"
 #include "synod/actors/node/system_config.hpp"
@@ -56,7 +57,7 @@ private:
     std::unique_ptr<synod::door> door{}; // null: other nodes are all in this process
   };
 
-  caf::error start_role(running& of, const std::string& name, const identity& who);
+  caf::error start_role(running& of, const std::string& name, const identity& who, const remote_actors& actors);
   void end_gateways();
   static std::optional<int> meet(running& one, const running& other);
   uint64_t random();
@@ -67,7 +68,8 @@ private:
   std::random_device device_;
   std::mutex random_mutex_;
   std::mt19937_64 random_;
-  system_config system_config_;
+  std::optional<credentials> credentials_; // loaded when the first node starts
+  system_config system_config_{known_};
   caf::actor_system system_{system_config_};
   std::vector<running> nodes_;
 };

@@ -37,6 +37,20 @@ uv_buf_t buffer_of(char* bytes, size_t size) {
   return buffer;
 }
 
+/// `which`: uv_tcp_getpeername or uv_tcp_getsockname.
+std::string socket_address(const uv_tcp_t& socket, int (*which)(const uv_tcp_t*, sockaddr*, int*)) {
+  sockaddr_storage address{};
+  int size = sizeof address;
+  which(&socket, reinterpret_cast<sockaddr*>(&address), &size);
+  return to_string(endpoint_of(address));
+}
+
+/// Sends as much as the socket accepts at once.
+void write_before_close(uv_tcp_t& socket, char* bytes, size_t size) {
+  auto buffer = buffer_of(bytes, size);
+  uv_try_write(reinterpret_cast<uv_stream_t*>(&socket), &buffer, 1);
+}
+
 } // namespace
 
 socket_server::~socket_server() {
@@ -152,15 +166,11 @@ void socket_server::accept(int descriptor) {
   }
   uv_tcp_nodelay(&x->socket, 1);
   uv_tcp_keepalive(&x->socket, 1, keepalive_seconds);
-  sockaddr_storage remote{}, local{};
-  int size = sizeof remote;
-  uv_tcp_getpeername(&x->socket, reinterpret_cast<sockaddr*>(&remote), &size);
-  size = sizeof local;
-  uv_tcp_getsockname(&x->socket, reinterpret_cast<sockaddr*>(&local), &size);
+  auto remote = socket_address(x->socket, uv_tcp_getpeername), local = socket_address(x->socket, uv_tcp_getsockname);
   std::string refusal;
-  if (!events_ || !events_->on_connect(x->id, to_string(endpoint_of(remote)), to_string(endpoint_of(local)), refusal)) {
-    uv_buf_t bytes = uv_buf_init(refusal.data(), static_cast<unsigned>(refusal.size()));
-    uv_try_write(reinterpret_cast<uv_stream_t*>(&x->socket), &bytes, 1); // Best effort: it is turned away.
+  if (!events_ || !events_->on_connect(x->id, std::move(remote), std::move(local), refusal)) {
+    if (!uses_tls_)
+      write_before_close(x->socket, refusal.data(), refusal.size());
     return discard(*x);
   }
   accepted_.emplace(x->id, x);
@@ -202,13 +212,41 @@ uv_buf_t socket_server::room(accepted_socket& x) {
 void socket_server::on_read(accepted_socket& x, ssize_t size, const uv_buf_t& room) {
   if (size > 0) {
     turn_left_ -= static_cast<size_t>(size);
-    if (events_)
+    if (uses_tls_)
+      decrypt(x, {room.base, static_cast<size_t>(size)});
+    else if (events_)
       events_->on_bytes(x.id, {room.base, static_cast<size_t>(size)});
   } else if (size == UV_EOF) {
     end(x);
   } else if (size < 0 && size != UV_ENOBUFS) { // That: there was no room in this turn.
     close(x.id);
   }
+}
+
+void socket_server::decrypt(accepted_socket& x, std::string_view bytes) {
+  if (!x.tls)
+    x.tls = std::make_unique<tls_stream>(tls_(), tls_side::accepts);
+  if (!x.tls->is_established())
+    turn_left_ -= std::min(turn_left_, handshake_cost_bytes);
+  x.tls->receive(bytes);
+  std::optional<size_t> size;
+  while (!x.closing && (size = x.tls->read(buffer_.data(), buffer_.size())) > 0u)
+    events_->on_bytes(x.id, {buffer_.data(), *size});
+  if (x.closing)
+    return;
+  if (!x.tls->failure().empty()) {
+    auto text = fmt::format("gateway: TLS with a client has failed: {}; client={}", x.tls->failure(),
+                            socket_address(x.socket, uv_tcp_getpeername));
+    if (auto line = tls_failures_.line(std::move(text), std::chrono::steady_clock::now()))
+      log_->warn("{}", *line);
+    return close(x.id);
+  }
+  // The gateway limits only its own replies. A client could make TLS produce alerts without end, and never read them.
+  if (x.unsent > 0 && x.tls->is_established() && !x.tls->output().empty())
+    return close(x.id);
+  write_encrypted(x);
+  if (!size && !x.closing)
+    end(x);
 }
 
 /// The client has closed its side, or all of it: its gateway has to say which.
@@ -236,6 +274,19 @@ void socket_server::send(uint64_t id, std::string& bytes) {
   if (found == accepted_.end() || bytes.empty())
     return bytes.clear();
   auto& x = *found->second;
+  if (!uses_tls_)
+    return write(x, bytes);
+  auto plain = std::exchange(bytes, {});
+  x.tls&& x.tls->write(plain) ? write_encrypted(x) : close(id);
+}
+
+void socket_server::write_encrypted(accepted_socket& x) {
+  auto encrypted = std::exchange(x.tls->output(), {});
+  if (std::string bytes{encrypted.begin(), encrypted.end()}; !bytes.empty())
+    write(x, bytes);
+}
+
+void socket_server::write(accepted_socket& x, std::string& bytes) {
   auto* stream = reinterpret_cast<uv_stream_t*>(&x.socket);
   size_t taken = 0;
   if (x.unsent == 0) {
@@ -243,7 +294,7 @@ void socket_server::send(uint64_t id, std::string& bytes) {
     auto result = uv_try_write(stream, &now, 1);
     if (result < 0 && result != UV_EAGAIN) {
       bytes.clear();
-      return close(id);
+      return close(x.id);
     }
     taken = result > 0 ? static_cast<size_t>(result) : 0;
   }
@@ -284,6 +335,10 @@ void socket_server::close(uint64_t id) {
   auto* x = found->second;
   accepted_.erase(found);
   x->closing = true;
+  if (x->tls) {
+    x->tls->close();
+    write_before_close(x->socket, x->tls->output().data(), x->tls->output().size());
+  }
   discard(*x);
   if (!accepts_ && loop_ && !stopping_)
     accept_all();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/loop_scheduler.hpp"
+#include "synod/actors/node/transport/tls_stream.hpp"
 #include "synod/actors/role/seldom_told.hpp"
 #include "synod/actors/role/sockets.hpp"
 
@@ -26,15 +27,21 @@ namespace synod {
 ///
 /// Bounds: a turn reads `turn_bytes`, at most `read_bytes` of each client, and accepts `turn_clients`; it leaves the rest to the
 /// next one, in which those that have found no room come first. So clients keep nobody waiting for long, nor each other.
+/// A step of a TLS handshake counts as `handshake_cost_bytes`, because its signature may take a millisecond.
 class socket_server : public sockets, public loop_resident, public std::enable_shared_from_this<socket_server> {
 public:
   static constexpr size_t turn_bytes = 256u << 10;
   static constexpr size_t read_bytes = 64u << 10;
   static constexpr int turn_clients = 64;
+  static constexpr size_t handshake_cost_bytes = 32u << 10;
 
-  /// Of a system with a loop, if it is to serve.
-  static std::shared_ptr<socket_server> make(caf::actor_system& system, std::shared_ptr<spdlog::logger> log) {
-    return std::shared_ptr<socket_server>{new socket_server{system, std::move(log)}};
+  /// Returns the TLS context for a new client, or null for plain text.
+  using tls_source = std::function<tls_context()>;
+
+  /// `system` must have a `loop_scheduler`.
+  static std::shared_ptr<socket_server> make(caf::actor_system& system, std::shared_ptr<spdlog::logger> log,
+                                             tls_source tls = {}) {
+    return std::shared_ptr<socket_server>{new socket_server{system, std::move(log), std::move(tls)}};
   }
   ~socket_server() override;
 
@@ -60,12 +67,13 @@ private:
     bool ended = false; // nothing more comes
     bool closing = false;
     size_t unsent = 0;
-    uint64_t read_in = 0; // the last turn in which it was
-    bool waits = false;   // it has found no room since
+    uint64_t read_in = 0;              // the last turn in which it was
+    bool waits = false;                // it has found no room since
+    std::unique_ptr<tls_stream> tls{}; // null: plain text, or no byte has arrived
   };
 
-  socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log)
-    : system_{system}, log_{std::move(log)}, buffer_(read_bytes) {}
+  socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls)
+    : system_{system}, log_{std::move(log)}, tls_{std::move(tls)}, uses_tls_{tls_ && tls_()}, buffer_(read_bytes) {}
   void begin();
   void on_polled() override;
   void on_turn_end() override;
@@ -79,10 +87,16 @@ private:
   void start_reading(accepted_socket& x);
   uv_buf_t room(accepted_socket& x);
   void on_read(accepted_socket& x, ssize_t size, const uv_buf_t& room);
+  void decrypt(accepted_socket& x, std::string_view bytes);
+  void write_encrypted(accepted_socket& x);
+  void write(accepted_socket& x, std::string& bytes);
   void end(accepted_socket& x);
 
   caf::actor_system& system_;
   std::shared_ptr<spdlog::logger> log_;
+  tls_source tls_;
+  bool uses_tls_;
+  seldom_told tls_failures_;
   loop_scheduler* loop_ = nullptr; // when it serves
   uv_poll_t listener_;
   uv_timer_t pause_;      // before it accepts again

@@ -3,11 +3,10 @@
 
 #include "synod/actors/node/loop_scheduler.hpp"
 #include "synod/actors/node/transport/link_middleman.hpp"
+#include "synod/actors/role/registry.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <caf/all.hpp>
-
-#include <vector>
 
 namespace synod {
 
@@ -17,11 +16,10 @@ class system_config : public caf::actor_system_config {
 public:
   static constexpr size_t messages_per_turn = 256;
 
-  system_config() {
+  explicit system_config(const registry& known = {}) {
     load<loop_scheduler>();
     load<link_middleman>();
-    know_messages(*this);
-    add_message_type<std::vector<caf::strong_actor_ptr>>("std::vector<caf::strong_actor_ptr>");
+    known.add_messages_to(*this);
     set("scheduler.max-throughput", messages_per_turn);
     set("middleman.workers", size_t{0});                   // Messages are read in the loop.
     set("middleman.heartbeat-interval", caf::timespan{0}); // link_socket.hpp

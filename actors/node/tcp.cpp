@@ -143,6 +143,10 @@ void drop_unsent(int socket) {
   ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &none, sizeof none);
 }
 
+void limit_unsent(int socket, int bytes) {
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
 int connect_to(const endpoint& where, std::chrono::milliseconds limit) {
   auto all = addresses_of(where, 0).first;
   for (auto* each = all.get(); each; each = each->ai_next) {

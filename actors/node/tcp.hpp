@@ -50,6 +50,9 @@ acknowledged acknowledged_on(int socket);
 /// When it is closed the kernel drops what has not arrived yet, and goes on with nothing.
 void drop_unsent(int socket);
 
+/// Makes the socket refuse further bytes while the kernel holds `bytes` that it has not started to send.
+void limit_unsent(int socket, int bytes);
+
 /// A connected socket, or -1; waits for each of the host's addresses no longer than `limit`.
 int connect_to(const endpoint& where, std::chrono::milliseconds limit);
 

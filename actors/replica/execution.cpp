@@ -37,6 +37,9 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   auto& [machine, sessions, log_time, slot_out, members, window, commands_failed] = state_;
   upheld(decided->getSlot() == slot_out, "R2", "slot {} is to be performed, and slot_out is {}", decided->getSlot(), slot_out);
   auto batch = decided->getValue();
+  upheld(batch.getRules() <= rules_versions.newest, "rules",
+         "slot {} needs version {} of the rules, and this program supports up to {}; upgrade this node", slot_out,
+         batch.getRules(), rules_versions.newest);
   log_time = std::max(log_time, batch.getTime());
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);

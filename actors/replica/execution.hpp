@@ -75,6 +75,9 @@ public:
   /// versions of.
   unsigned answer(schema::Query::Reader asked, unsigned first, reply_sink<query_format>& sink);
 
+  /// Returns the version of the rules of the last batch, or 0 if none was performed since the start.
+  uint16_t rules() const { return rules_; }
+
   /// Goes on from another state, of a snapshot; gives back the one that it had.
   replicated_state install(replicated_state later) { return std::exchange(state_, std::move(later)); }
 

@@ -89,7 +89,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
   pvalue->setProposer(present.self);
   auto value = pvalue->initValue();
   value.setTime(present.time);
-  value.setRules(present_rules);
+  value.setRules(present.rules);
   auto list = value.initRequests(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     list.setWithCaveats(i, *batch[i]);

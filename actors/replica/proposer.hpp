@@ -42,7 +42,8 @@ public:
     const execution& performed;
     int64_t time; ///< for the batch to carry
     time_point now;
-    node_id self = 0; ///< the proposing replica's
+    node_id self = 0;                       ///< the proposing replica's
+    uint16_t rules = rules_versions.oldest; ///< for the batch to carry
   };
 
   /// `requests`: what is proposed; it outlives the proposer.

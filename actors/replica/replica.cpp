@@ -88,6 +88,8 @@ void replica::on_exit() {
 }
 
 void replica::on_peer(const peer& x) {
+  if (x.role == "replica")
+    x.handle ? rules_.on_connected(x.node, x.rules) : rules_.on_disconnected(x.node);
   if (x.role == "leader") {
     leaders_.renew(x);
     told_slot_out_ = 0; // This one was not told.
@@ -135,8 +137,9 @@ void replica::propose() {
   if (!log_time)
     return; // The leader will tell.
   auto deadline = execution_->state().machine->next_deadline();
-  const proposer::situation present{*active_,     catch_up_.decided_below(), decisions_.all(), *execution_, *log_time, now,
-                                    options_.node};
+  auto rules = rules_.choose(execution_->members().latest().replicas(), execution_->rules());
+  const proposer::situation present{
+    *active_, catch_up_.decided_below(), decisions_.all(), *execution_, *log_time, now, options_.node, rules};
   while (true) {
     auto time_is_due = deadline && *deadline <= *log_time && proposer_.in_flight() == 0;
     auto pvalue = proposer_.propose(present, time_is_due);

@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/catch_up.hpp"
 #include "synod/actors/replica/clients.hpp"
+#include "synod/actors/replica/common_rules.hpp"
 #include "synod/actors/replica/decisions.hpp"
 #include "synod/actors/replica/execution.hpp"
 #include "synod/actors/replica/followers.hpp"
@@ -178,6 +179,7 @@ private:
   std::unique_ptr<execution> execution_;
   request_table requests_;
   proposer proposer_;
+  common_rules rules_;
   decisions decisions_;
   peers<leader_actor> leaders_;
 

@@ -4,6 +4,7 @@
 #include "synod/actors/role/options.hpp"
 #include "synod/messages/configuration.hpp"
 
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
@@ -39,14 +40,24 @@ struct node_description {
 /// The id of a node whose cluster file gives it none: made of its name, so that it does not depend on the other nodes.
 node_id id_of_name(const std::string& name);
 
+/// The PEM files of the table `[resp-tls]`.
+struct tls_files {
+  std::filesystem::path certificate;
+  std::filesystem::path key;
+  std::filesystem::path client_authorities; ///< empty: clients need no certificate
+};
+
 /// A cluster file that was found to be sound (node/cluster_file.hpp reads it). Names and ids are unique; the order of nodes
 /// means nothing.
 struct cluster {
   std::string name;
   std::vector<node_description> nodes;
   std::string state_machine = "key-value";
-  bool allow_plain_traffic = false;
-  std::string secret; ///< what whoever connects to a node must know; empty: the file names none
+  bool allow_plain_traffic = false;  ///< clients on other hosts may connect without TLS or without a password
+  std::filesystem::path secret_file; ///< empty: all nodes have loopback addresses
+  std::vector<std::string> secrets;  ///< the content of `secret_file` when the cluster file was read
+  std::filesystem::path users_file;  ///< empty: clients need no password
+  std::optional<tls_files> resp_tls; ///< `nullopt`: clients use plain text
 
   /// What the cluster was restored from, in words (synod-ctl restore); empty: it began with nothing.
   std::string origin;

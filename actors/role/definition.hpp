@@ -4,6 +4,7 @@
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/options.hpp"
 #include "synod/actors/role/progress.hpp"
+#include "synod/actors/role/remote_actors.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/paxos.capnp.h"
 
@@ -30,6 +31,7 @@ struct role_context {
   environment_ptr environment;
   /// It has stored something in this data directory, at an earlier start: that must be there, or the start is to fail.
   bool has_stored = false;
+  remote_actors actors{}; ///< looks up and spawns actors on any node
 };
 
 /// What a look at a part of a data directory has found.

@@ -21,6 +21,8 @@ class logger;
 
 namespace synod {
 
+class user_table;
+
 /// Clocks, randomness, files, sockets: what the roles of one start of one node get from the world around them. A
 /// process has real ones, the simulator its own, so that both run the same roles. Lives as long as a role holds it.
 ///
@@ -49,6 +51,9 @@ public:
 
   /// A listening socket for clients, or why it cannot be.
   virtual caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) = 0;
+
+  /// Returns the users that may log in, or null if clients need no password. Returns another table after each change.
+  virtual std::shared_ptr<const user_table> users() const { return nullptr; }
 
   /// A new one, of the kind that the cluster file names.
   virtual std::unique_ptr<state_machine> make_state_machine() = 0;

@@ -2,17 +2,51 @@
 #pragma once
 
 #include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/robust.hpp"
+#include "synod/messages/roles.hpp"
 
+#include <functional>
 #include <map>
 #include <string>
+#include <type_traits>
+#include <vector>
 
 namespace synod {
 
 /// Roles and state machines by name; the built-in ones (actors/node/built_in.hpp) are registered like any other.
 class registry {
 public:
+  /// Spawns an actor. Returns null if the arguments have the wrong types.
+  using actor_factory = std::function<caf::strong_actor_ptr(const environment_ptr&, caf::message arguments)>;
+
   void add(role_definition role) { roles_[role.name] = std::move(role); }
   void add(state_machine_definition machine) { machines_[machine.name] = std::move(machine); }
+
+  /// Lets the types of a `CAF_BEGIN_TYPE_ID_BLOCK` travel between hosts. The block's ids must start at
+  /// `caf::id_block::synod::end` or later. Each type needs an `inspect` function, and must be registered on every node that sends
+  /// or receives it.
+  template <class IdBlock>
+  void add_messages() {
+    message_types_.push_back([](caf::actor_system_config& config) { config.add_message_types<IdBlock>(); });
+  }
+
+  /// Lets roles on any node spawn the actor class `Actor` here as `name` (`remote_actors::spawn`). Its constructor takes
+  /// `caf::actor_config&`, optionally an `environment_ptr`, and then `Arguments`.
+  template <class Actor, class... Arguments>
+  void add_actor_type(const std::string& name) {
+    actor_types_[name] = [](const environment_ptr& environment, caf::message arguments) {
+      if (!arguments.match_elements<std::decay_t<Arguments>...>())
+        return caf::strong_actor_ptr{};
+      return spawn_from<Actor, std::decay_t<Arguments>...>(environment, arguments, std::index_sequence_for<Arguments...>{});
+    };
+  }
+
+  /// Registers Synod's message types and those of `add_messages`, before an actor system is created.
+  void add_messages_to(caf::actor_system_config& config) const {
+    know_messages(config);
+    for (auto& each : message_types_)
+      each(config);
+  }
 
   /// Lets cluster files name roles, state machines and their options that are not known here: for tools that only look
   /// at a cluster. Such options are not checked.
@@ -24,10 +58,24 @@ public:
 
   const role_definition* role(const std::string& name) const { return find(roles_, name); }
   const state_machine_definition* machine(const std::string& name) const { return find(machines_, name); }
+  const actor_factory* actor_type(const std::string& name) const { return find(actor_types_, name); }
   const std::map<std::string, role_definition>& roles() const { return roles_; }
   const std::map<std::string, state_machine_definition>& machines() const { return machines_; }
 
 private:
+  template <class Actor, class... Ts, size_t... Is>
+  static caf::strong_actor_ptr spawn_from(const environment_ptr& environment, const caf::message& xs,
+                                          std::index_sequence<Is...>) {
+    auto spawn = [&](auto&... first) {
+      auto actor = environment->system().spawn<hosted_actor<Actor>>(environment, first..., xs.get_as<Ts>(Is)...);
+      return caf::actor_cast<caf::strong_actor_ptr>(actor);
+    };
+    if constexpr (std::is_constructible_v<Actor, caf::actor_config&, environment_ptr, Ts...>)
+      return spawn(environment);
+    else
+      return spawn();
+  }
+
   template <class T>
   static const T* find(const std::map<std::string, T>& map, const std::string& name) {
     auto found = map.find(name);
@@ -36,6 +84,8 @@ private:
 
   std::map<std::string, role_definition> roles_;
   std::map<std::string, state_machine_definition> machines_;
+  std::map<std::string, actor_factory> actor_types_;
+  std::vector<void (*)(caf::actor_system_config&)> message_types_;
   bool accepts_unknown_ = false;
 };
 

@@ -1,7 +1,12 @@
 #include "synod/actors/role/robust.hpp"
 
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/message_types.hpp"
 
+#include <spdlog/spdlog.h>
+
+#include <mutex>
+#include <set>
 #include <utility>
 
 namespace synod {
@@ -37,6 +42,24 @@ void robust(caf::scheduled_actor& self, std::function<void(const std::string& wh
       by->quit(x.reason);
   });
   end_by_exception(self, std::move(fatal));
+}
+
+actor_host::actor_host(caf::scheduled_actor& self, environment_ptr environment) : host_environment_{std::move(environment)} {
+  self.set_exception_handler(
+    [](caf::scheduled_actor*, std::exception_ptr& thrown) { return caf::make_error(caf::sec::runtime_error, text_of(thrown)); });
+}
+
+void actor_host::check_types(caf::mailbox_element& incoming) const {
+  auto* sender = incoming.sender ? dynamic_cast<actor_host*>(incoming.sender->get()) : nullptr;
+  if (!sender || sender->host_environment_ == host_environment_)
+    return;
+  auto problem = check_sendable(host_environment_->system(), incoming.copy_content_to_message());
+  if (!problem)
+    return;
+  static std::mutex mutex;
+  static std::set<std::string> reported;
+  if (std::lock_guard guard{mutex}; reported.insert(text_of(problem)).second)
+    host_environment_->log().error("a message would be lost between hosts: {}", text_of(problem));
 }
 
 } // namespace synod

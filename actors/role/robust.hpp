@@ -24,21 +24,45 @@ void robust_part(caf::scheduled_actor& self, environment_ptr environment);
 /// The same for what is no role: `fatal` ends the process.
 void robust(caf::scheduled_actor& self, std::function<void(const std::string& why)> fatal);
 
-/// A role that is robust, whatever its author thought of.
-template <class Role>
-class robust_role : public Role {
+/// The part of `hosted_actor` that does not depend on the actor's class.
+class actor_host {
+protected:
+  /// An exception from a handler of `self` stops that actor, and its monitors receive the text.
+  actor_host(caf::scheduled_actor& self, environment_ptr environment);
+  ~actor_host() = default;
+
+  /// Logs an error, once for each type, if the message comes from another node of this process and could not travel between
+  /// hosts.
+  void check_types(caf::mailbox_element& incoming) const;
+
+  environment_ptr host_environment_;
+};
+
+/// A user's actor on a node. In synod-dev it reports unregistered message types, which would be lost between real hosts.
+template <class Actor>
+class hosted_actor : public Actor, public actor_host {
 public:
   template <class... Ts>
-  robust_role(caf::actor_config& config, environment_ptr environment, Ts&&... xs)
-    : Role{config, std::forward<Ts>(xs)...}, environment_{std::move(environment)} {}
+  hosted_actor(caf::actor_config& config, environment_ptr environment, Ts&&... xs)
+    : Actor{config, std::forward<Ts>(xs)...}, actor_host{*this, std::move(environment)} {}
+
+  using Actor::enqueue;
+  void enqueue(caf::mailbox_element_ptr incoming, caf::execution_unit* unit) override {
+    actor_host::check_types(*incoming);
+    Actor::enqueue(std::move(incoming), unit);
+  }
+};
+
+/// A user's role, to which `robust` is applied.
+template <class Role>
+class robust_role : public hosted_actor<Role> {
+public:
+  using hosted_actor<Role>::hosted_actor;
 
   typename Role::behavior_type make_behavior() override {
-    robust(*this, environment_); // First: handlers of its own go before.
+    robust(*this, this->host_environment_); // First, so that the role can replace these handlers.
     return Role::make_behavior();
   }
-
-private:
-  environment_ptr environment_;
 };
 
 /// Spawns a user's role, as `role_definition::spawn` does: `Role` is a typed actor class, its constructor takes

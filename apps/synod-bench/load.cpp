@@ -59,7 +59,7 @@ load::load(const options& x, progress tell, transport through)
 load::maker load::to_targets() {
   return [this](connection::owner& of, uv_loop_t& loop, uint32_t number) {
     auto which = number % addresses_.size();
-    return std::make_unique<resp_connection>(of, loop, buffer_, options_.targets[which].name(), addresses_[which]);
+    return std::make_unique<resp_connection>(of, loop, buffer_, options_, options_.targets[which], addresses_[which]);
   };
 }
 

@@ -5,7 +5,9 @@
 #include "report.hpp"
 
 #include "synod/actors/node/command_line.hpp"
+#include "synod/actors/node/config_files.hpp"
 #include "synod/actors/node/terminal_progress.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -71,6 +73,40 @@ bool parse_distribution(const std::string& text, options& into) {
   char* end = nullptr;
   into.skew = std::strtod(text.c_str() + name.size(), &end);
   return *end == '\0' && into.skew > 0 && into.skew < 1;
+}
+
+struct credential_files {
+  bool tls = false;
+  std::string password, authorities, certificate, key;
+};
+
+void add_credential_options(CLI::App& app, options& asked, credential_files& files) {
+  app.add_option("--user", asked.user, "Logs in as this user, if there is a password")->capture_default_str();
+  app.add_option("--password-file", files.password, "Its first line is the password (default: the variable SYNOD_PASSWORD)");
+  auto* tls =
+    app.add_flag("--tls", files.tls, "Connects with TLS and verifies the server's certificate")->excludes("--in-process");
+  app.add_option("--tls-authorities", files.authorities, "PEM file with the trusted authorities (default: the system's)")
+    ->needs(tls);
+  auto* certificate = app.add_option("--tls-certificate", files.certificate, "PEM file with a client certificate")->needs(tls);
+  certificate->needs(app.add_option("--tls-key", files.key, "PEM file with the key of that certificate")->needs(certificate));
+}
+
+caf::error load_credentials(const credential_files& files, options& into) {
+  if (!files.password.empty()) {
+    auto text = synod::read_config_file(files.password);
+    if (!text)
+      return text.error();
+    into.password = text->substr(0, text->find_first_of("\r\n"));
+  } else if (auto* variable = std::getenv("SYNOD_PASSWORD")) {
+    into.password = variable;
+  }
+  if (!files.tls)
+    return {};
+  auto context = synod::load_certificates(synod::tls_side::connects, files.certificate, files.key, files.authorities);
+  if (!context)
+    return context.error();
+  into.tls = *context;
+  return {};
 }
 
 /// Each connection takes a descriptor.
@@ -228,11 +264,15 @@ int main(int argc, char** argv) {
   app.add_option("--seed", asked.seed, "Of the commands: the same one, the same commands")->capture_default_str();
   app.add_option("--histogram", histogram, "Writes FILE.writes.hgrm and FILE.reads.hgrm, for HdrHistogram's plotters")
     ->type_name("FILE");
+  credential_files credentials;
+  add_credential_options(app, asked, credentials);
   app.add_flag("--json", json, "Prints the results for machines");
   app.add_flag("--quiet", quiet, "Shows no progress");
   app.set_version_flag("--version", std::string{SYNOD_VERSION});
   if (auto ended = synod::parse_command_line(app, argc, argv))
     return *ended;
+  if (auto problem = load_credentials(credentials, asked))
+    return synod::bad_arguments(synod::text_of(problem));
   if (!in_process.empty() && !targets.empty())
     return synod::bad_arguments("--in-process has no --target");
   if (in_process.empty() && (asked.staged || !asked.data_directory.empty() || app.count("--nodes") > 0))

@@ -1,6 +1,8 @@
 // What synod-bench is to do.
 #pragma once
 
+#include "synod/actors/node/transport/tls_stream.hpp"
+
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -17,6 +19,9 @@ struct options {
   };
 
   std::vector<endpoint> targets; ///< connections are spread evenly over them
+  tls_context tls;               ///< null: plain text
+  std::string user = "default";
+  std::string password; ///< empty: connections do not log in
   /// In place of targets: a cluster in this process, which is asked through its clients, or through its gateway.
   enum class own { none, client, gateway };
   own through = own::none;

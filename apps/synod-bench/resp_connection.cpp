@@ -46,15 +46,16 @@ void append_text(std::string& out, std::string_view text) {
 
 } // namespace
 
-resp_connection::resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, std::string name,
-                                 const sockaddr_storage& to)
-  : owner_{of}, loop_{loop}, buffer_{buffer}, name_{std::move(name)}, to_{to} {}
+resp_connection::resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& asked,
+                                 const options::endpoint& target, const sockaddr_storage& to)
+  : owner_{of}, loop_{loop}, buffer_{buffer}, asked_{asked}, target_{target}, name_{target.name()}, to_{to} {}
 
 resp_connection::~resp_connection() {
   redisReaderFree(reader_);
 }
 
 void resp_connection::connect() {
+  tls_.reset();
   uv_tcp_init(&loop_, &socket_);
   socket_.data = connecting_.data = write_.data = this;
   uv_tcp_nodelay(&socket_, 1);
@@ -70,7 +71,6 @@ void resp_connection::on_connected(int status) {
     return;
   if (status != 0)
     return lose(uv_strerror(status));
-  connected_ = true;
   redisReaderFree(reader_);
   reader_ = redisReaderCreateWithFunctions(&reply_functions);
   reader_->privdata = &error_;
@@ -84,9 +84,40 @@ void resp_connection::on_connected(int status) {
       auto* self = static_cast<resp_connection*>(stream->data);
       if (size < 0)
         self->lose(size == UV_EOF ? "closed by the server" : uv_strerror(static_cast<int>(size)));
+      else if (self->tls_)
+        self->decrypt({buffer->base, static_cast<size_t>(size)});
       else
         self->on_bytes(buffer->base, static_cast<size_t>(size));
     });
+  if (!asked_.tls)
+    return log_in();
+  tls_.emplace(asked_.tls, tls_side::connects).expect_host(target_.host);
+  decrypt({}); // Starts the handshake.
+}
+
+void resp_connection::decrypt(std::string_view bytes) {
+  tls_->receive(bytes);
+  if (!tls_->is_established() && tls_->shake_hands())
+    log_in();
+  for (std::optional<size_t> size; !uv_is_closing(handle()) && (size = tls_->read(buffer_.data(), buffer_.size())) > 0u;)
+    on_bytes(buffer_.data(), *size);
+  if (!tls_->failure().empty())
+    return owner_.fail(name_ + ": TLS has failed: " + tls_->failure());
+  flush();
+}
+
+void resp_connection::log_in() {
+  logs_in_ = !asked_.password.empty();
+  if (!logs_in_)
+    return become_ready();
+  next_out_ += "*3\r\n$4\r\nAUTH\r\n";
+  append_text(next_out_, asked_.user);
+  append_text(next_out_, asked_.password);
+  flush();
+}
+
+void resp_connection::become_ready() {
+  connected_ = true;
   owner_.on_connected(*this);
 }
 
@@ -99,7 +130,14 @@ void resp_connection::append(const command& x, clock::time_point due) {
 }
 
 void resp_connection::flush() {
-  if (next_out_.empty() || writing_ || !connected_)
+  if (writing_ || !socket_.loop || uv_is_closing(handle()))
+    return;
+  if (tls_) { // All of `next_out_` leaves it below, so nothing is encrypted twice.
+    tls_->write(next_out_);
+    next_out_.assign(tls_->output().begin(), tls_->output().end());
+    tls_->output().clear();
+  }
+  if (next_out_.empty())
     return;
   auto buffer = uv_buf_init(next_out_.data(), static_cast<unsigned>(next_out_.size()));
   auto taken = uv_try_write(stream(), &buffer, 1);
@@ -123,19 +161,22 @@ void resp_connection::flush() {
 void resp_connection::on_bytes(const char* bytes, size_t size) {
   redisReaderFeed(reader_, bytes, size);
   void* reply = nullptr;
-  while (connected_) { // What an answer leads to may lose the connection.
+  while (connected_ || logs_in_) { // What an answer leads to may lose the connection.
     error_.reset();
     if (redisReaderGetReply(reader_, &reply) != REDIS_OK)
       return owner_.fail(name_ + ": not the Redis protocol: " + reader_->errstr);
     if (!reply)
       break;
+    if (std::exchange(logs_in_, false) && !error_)
+      return become_ready();
     if (under_way_.empty())
       return owner_.fail(name_ + ": " + error_.value_or("a reply that nothing asked for"));
     auto [read, due] = under_way_.front();
     under_way_.pop_front();
     owner_.on_answered(read, due, error_);
   }
-  owner_.on_free(*this);
+  if (connected_)
+    owner_.on_free(*this);
 }
 
 /// Closes, and connects again after a pause.
@@ -143,6 +184,7 @@ void resp_connection::lose(const std::string& why) {
   if (closed_ || uv_is_closing(handle()))
     return;
   auto is_lost = std::exchange(connected_, false);
+  logs_in_ = false;
   auto lost = std::exchange(under_way_, {});
   next_out_.clear();
   uv_close(handle(), [](uv_handle_t* handle) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connection.hpp"
+#include "options.hpp"
 
 #include <hiredis/read.h>
 #include <sys/socket.h>
@@ -14,8 +15,9 @@ namespace synod::bench {
 /// On a libuv loop. One that is lost is made again after a pause, until it is closed.
 class resp_connection : public connection {
 public:
-  /// `name` is told to the user; `buffer`, which all share, is read into.
-  resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, std::string name, const sockaddr_storage& to);
+  /// All connections read into `buffer`. It must outlive the connection, like `asked` and `target`.
+  resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& asked, const options::endpoint& target,
+                  const sockaddr_storage& to);
   ~resp_connection() override;
   resp_connection(const resp_connection&) = delete;
   resp_connection& operator=(const resp_connection&) = delete;
@@ -32,6 +34,9 @@ private:
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&socket_); }
   uv_handle_t* handle() { return reinterpret_cast<uv_handle_t*>(&socket_); }
   void on_connected(int status);
+  void decrypt(std::string_view bytes);
+  void log_in();
+  void become_ready();
   void on_bytes(const char* bytes, size_t size);
   void lose(const std::string& why);
   void connect_later();
@@ -39,7 +44,10 @@ private:
   owner& owner_;
   uv_loop_t& loop_;
   std::vector<char>& buffer_;
+  const options& asked_;
+  const options::endpoint& target_;
   std::string name_;
+  std::optional<tls_stream> tls_;
   sockaddr_storage to_;
   uv_tcp_t socket_{};
   uv_connect_t connecting_{};
@@ -51,7 +59,8 @@ private:
   std::string next_out_;             // to be sent
   std::string out_;                  // being written
   bool writing_ = false;
-  bool connected_ = false;
+  bool logs_in_ = false;   // the reply to AUTH is pending
+  bool connected_ = false; // and logged in
   bool closed_ = false;
 };
 

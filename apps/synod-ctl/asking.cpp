@@ -35,7 +35,7 @@ public:
       present_.push_back(find(each));
       if (present_.back() < parties_.size())
         continue;
-      parties_.push_back({each, spawn_connector(system_, key_of(file_), {}), {}, {}});
+      parties_.push_back({each, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}), {}, {}});
       asked.emplace_back(parties_.size() - 1, ask(parties_.back()));
     }
     for (auto& [i, connecting] : asked)

@@ -4,6 +4,7 @@
 #include "changes.hpp"
 #include "explain.hpp"
 #include "restore.hpp"
+#include "secrets.hpp"
 #include "status.hpp"
 
 #include "synod/actors/node/built_in.hpp"
@@ -98,7 +99,7 @@ int run(int argc, char** argv) {
   bool json = false;
   uint64_t slot = 0;
   CLI::App app{"Looks at a Synod cluster, and at what its nodes have stored, and changes its members.", "synod-ctl"};
-  app.add_option("--config-file", config_file, "The cluster file (not for verify)");
+  app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)");
   app.add_option("--node", node, "Only this node");
   app.add_flag("--json", json, "Print JSON");
   app.set_version_flag("--version", std::string{SYNOD_VERSION});
@@ -144,11 +145,19 @@ int run(int argc, char** argv) {
     each->add_option("NAME", name, "The node")->required();
   replace->add_option("BY", by, "The node that takes its place")->required();
   move->add_option("ADDRESS", address, "HOST:PORT")->required();
+  auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
+  auto* hash = app.add_subcommand("hash-password", "Prints a random password for a client, and its hash for the users-file");
+  bool own_password = false;
+  hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
-  for (auto* each : {status, explain, verify, backup, restore, add, remove, replace, move, lead})
+  for (auto* each : {status, explain, verify, backup, restore, add, remove, replace, move, lead, secret, hash})
     each->fallthrough(); // Options may stand behind it, too.
   if (auto exit = synod::parse_command_line(app, argc, argv))
     return *exit;
+  if (secret->parsed())
+    return synod::ctl::make_secret(json);
+  if (hash->parsed())
+    return synod::ctl::hash_password(own_password, json);
   std::error_code none;
   if (verify->parsed())
     return std::filesystem::is_regular_file(directory, none) ? synod::ctl::verify_backup(directory, json)

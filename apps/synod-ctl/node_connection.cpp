@@ -11,7 +11,7 @@
 namespace synod::ctl {
 
 node_connection::node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where)
-  : self_{self}, connector_{spawn_connector(self->system(), key_of(file), {})} {
+  : self_{self}, connector_{spawn_connector(self->system(), std::make_shared<cluster_keys>(file), {})} {
   self_->request(connector_, answer_limit, caf::connect_atom::value, where.host, where.port)
     .receive([&](const caf::strong_actor_ptr& found) { node_ = found; },
              [&](const caf::error& why) { problem_ = synod::text_of(why); });

@@ -1,7 +1,7 @@
 # The simulator as a library: its tests run it with roles of their own, and so do users.
 add_library(synod_simulation STATIC client_endpoint.cpp end_checks.cpp history.cpp invariants.cpp invariants_of_roles.cpp linearizability.cpp model.cpp nemesis.cpp
   network.cpp plan.cpp platter.cpp processes.cpp random.cpp reference.cpp resp_client.cpp run.cpp session_client.cpp shrink.cpp simulated_host.cpp simulator.cpp steady_client.cpp tcp.cpp
-  timeline.cpp trace.cpp workload_client.cpp)
+  timeline.cpp trace.cpp wire_copy.cpp workload_client.cpp)
 set_target_properties(synod_simulation PROPERTIES EXPORT_NAME simulation)
 add_library(synod::simulation ALIAS synod_simulation)
 target_include_directories(synod_simulation INTERFACE $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)

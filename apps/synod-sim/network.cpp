@@ -1,5 +1,8 @@
 #include "network.hpp"
 
+#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/message_types.hpp"
+
 #include <algorithm>
 
 namespace synod::simulation {
@@ -8,7 +11,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr size_t nobody = SIZE_MAX;
 constexpr milliseconds shortest_silence{3000}; // until a peer counts as lost (actors/node/transport/link_socket.hpp)
 constexpr milliseconds longest_silence{3700};
 
@@ -36,40 +38,77 @@ uint64_t bytes_of(const caf::message& content) {
   return bytes;
 }
 
+/// Returns the role of `process` that `actor` is, or null.
+const participant::role* role_of(const participant& process, const caf::strong_actor_ptr& actor) {
+  for (auto& each : process.roles())
+    if (caf::actor_cast<caf::actor_control_block*>(each.handle) == actor.get())
+      return &each;
+  return nullptr;
+}
+
+std::string role_name(const participant& process, const caf::strong_actor_ptr& actor) {
+  auto* role = role_of(process, actor);
+  return role ? role->name : "?";
+}
+
 } // namespace
 
-/// One role of another host, as one connection shows it: a link actor. It runs nothing, it carries.
+/// The proxy for an actor at the other end of one connection.
 class stand_in : public caf::monitorable_actor {
 public:
-  stand_in(caf::actor_config& config, network& through, network::connection& connection, int side, size_t role)
-    : caf::monitorable_actor{config},
-      through_{&through},
-      connection_{connection},
-      number_{connection.number},
-      side_{side},
-      role_{role} {}
+  stand_in(caf::actor_config& config, network& through, network::connection& connection, int side, caf::strong_actor_ptr target)
+    : caf::monitorable_actor{config}, through_{through}, connection_{connection}, side_{side}, target_{std::move(target)} {}
+
+  static bool is_one(const caf::strong_actor_ptr& x) {
+    auto* actor = x ? x->get() : nullptr;
+    return actor && typeid(*actor) == typeid(stand_in);
+  }
+  static stand_in& of(const caf::strong_actor_ptr& x) { return *static_cast<stand_in*>(x->get()); }
+
+  /// Returns the real actor, or null after `close`.
+  const caf::strong_actor_ptr& target() const { return target_; }
+  uint32_t process_of_target() const { return connection_.ends[1 - side_]; }
 
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override {
-    if (through_)
-      through_->carry(connection_, number_, side_, role_, std::move(what));
+    if (what->sender && what->mid.is_request())
+      requests_[{what->sender->id(), what->mid.response_id().integer_value()}] = what->sender;
+    if (target_)
+      through_.carry(
+        {&connection_, connection_.number, side_, what->sender, target_, what->mid, what->move_content_to_message()});
+    else
+      refuse_requests();
   }
 
-  /// Nothing gets through any more; whoever monitors it is told.
-  void close() {
-    through_ = nullptr;
-    cleanup(caf::exit_reason::remote_link_unreachable, nullptr);
+  void forget_request(caf::actor_id sender, caf::message_id response) { requests_.erase({sender, response.integer_value()}); }
+
+  /// Fails the pending requests and notifies the monitors.
+  void close(caf::error reason = caf::exit_reason::remote_link_unreachable) {
+    target_ = nullptr;
+    refuse_requests();
+    cleanup(std::move(reason), nullptr);
   }
 
 private:
-  network* through_;
+  void refuse_requests() {
+    for (auto& [request, sender] : std::exchange(requests_, {}))
+      sender->enqueue(nullptr, caf::message_id{request.second}, caf::make_message(caf::error{caf::sec::request_receiver_down}),
+                      nullptr);
+  }
+
+  network& through_;
   network::connection& connection_;
-  uint64_t number_;
   int side_;
-  size_t role_;
+  caf::strong_actor_ptr target_;
+  std::map<std::pair<caf::actor_id, uint64_t>, caf::strong_actor_ptr> requests_; // by sender and response id
 };
 
 network::network(timeline& in, trace& told, uint64_t seed, std::vector<participant*> all, size_t nodes)
-  : timeline_{in}, trace_{told}, random_{seed, "network"}, all_{std::move(all)}, nodes_{nodes} {
+  : timeline_{in},
+    trace_{told},
+    random_{seed, "network"},
+    sampling_{seed, "serialized messages"},
+    all_{std::move(all)},
+    nodes_{nodes} {
   links_.resize(all_.size() * all_.size());
   connections_.reserve(all_.size() * nodes_);
   for (uint32_t i = 0; i < nodes_; ++i)
@@ -84,10 +123,9 @@ network::~network() = default;
 network::connection& network::of(uint32_t a, uint32_t b) {
   if (a > b)
     std::swap(a, b);
-  for (auto& x : connections_)
-    if (x.ends[0] == a && x.ends[1] == b)
-      return x;
-  std::abort(); // Two clients: they do not know of each other.
+  if (a >= nodes_)
+    std::abort();                                                       // Two clients: they do not know of each other.
+  return connections_[a * all_.size() - a * (a + 1) / 2 + (b - a - 1)]; // In the order of the constructor
 }
 
 // -- connections --------------------------------------------------------------
@@ -162,12 +200,57 @@ void network::establish(connection& x) {
 
 /// Makes stand-ins for the roles at the other end.
 void network::show_roles(connection& x, int side) {
+  for (auto& role : all_[x.ends[1 - side]]->roles())
+    stand_in_for(x, side, caf::actor_cast<handle>(role.handle));
+}
+
+/// Returns the stand-in at `side` for an actor at the other end, and creates it if necessary.
+network::handle network::stand_in_for(connection& x, int side, const handle& actor) {
+  for (auto& each : x.seen[side])
+    if (stand_in::of(each).target().get() == actor.get())
+      return each;
   auto& system = timeline_.system();
-  for (size_t role = 0; role < all_[x.ends[1 - side]]->roles().size(); ++role) {
-    caf::actor_config config;
-    x.seen[side].push_back(caf::make_actor<stand_in, caf::strong_actor_ptr>(system.next_actor_id(), system.node(), &system,
-                                                                            config, *this, x, side, role));
+  caf::actor_config config;
+  auto made = caf::make_actor<stand_in, handle>(system.next_actor_id(), system.node(), &system, config, *this, x, side, actor);
+  if (!x.up[side]) {
+    stand_in::of(made).close();
+    return made;
   }
+  x.seen[side].push_back(made);
+  if (!role_of(*all_[x.ends[1 - side]], actor)) // A role only stops with its process.
+    report_exit(x, side, actor, made);
+  return made;
+}
+
+/// Closes `substitute` when `actor` has stopped and its earlier messages have arrived.
+void network::report_exit(connection& x, int side, const handle& actor, const handle& substitute) {
+  actor->get()->attach_functor([this, &x, side, substitute](const caf::error& reason) {
+    if (!stand_in::of(substitute).target() || !x.up[1 - side])
+      return;
+    carry_bytes(x.ends[1 - side], x.ends[side], [this, &x, side, substitute, reason] {
+      if (std::erase(x.seen[side], substitute) > 0)
+        on_strand_of(x.ends[side], [&] { stand_in::of(substitute).close(reason); });
+    });
+  });
+}
+
+/// Translates a handle of the process `holder` into one that the process `viewer` may use.
+network::handle network::as_seen_by(uint32_t viewer, uint32_t holder, handle actor) {
+  if (stand_in::is_one(actor)) {
+    holder = stand_in::of(actor).process_of_target();
+    actor = handle{stand_in::of(actor).target()};
+  }
+  if (!actor)
+    return nullptr;
+  if (viewer == holder)
+    return role_of(*all_[viewer], actor) ? stand_in_for(own_[viewer], 0, actor) : actor;
+  auto& x = of(viewer, holder);
+  return stand_in_for(x, x.ends[0] == viewer ? 0 : 1, actor);
+}
+
+void network::on_strand_of(uint32_t index, const std::function<void()>& something) {
+  auto& process = *all_[index];
+  process.alive() && !process.roles().empty() ? timeline_.as(*process.roles().front().on, something) : something();
 }
 
 /// One end notices that the connection is gone.
@@ -187,13 +270,8 @@ void network::lose_now(connection& x, int side) {
   auto& other = *all_[x.ends[1 - side]];
   if (self.alive())
     trace_.say(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
-  for (auto& each : std::exchange(x.seen[side], {})) {
-    if (self.alive() && !self.roles().empty())
-      timeline_.as(*self.roles().front().on,
-                   [&] { static_cast<stand_in*>(caf::actor_cast<caf::abstract_actor*>(each))->close(); });
-    else
-      static_cast<stand_in*>(caf::actor_cast<caf::abstract_actor*>(each))->close();
-  }
+  for (auto& each : std::exchange(x.seen[side], {}))
+    on_strand_of(x.ends[side], [&] { stand_in::of(each).close(); });
   auto told = std::exchange(x.told[side], {}); // The other's process may be gone, with its roles.
   if (self.alive())
     for (auto& role : told)
@@ -235,52 +313,70 @@ void network::mend(uint32_t from, uint32_t to) {
 
 // -- messages -----------------------------------------------------------------
 
-/// From the role that has the stand-in to the one it stands for: decides what becomes of it on the way.
-void network::carry(connection& x, uint64_t number, int from, size_t role, caf::mailbox_element_ptr what) {
-  auto& sender_process = *all_[x.ends[from]];
-  auto& receiver_process = *all_[x.ends[1 - from]];
-  auto& way = between(x.ends[from], x.ends[1 - from]);
+/// Decides what becomes of a message that a stand-in has received.
+void network::carry(packet x) {
+  auto from = x.way->ends[x.from], to = x.way->ends[1 - x.from];
+  auto& way = between(from, to);
   ++messages_;
-  if (x.number != number || !x.up[from] || !sender_process.alive())
+  if (!x.way->up[x.from] || !all_[from]->alive())
     return;
-  auto sender = nobody;
-  auto& own = sender_process.roles();
-  for (size_t i = 0; i < own.size(); ++i)
-    if (what->sender && what->sender->get() == caf::actor_cast<caf::abstract_actor*>(own[i].handle))
-      sender = i;
-  auto content = what->move_content_to_message();
-  on_send(x.ends[from], content);
-  if (&sender_process == &receiver_process)
-    return pass(x, role, sender, content);
-  auto in_order = needs_order(content);
-  if (!in_order && (way.cuts > 0 ? !way.holds : random_.chance(way.drop_per_million))) {
+  on_send(from, x.content);
+  if (from == to)
+    return arrive(x);
+  auto is_protocol = is_protocol_message(x.content);
+  if (!serialize(x, is_protocol))
+    return;
+  x.in_order = !is_protocol || !x.id.is_async() || needs_order(x.content);
+  if (!x.in_order && (way.cuts > 0 ? !way.holds : random_.chance(way.drop_per_million))) {
     ++lost_;
     if (trace_.on())
-      trace_.say(timeline_.now(), "{} -> {} {}: {} IS LOST", sender_process.name(), receiver_process.name(),
-                 receiver_process.roles().size() > role ? receiver_process.roles()[role].name : "?", describe(content));
+      trace_.say(timeline_.now(), "{} -> {} {}: {} IS LOST", all_[from]->name(), all_[to]->name(),
+                 role_name(*all_[to], x.receiver), describe(x.content));
     return;
   }
   if (way.cuts > 0)
-    way.held.push_back([this, &x, number, from, role, sender, content] { send(x, number, from, role, sender, content); });
+    way.held.push_back([this, held = std::move(x)] { send(held); });
   else
-    send(x, number, from, role, sender, content);
+    send(std::move(x));
 }
 
-/// On its way: when it arrives, and how often.
-void network::send(connection& x, uint64_t number, int from, size_t role, size_t sender, const caf::message& content) {
-  auto& way = between(x.ends[from], x.ends[1 - from]);
-  auto in_order = needs_order(content);
+/// Checks the types of the message, and serializes it if it is chosen for that. Returns false if it cannot travel.
+bool network::serialize(packet& x, bool is_protocol) {
+  auto chosen = !is_protocol || sampling_.chance(10'000);
+  for (size_t i = 0; i < x.content.size(); ++i)
+    if (auto* type = x.content.type(i).second; type && serialized_[type] < always_serialized) {
+      ++serialized_[type];
+      chosen = true;
+    }
+  auto problem = check_sendable(timeline_.system(), x.content);
+  if (!problem && chosen) {
+    if (auto copy = wire_copy::of(timeline_.system(), x.content))
+      x.bytes = std::make_shared<const wire_copy>(std::move(*copy));
+    else
+      problem = copy.error();
+  }
+  if (problem)
+    on_unsendable(
+      fmt::format("{} sends a message that no link can carry: {}", all_[x.way->ends[x.from]]->name(), text_of(problem)));
+  return !problem;
+}
+
+/// Decides when the message arrives, and how often.
+void network::send(packet x) {
+  auto& way = between(x.way->ends[x.from], x.way->ends[1 - x.from]);
+  auto in_order = x.in_order;
   auto left = timeline_.now();
   if (way.bytes_per_second > 0)
-    left = way.busy_until =
-      std::max(left, way.busy_until) + duration{static_cast<int64_t>(bytes_of(content) * 1'000'000'000 / way.bytes_per_second)};
+    left = way.busy_until = std::max(left, way.busy_until)
+                            + duration{static_cast<int64_t>((x.bytes ? x.bytes->size_bytes() : bytes_of(x.content))
+                                                            * 1'000'000'000 / way.bytes_per_second)};
   auto delay = way.latency + way.extra + random_.between(duration{0}, way.jitter);
   auto arrival = std::max(left + delay, way.last_arrival);
   if (!in_order && random_.chance(way.reorder_per_million))
     arrival = left + delay + random_.between(duration{0}, way.reorder_by); // Others overtake it.
   else
     way.last_arrival = arrival;
-  auto deliver = [this, &x, number, from, role, sender, content] { arrive(x, number, 1 - from, role, sender, content); };
+  auto deliver = [this, sent = std::move(x)] { arrive(sent); };
   if (!in_order && random_.chance(way.duplicate_per_million))
     timeline_.at(arrival + random_.between(duration{0}, milliseconds{50}), deliver);
   timeline_.at(arrival, std::move(deliver));
@@ -295,29 +391,23 @@ void network::carry_bytes(uint32_t from, uint32_t to, std::function<void()> arri
   timeline_.at(way.last_arrival, std::move(arrive));
 }
 
-/// Within a process.
-void network::pass(connection& x, size_t role, size_t sender, const caf::message& what) {
-  auto& process = *all_[x.ends[0]];
-  auto& receiver = process.roles()[role];
-  if (trace_.on())
-    trace_.say(timeline_.now(), "{} {} -> {}: {}", process.name(), sender == nobody ? "?" : process.roles()[sender].name,
-               receiver.name, describe(what));
-  on_arrival(x.ends[0], what);
-  auto from = sender == nobody ? nullptr : x.seen[0][sender];
-  caf::actor_cast<caf::abstract_actor*>(receiver.handle)->enqueue(from, caf::make_message_id(), what, nullptr);
-}
-
-void network::arrive(connection& x, uint64_t number, int to, size_t role, size_t sender, const caf::message& what) {
-  auto& receiver_process = *all_[x.ends[to]];
-  if (x.number != number || !x.up[to] || !receiver_process.alive())
+void network::arrive(const packet& x) {
+  auto from = x.way->ends[x.from], to = x.way->ends[1 - x.from];
+  if (from != to && (x.way->number != x.number || !x.way->up[1 - x.from] || !all_[to]->alive()))
     return;
-  auto& receiver = receiver_process.roles()[role];
-  if (trace_.on())
-    trace_.say(timeline_.now(), "{} -> {} {}: {}", all_[x.ends[1 - to]]->name(), receiver_process.name(), receiver.name,
-               describe(what));
-  on_arrival(x.ends[to], what);
-  auto from = sender == nobody ? nullptr : x.seen[to][sender];
-  caf::actor_cast<caf::abstract_actor*>(receiver.handle)->enqueue(from, caf::make_message_id(), what, nullptr);
+  auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };
+  auto content = x.bytes ? x.bytes->read(timeline_.system(), translate) : x.content;
+  if (trace_.on() && from == to)
+    trace_.say(timeline_.now(), "{} {} -> {}: {}", all_[to]->name(), role_name(*all_[to], x.sender),
+               role_name(*all_[to], x.receiver), describe(content));
+  else if (trace_.on())
+    trace_.say(timeline_.now(), "{} -> {} {}: {}", all_[from]->name(), all_[to]->name(), role_name(*all_[to], x.receiver),
+               describe(content));
+  on_arrival(to, content);
+  auto sender = translate(x.sender);
+  if (x.id.is_response() && stand_in::is_one(sender))
+    stand_in::of(sender).forget_request(x.receiver->id(), x.id);
+  x.receiver->enqueue(std::move(sender), x.id, std::move(content), nullptr);
 }
 
 } // namespace synod::simulation

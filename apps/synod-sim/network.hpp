@@ -3,9 +3,12 @@
 
 #include "timeline.hpp"
 #include "trace.hpp"
+#include "wire_copy.hpp"
 
+#include <map>
 #include <memory>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 namespace synod::simulation {
@@ -35,11 +38,15 @@ public:
 /// kinds of messages travel:
 /// - those between the roles of the paper, which expect no more than fair links: they may be lost, delayed, doubled
 ///   and overtake each other;
-/// - those of clients (requests, queries, responses), which come in order and without a loss as long as the connection
-///   stands.
-/// The roles of one process see each other through a link as well; there nothing is lost and nothing waits.
+/// - those of clients and of users' roles, and CAF's requests and responses. They arrive in order and without loss while the
+///   connection lasts. Pending requests fail when it breaks.
+/// Each message between hosts must have registered types. Messages of users' roles are always serialized and read back, because
+/// they may contain handles. Of Synod's own messages, the first `always_serialized` of each type and 1 % of the others are. The
+/// roles of one process see each other through a link as well; there nothing is lost and nothing waits.
 class network {
 public:
+  static constexpr unsigned always_serialized = 10;
+
   /// How one direction between two participants behaves.
   struct link {
     duration latency{0};
@@ -84,6 +91,8 @@ public:
   /// Called with every message of a role when it is sent, and when it has arrived.
   std::function<void(uint32_t from, const caf::message&)> on_send;
   std::function<void(uint32_t to, const caf::message&)> on_arrival;
+  /// Called if a real link could not carry a message.
+  std::function<void(const std::string& why)> on_unsendable;
 
 private:
   friend class stand_in;
@@ -93,8 +102,24 @@ private:
     uint64_t number = 0; // of the present or last one
     bool up[2] = {false, false};
     bool trying = false;
-    std::vector<caf::strong_actor_ptr> seen[2]; // by each end: the other's roles, in their order
-    std::vector<std::string> told[2];           // to each end, of the other's roles that they are reached
+    std::vector<caf::strong_actor_ptr>
+      seen[2];                        // stand-ins at each end: for the other's roles in their order, then for other actors
+    std::vector<std::string> told[2]; // to each end, of the other's roles that they are reached
+  };
+
+  using handle = caf::strong_actor_ptr;
+
+  /// A message in flight.
+  struct packet {
+    connection* way;
+    uint64_t number; // of the connection
+    int from;        // its side
+    handle sender;   // as the sending process knows it
+    handle receiver;
+    caf::message_id id;
+    caf::message content;
+    bool in_order = false;
+    std::shared_ptr<const wire_copy> bytes{}; // null: `content` is delivered as it is
   };
 
   connection& of(uint32_t a, uint32_t b);
@@ -103,14 +128,20 @@ private:
   void show_roles(connection& x, int side);
   void lose(connection& x, int side, duration after);
   void lose_now(connection& x, int side);
-  void pass(connection& x, size_t role, size_t sender, const caf::message& what);
-  void carry(connection& x, uint64_t number, int from, size_t role, caf::mailbox_element_ptr what);
-  void send(connection& x, uint64_t number, int from, size_t role, size_t sender, const caf::message& content);
-  void arrive(connection& x, uint64_t number, int to, size_t role, size_t sender, const caf::message& what);
+  handle stand_in_for(connection& x, int side, const handle& actor);
+  handle as_seen_by(uint32_t viewer, uint32_t holder, handle actor);
+  void report_exit(connection& x, int side, const handle& actor, const handle& substitute);
+  void on_strand_of(uint32_t index, const std::function<void()>& something);
+  void carry(packet x);
+  bool serialize(packet& x, bool is_protocol);
+  void send(packet x);
+  void arrive(const packet& x);
 
   timeline& timeline_;
   trace& trace_;
   random_stream random_;
+  random_stream sampling_;
+  std::unordered_map<const std::type_info*, unsigned> serialized_; // by type, up to `always_serialized`
   std::vector<participant*> all_;
   size_t nodes_;
   std::vector<link> links_;

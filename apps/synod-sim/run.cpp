@@ -45,7 +45,7 @@ private:
 class simulation {
 public:
   simulation(const run_options& options, const registry& known, tracing traced)
-    : plan_{draw(options, known)}, time_{options.seed}, stage_{time_, trace_, plan_, known}, book_{plan_.groups} {
+    : plan_{draw(options, known)}, time_{options.seed, known}, stage_{time_, trace_, plan_, known}, book_{plan_.groups} {
     if (traced.on)
       trace_.begin(traced.file);
     auto& config = *plan_.config;
@@ -87,6 +87,7 @@ public:
       if (!is_leased || plan_.options.drift_beyond == 0) // Otherwise what clients see is to show it.
         checks_->on_send(from, content);
     };
+    network_->on_unsendable = [this](const std::string& why) { checks_->fail("messages", why); };
     network_->on_arrival = [this](uint32_t to, const caf::message& content) {
       if (to < hosts_.size())
         checks_->on_arrival(to, content);

@@ -1,5 +1,6 @@
 #include "simulated_host.hpp"
 
+#include "synod/actors/node/actor_directory.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 
@@ -117,7 +118,8 @@ caf::expected<caf::actor> simulated_host::spawn(const std::string& role_name) {
   return stage_.known.role(role_name)->spawn({{config_, description_.id, directory_.incarnation()},
                                               config_->options_of(role_name),
                                               environment_,
-                                              directory_.has_stored(role_name)});
+                                              directory_.has_stored(role_name),
+                                              actors_});
 }
 
 void simulated_host::start(std::optional<uint64_t> operations) {
@@ -166,6 +168,8 @@ void simulated_host::start_roles() {
     return;
   greeting_.emplace(config_, description_.id, directory_.token(), known_);
   spawn_ears();
+  if (stage_.drawn.options.of_user) // No built-in role uses it.
+    spawn_directory();
   for (auto& role_name : description_.roles) {
     stage_.time.as(main_, [&] {
       auto spawned = spawn(role_name);
@@ -237,6 +241,14 @@ void simulated_host::spawn_ears() {
     roles_.push_back({"node", actor, &main_});
   });
   time.settle({&main_});
+}
+
+void simulated_host::spawn_directory() {
+  stage_.time.as(main_, [&] {
+    roles_.push_back({actor_directory_name, spawn_actor_directory(stage_.known, environment_, id()), &main_});
+    stage_.time.pin(roles_.back().handle, main_);
+  });
+  actors_ = {roles_.back().handle, id()};
 }
 
 void simulated_host::learn(const configurations& told) {
@@ -431,6 +443,7 @@ void simulated_host::stop(end how) {
     time.as(*each.on, [&] { caf::anon_send_exit(each.handle, caf::exit_reason::kill); });
   time.drain({&main_});
   roles_.clear();
+  actors_ = {};
   main_.process = 0;
 }
 

@@ -126,6 +126,7 @@ private:
   void start_roles();
   std::string find_members();
   void spawn_ears();
+  void spawn_directory();
   void learn(const configurations& told);
   void on_durable(const message<schema::Durable>& told, const std::map<node_id, caf::strong_actor_ptr>& others);
   void leave();
@@ -141,7 +142,8 @@ private:
   const node_description& description_;
   platter disk_;
   environment_ptr environment_; // as the process sees it
-  std::string spawning_;        // the role
+  remote_actors actors_;
+  std::string spawning_; // the role
   random_stream random_;
   std::shared_ptr<spdlog::logger> log_;
   data_directory directory_; // of the present process

@@ -6,13 +6,13 @@
 
 namespace synod::simulation {
 
-timeline::settings::settings() {
-  know_messages(*this);
+timeline::settings::settings(const registry& known) {
+  known.add_messages_to(*this);
   set("scheduler.policy", caf::atom("testing"));
 }
 
-timeline::timeline(uint64_t seed)
-  : actors_{std::make_unique<actors>()},
+timeline::timeline(uint64_t seed, const registry& known)
+  : actors_{std::make_unique<actors>(known)},
     coordinator_{dynamic_cast<caf::scheduler::test_coordinator&>(actors_->system.scheduler())},
     random_{seed, "schedule"} {}
 

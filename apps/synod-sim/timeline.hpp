@@ -3,6 +3,8 @@
 
 #include "random.hpp"
 
+#include "synod/actors/role/registry.hpp"
+
 #include <caf/all.hpp>
 #include <caf/scheduler/test_coordinator.hpp>
 
@@ -35,7 +37,7 @@ struct strand {
 /// event here.
 class timeline {
 public:
-  explicit timeline(uint64_t seed);
+  timeline(uint64_t seed, const registry& known);
   ~timeline();
 
   caf::actor_system& system() { return actors_->system; }
@@ -79,9 +81,10 @@ public:
 
 private:
   struct settings : caf::actor_system_config {
-    settings();
+    explicit settings(const registry& known);
   };
   struct actors {
+    explicit actors(const registry& known) : with{known} {}
     settings with;
     caf::actor_system system{with};
   };

@@ -26,6 +26,7 @@ if(SYNOD_APPS)
   set(synod-sim_is "simulate Synod clusters under faults")
   install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   install(FILES README.md config/three-nodes.conf config/separate-acceptors.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
+  install(FILES config/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
 
   # Man pages are what --help says.
   find_program(HELP2MAN help2man)
@@ -55,6 +56,7 @@ if(SYNOD_APPS)
   set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
   set(CPACK_DEBIAN_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+  set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd
   # What programs are built with that use the library, and who speaks to a node.
   set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libcaf-dev, libcapnp-dev, libspdlog-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
   file(WRITE ${PROJECT_BINARY_DIR}/conffiles "/etc/synod/cluster.conf\n")

@@ -58,7 +58,7 @@ def bad_cluster_files(cluster):
     path = os.path.join(cluster.dir, "bad.conf")
     for text, expected in [("clustr = 'x'\n" + sound, ":1: unknown key 'clustr'"), (sound + "[replica]\nwindow = 'x'\n", "wrong type"),
                            (sound.replace('"b"', '"a"', 1), "duplicate"), (sound.replace('"acceptor", ', ""), "no majority of acceptors"),
-                           (sound.replace("127.0.0.1", "10.0.0.1", 1), "allow-plain-traffic"), ("[[[", "bad.conf:1"),
+                           (sound.replace("127.0.0.1", "10.0.0.1", 1), "secret-file"), ("[[[", "bad.conf:1"),
                            (sound.replace("127.0.0.1", "127.evil.example.org", 1), "others can reach 127.evil.example.org"),
                            (sound.replace('resp = "127.0.0.1', 'resp = "0.0.0.0', 1), ":6: key 'resp': node 'a': others can reach"),
                            (sound.replace('resp = "127.0.0.1', 'resp = "elsewhere', 1), ":6: key 'resp': node 'a': others can reach elsewhere"),

@@ -1,5 +1,6 @@
 """Real clusters for end-to-end tests: processes of synod-node, and a small RESP client."""
 
+import glob
 import json
 import os
 import shutil
@@ -30,6 +31,26 @@ def wait_until(holds, what, limit=15):
     while not holds():
         check(time.monotonic() < deadline, "after %s s: not %s" % (limit, what))
         time.sleep(0.05)
+
+
+def write_private(path, text):
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as f:
+        f.write(text)
+
+
+def ctl(*args):
+    """Returns what synod-ctl prints. It must succeed."""
+    return subprocess.run([os.path.join(BIN, "synod-ctl"), *args], stdout=subprocess.PIPE, text=True, timeout=60, check=True).stdout
+
+
+def make_certificate(stem, expired=False):
+    """Writes STEM.key and a self-signed STEM.crt for 127.0.0.1. Returns the certificate."""
+    past = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0], "FAKETIME": "-5d"} if expired else {}
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-days", "2",
+                    "-subj", "/CN=" + os.path.basename(stem), "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-keyout", stem + ".key", "-out", stem + ".crt"], capture_output=True, check=True, env={**os.environ, **past})
+    with open(stem + ".crt") as f:
+        return f.read()
 
 
 def claim_ports():
@@ -80,9 +101,11 @@ class ReplyError(Exception):
 class Client:
     """One connection, RESP2 unless asked otherwise. Commands are lists of str, bytes or int."""
 
-    def __init__(self, port, timeout=10.0):
+    def __init__(self, port, timeout=10.0, tls=None):
         self.sock = socket.create_connection(("127.0.0.1", port), timeout=timeout)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.sock = tls.wrap_socket(self.sock, server_hostname="127.0.0.1")
         self.file = self.sock.makefile("rb")
 
     @staticmethod
@@ -148,7 +171,8 @@ class Client:
 class Cluster:
     """Nodes as processes, on ports of their own."""
 
-    def __init__(self, layout=None, extra="", program="synod-node", state_machine=None):
+    def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None):
+        """`top` and `extra` are the first and the last lines of the cluster file."""
         self.dir = tempfile.mkdtemp(prefix="synod-test-")
         self.layout = layout or {n: EVERY_ROLE for n in "abc"}
         self.program = os.path.join(BIN, program)
@@ -159,7 +183,10 @@ class Cluster:
         self.stderr = {}  # of a node's process, by name: a descriptor, instead of its log
         self.environment = {}  # of a node's process, by name: variables beside those of the test
         self.keep = False  # the directory, when all is over
-        self.state_machine, self.extra = state_machine, extra
+        self.state_machine, self.top, self.extra = state_machine, top, extra
+        if secret:
+            write_private(os.path.join(self.dir, "secret"), secret)
+            self.top += 'secret-file = "secret"\n'
         self.config = os.path.join(self.dir, "cluster.conf")
         for i, (name, roles) in enumerate(self.layout.items()):
             self.address[name] = ports[2 * i]
@@ -189,7 +216,7 @@ class Cluster:
     def write_config(self, path, nodes):
         """A cluster file that names these nodes; one that was not there from the beginning has every role."""
         with open(path, "w") as f:
-            f.write('cluster = "test"\n')
+            f.write(self.top + 'cluster = "test"\n')
             if self.state_machine:
                 f.write('state-machine = "%s"\n' % self.state_machine)
             for each in nodes:
@@ -205,6 +232,11 @@ class Cluster:
 
     def log(self, name):
         return os.path.join(self.dir, name + ".log")
+
+    def logged(self, name, text):
+        """Returns how often the node has logged this text."""
+        with open(self.log(name), errors="replace") as f:
+            return f.read().count(text)
 
     def data(self, name):
         return os.path.join(self.dir, name)

@@ -4,11 +4,10 @@
 import os
 import subprocess
 
-from cluster import Client, Cluster, Failure, ReplyError, check, wait_until
+from cluster import EVERY_ROLE, Client, Cluster, Failure, ReplyError, check, wait_until
 
 BANK = os.environ["BANK_BIN"]  # where the example's programs are
-LAYOUT = {"a": ["replica", "leader", "acceptor", "gateway", "auditor"], "b": ["replica", "leader", "acceptor", "gateway"],
-          "c": ["replica", "leader", "acceptor", "gateway"], "d": ["payer"]}
+LAYOUT = {"a": EVERY_ROLE + ["auditor"], "b": EVERY_ROLE + ["branch"], "c": EVERY_ROLE + ["branch"], "d": ["payer", "head-office"]}
 
 
 def use_bank(ports):
@@ -63,6 +62,24 @@ def check_payer(cluster, kills):
     check(balance("landlord") == 1000, "and all of them have come")
 
 
+def check_offices(cluster, kills):
+    """Lookup, spawning and a handle in a message work between three nodes. The loss of the clerk's node is noticed."""
+    def count(node, role, name):
+        return cluster.status()[node].get("roles", {}).get(role, {}).get(name, 0)
+
+    def wait_for_statements():
+        for node in "bc":
+            wait_until(lambda: count(node, "branch", "printed") > 0, "branch %s has a statement printed" % node, 60)
+        wait_until(lambda: count("d", "head-office", "statements") > 1, "the head office receives statements", 60)
+
+    wait_for_statements()
+    if kills:
+        cluster.kill("b", "c")
+        cluster.start("b", "c")
+        wait_for_statements()
+        check(count("d", "head-office", "clerks") > 1, "a lost clerk is replaced")
+
+
 def in_one_process(cluster):
     data = os.path.join(cluster.dir, "one-process")
     process = subprocess.Popen([os.path.join(BANK, "bank-dev"), "--config-file=" + cluster.config, "--data-dir=" + data],
@@ -76,6 +93,7 @@ def in_one_process(cluster):
         use_bank(cluster.resp.values())
         check_auditor(cluster)
         check_payer(cluster, False)
+        check_offices(cluster, False)
     finally:
         process.terminate()
         check(process.wait(10) == 0, "bank-dev ends in order")
@@ -86,10 +104,11 @@ def main():
         use_bank(cluster.resp.values())
         check_auditor(cluster)
         check_payer(cluster, True)
+        check_offices(cluster, True)
         for name in "dabc":
             check(cluster.terminate(name) == 0, "node %s ends in order" % name)
         in_one_process(cluster)
-    print("extension: a bank, an auditor and a payer, as processes and in one process")
+    print("extension: a bank and its roles, as processes and in one process")
 
 
 main()

@@ -198,8 +198,7 @@ def reached_in_place_of_another():
             text = f.read()
         cluster.config += ".wrong"
         with open(cluster.config, "w") as f:
-            f.write("allow-plain-traffic = true\n"  # A name, of which only the resolver knows where it leads.
-                    + text.replace("127.0.0.1:%d" % cluster.address["b"], "127.1:%d" % cluster.address["c"]))
+            f.write(text.replace("127.0.0.1:%d" % cluster.address["b"], "[::ffff:127.0.0.1]:%d" % cluster.address["c"]))
         cluster.start("a")
         wait_until(lambda: "it is node 'c'" in cluster.refusal("a", "b"), "node a does not tell whom it has reached")
         cluster.wait_for_service(["a", "c"])

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import time
 
-from cluster import BIN, Client, check
+from cluster import BIN, Client, Cluster, check
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 
@@ -63,6 +63,22 @@ def three_processes():
     check("\nOK\nhello\n" in done.stdout and "state active" in done.stdout, "three processes: %s" % done.stdout)
 
 
+def secured_cluster():
+    """config/README.md: its last commands need running nodes, and all others prepare their files."""
+    page = open(os.path.join(ROOT, "config/README.md")).read()
+    *prepare, use = re.findall(r"```sh\n(.*?)```", page, re.S)
+    *top, end = re.findall(r"```toml\n(.*?)```", page, re.S)
+    cluster = Cluster(top="".join(top), extra=end)
+    cluster.resp["a"] = 7201
+    cluster.write_config(cluster.config, cluster.layout)
+    there = "cd '%s'; PATH='%s':$PATH\n" % (cluster.dir, os.path.abspath(BIN))
+    check(bash(there + "".join(prepare)).returncode == 0, "the commands that make a secret, a user and a certificate")
+    with cluster:
+        cluster.leader()
+        done = bash(there + use)
+        check(done.returncode == 0 and done.stdout.startswith("app\n"), "clients with TLS and a password: %s" % done.stdout)
+
+
 def simulation():
     with tempfile.TemporaryDirectory() as scratch:
         script = section("Why believe it").replace("/tmp/", scratch + "/").replace("apps/run ", BIN + "/")
@@ -73,5 +89,6 @@ def simulation():
 
 first_session()
 three_processes()
+secured_cluster()
 simulation()
 print("readme: its commands work as printed")

@@ -1,20 +1,22 @@
 #!/usr/bin/python3
 """Who connects to a node's port and is no node of the cluster: turned away, at a bounded cost, while the cluster serves."""
 
+import contextlib
+import functools
 import hashlib
 import hmac
 import os
 import random
+import select
 import socket
+import ssl
+import subprocess
 import time
 
-from cluster import Cluster, Load, check
+from cluster import Cluster, Load, check, make_certificate, write_private
 
-HELLO, PROOF = 103, 32
-
-
-def key_of(cluster_name):
-    return hmac.digest(b"Synod: connections between nodes", b"cluster " + cluster_name, hashlib.sha256)
+SECRET = "the right one, long enough"
+NOT_PROVEN = "it did not prove that it knows the cluster's secret"
 
 
 def connect(port):
@@ -37,26 +39,50 @@ def read(s, count):
     return got
 
 
-def hello(name=b"", version=3):
-    return b"synod" + bytes([version, len(name)]) + name.ljust(64, b"\0") + os.urandom(32)
-
-
-def greet(s, key, name=b""):
-    """Greets as a node does: what was said, and the verdict with what comes behind it."""
-    own = hello(name)
-    s.sendall(own)
-    theirs = read(s, HELLO)
-    check(len(theirs) == HELLO and theirs.startswith(b"synod\3"), "a hello: %r" % theirs)
-    proof = hmac.digest(key, b"connects " + own + theirs, hashlib.sha256)
-    s.sendall(proof)
-    verdict = read(s, 1 + PROOF)
-    if verdict[:1] == b"\0":
-        check(verdict[1:] == hmac.digest(key, b"accepts " + own + theirs, hashlib.sha256), "the node proves itself")
-    return own + proof, verdict
-
-
 def is_closed(s):
-    return read(s, 1) == b""
+    """Skips an alert or a part of the handshake."""
+    return len(read(s, 4096)) < 4096
+
+
+def openssl_client(port, name="", version="synod/9", key=None):
+    """Starts a client that knows the secret, and sends its standard input after the handshake."""
+    derive = lambda purpose: hmac.digest(purpose, SECRET.encode() + b"\ntest", hashlib.sha256).hex()
+    identity = "\n".join([derive(b"Synod link key id")[:16], "process", name, "test"])
+    return subprocess.Popen(["openssl", "s_client", "-connect", "127.0.0.1:%d" % port, "-tls1_3", "-quiet", "-alpn", version,
+                             "-psk", key or derive(b"Synod link key"), "-psk_identity", identity],
+                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+
+
+def talk(port, data=b"", **options):
+    """Returns what the node sends after the handshake, until it closes the connection."""
+    return openssl_client(port, **options).communicate(data, timeout=60)[0]
+
+
+def relay(listener, port):
+    """Forwards one connection to a port until one side closes it. Returns the pieces that the connecting side has sent."""
+    sent = []
+    with listener.accept()[0] as client, connect(port) as server, contextlib.suppress(ConnectionError):
+        while True:
+            source = select.select([client, server], [], [], 60)[0][0]
+            if not (data := source.recv(65536)):
+                break
+            (server if source is client else client).sendall(data)
+            sent += [data] if source is client else []
+    return sent
+
+
+def listen(port=0):
+    listener = socket.create_server(("127.0.0.1", port))
+    listener.settimeout(60)
+    return listener
+
+
+@functools.cache
+def recorded_handshake(cluster):
+    with listen() as listener, openssl_client(listener.getsockname()[1], "b") as client:
+        sent = relay(listener, cluster.address["a"])
+        check(b"\na\n" in client.stdout.read(), "a client with the secret does not receive the node's name")
+    return sent
 
 
 def status_of(cluster, node):
@@ -90,12 +116,12 @@ def bytes_that_end_a_node(cluster):
         with connect(port) as s:
             s.sendall(b"\x01" + bytes(39))
             check(is_closed(s), "what is no greeting is not listened to")
-    wait_until(lambda: all("what it sends is no greeting of Synod" in open(cluster.log(name)).read() for name in "abc"), "it is logged")
+    wait_until(lambda: all("it is not a process of Synod" in open(cluster.log(name)).read() for name in "abc"), "it is logged")
 
 
 def random_bytes(cluster):
     chance = random.Random(3)
-    sound = hello(b"b")
+    sound = recorded_handshake(cluster)[0]
     for i in range(400):
         with connect(cluster.address["a"]) as s:
             data = bytearray(chance.randbytes(chance.randint(1, 20000)))
@@ -118,62 +144,41 @@ def silent_connections(cluster):
         s.close()
 
 
-def half_greetings(cluster):
-    for size in list(range(1, HELLO + PROOF, 7)):
+def half_handshakes(cluster):
+    hello = recorded_handshake(cluster)[0]
+    for size in range(1, len(hello), 17):
         with connect(cluster.address["a"]) as s:
-            s.sendall((hello() + bytes(PROOF))[:size])
+            s.sendall(hello[:size])
 
 
-def recorded_greeting(cluster):
-    key = key_of(b"test")
-    with connect(cluster.address["a"]) as s:
-        said, verdict = greet(s, key)
-        check(verdict[:1] == b"\0", "who knows the cluster's name is let in, where there is no secret: %r" % verdict)
-        check(read(s, 1) != b"", "the node shows its actor behind the greeting")
-    with connect(cluster.address["a"]) as s:
-        s.sendall(said)
-        check(read(s, HELLO + 1)[HELLO:] == b"\1" and read(s, PROOF) == bytes(PROOF) and is_closed(s), "what was recorded is of no use")
-    with connect(cluster.address["a"]) as s:
-        check(greet(s, key_of(b"other"))[1][:1] == b"\1" and is_closed(s), "a key that is another one")
+def replayed_handshake(cluster):
+    """Uses node c, whose log is not yet limited for this name."""
+    with connect(cluster.address["c"]) as s:
+        s.sendall(b"".join(recorded_handshake(cluster)))
+        check(is_closed(s), "a replayed handshake is accepted")
+    wait_until(lambda: cluster.logged("c", "node b is refused: " + NOT_PROVEN), "a replayed handshake is not logged")
+    check(talk(cluster.address["a"], key="00" * 32) == b"", "the id of a key is accepted without the key")
 
 
 def random_frames(cluster):
-    """Who is let in and then sends what is no frame loses the link, and nobody else does."""
+    """A member that sends malformed frames loses its own link only."""
     chance = random.Random(4)
-    for i in range(200):
-        with connect(cluster.address["a"]) as s:
-            check(greet(s, key_of(b"test"))[1][:1] == b"\0", "let in")
-            frames = bytearray()
-            for _ in range(chance.randint(1, 30)):  # Type, flags, size of the payload, three numbers
-                body = chance.randbytes(chance.randint(0, 60))
-                size = len(body) if i % 3 else 1 << chance.randint(20, 31)
-                numbers = b"".join(chance.randint(0, 20).to_bytes(8, "big") for _ in range(3))
-                frames += bytes([chance.randrange(7), 0, 0, chance.randrange(4)]) + size.to_bytes(4, "big") + numbers + body
-            try:
-                s.sendall(frames)
-                if i % 2:
-                    s.shutdown(socket.SHUT_WR)
-                    while s.recv(65536):
-                        pass
-            except OSError:
-                pass
+    for _ in range(20):
+        check(b"\na\n" in talk(cluster.address["a"], chance.randbytes(2000)), "the handshake fails")
 
 
 def other_version(cluster):
-    def is_logged():
-        with connect(cluster.address["a"]) as s:
-            s.sendall(hello(b"b", version=7))
-            check(read(s, HELLO)[:6] == b"synod\3" and is_closed(s), "another version is told the own one")
-        return "version 7 of the greeting, expected 3" in open(cluster.log("a")).read()
-    wait_until(is_logged, "it is logged, as soon as there is to be another line")
+    check(talk(cluster.address["c"], name="a", version="synod/999") == b"", "another version is accepted")
+    wait_until(lambda: cluster.logged("c", "it has no protocol version in common"), "another version is not logged")
+    check(b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/10,synod/9"), "the next release is refused")
 
 
 def strangers():
-    with Cluster() as cluster:
+    with Cluster(secret=SECRET) as cluster:
         cluster.wait_for_service()
         before = {name: cluster.resident_bytes(name) for name in "abc"}
         load = serving(cluster)
-        for part in (bytes_that_end_a_node, random_bytes, silent_connections, half_greetings, recorded_greeting, random_frames,
+        for part in (bytes_that_end_a_node, random_bytes, silent_connections, half_handshakes, replayed_handshake, random_frames,
                      other_version):
             part(cluster)
             check(not load.problems, "served during %s: %s" % (part.__name__, load.problems))
@@ -207,19 +212,37 @@ def crowded_door():
         load.stop()
 
 
+def impostors():
+    """A node refuses a server with a certificate instead of the secret, and a connection that leads back to itself."""
+    with Cluster(secret=SECRET) as cluster:
+        cluster.kill("b")
+        stem = os.path.join(cluster.dir, "impostor")
+        make_certificate(stem)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(stem + ".crt", stem + ".key")
+        context.set_alpn_protocols(["synod/9"])
+        with listen(cluster.address["b"]) as listener:
+            def pretend():
+                with contextlib.suppress(OSError), context.wrap_socket(listener.accept()[0], server_side=True) as s:
+                    s.sendall(b"process\nb\n")
+                    check(s.recv(1) == b"", "a node talks to a server that does not know the secret")
+                return cluster.logged("a", NOT_PROVEN)
+            wait_until(pretend, "a server with a certificate is not refused", 60)
+            wait_until(lambda: relay(listener, cluster.address["a"]) and cluster.logged("a", "leads back to this process"),
+                       "a reflected handshake is not refused", 60)
+
+
 def wrong_secret():
     """A node with another secret is refused by both sides, which say so; so is synod-ctl."""
     cluster = Cluster()
     secrets = {}
     for which in ("right", "wrong"):
         secrets[which] = cluster.config + "." + which
-        with open(secrets[which] + ".secret", "w") as f:
-            f.write("the %s one, long enough\n" % which)
-        os.chmod(secrets[which] + ".secret", 0o600)
+        write_private(secrets[which] + ".secret", "the %s one, long enough\n" % which)
         with open(secrets[which], "w") as f:
             f.write('secret-file = "%s"\n' % os.path.basename(secrets[which] + ".secret") + open(cluster.config).read())
     plain, cluster.config = cluster.config, secrets["right"]
-    text = "the cluster's secret is another one there"
+    text = "it uses another secret"
     with cluster:
         cluster.wait_for_service()
         cluster.kill("b")
@@ -235,10 +258,8 @@ def wrong_secret():
         wait_until(lambda: text in cluster.refusal("a", "b"), "node a does not tell why")
         for name in "abc":
             check(text in open(cluster.log(name)).read(), "node %s does not log why" % name)
-        with connect(cluster.address["a"]) as s:
-            check(greet(s, key_of(b"test"))[1][:1] == b"\1", "with a secret, the cluster's name is not enough")
         cluster.config = plain
-        check(text in status_of(cluster, "a")["problem"], "nor for synod-ctl")
+        check(text in status_of(cluster, "a")["problem"], "the cluster's name is accepted instead of the secret")
         cluster.config = secrets["right"]
         cluster.kill("b")
         cluster.start("b")
@@ -246,6 +267,6 @@ def wrong_secret():
         wait_until(lambda: not status_of(cluster, "a").get("problems") and not status_of(cluster, "c").get("problems"), "it is forgotten")
 
 
-for test in (strangers, crowded_door, wrong_secret):
+for test in (strangers, crowded_door, impostors, wrong_secret):
     test()
     print("%s: %s" % (test.__name__, (test.__doc__ or __doc__).splitlines()[0]), flush=True)

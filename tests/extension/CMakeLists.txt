@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 project(bank LANGUAGES CXX)
 find_package(synod REQUIRED)
 
-add_library(bank STATIC auditor.cpp bank.cpp payer.cpp)
+add_library(bank STATIC auditor.cpp bank.cpp offices.cpp payer.cpp)
 target_link_libraries(bank PUBLIC synod::synod)
 foreach(program bank-node bank-dev)
   add_executable(${program} main.cpp)

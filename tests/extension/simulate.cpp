@@ -1,6 +1,7 @@
-// bank-sim: synod-sim for the bank and the auditor.
+// bank-sim: synod-sim for the bank and its roles.
 #include "auditor.hpp"
 #include "bank.hpp"
+#include "offices.hpp"
 
 #include <synod/actors/node/built_in.hpp>
 #include <synod/simulation/simulator.hpp>
@@ -49,5 +50,7 @@ int main(int argc, char** argv) {
   auto known = synod::built_in();
   known.add(bank::bank_machine());
   known.add(bank::auditor_role());
-  return synod::simulation::run_simulator(known, {"bank", {{"most", "1000"}}, {"auditor"}, next, check}, argc, argv);
+  bank::add_offices(known);
+  return synod::simulation::run_simulator(known, {"bank", {{"most", "1000"}}, {"auditor", "head-office", "branch"}, next, check},
+                                          argc, argv);
 }

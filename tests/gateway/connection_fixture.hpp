@@ -17,6 +17,8 @@ namespace synod::test {
 struct test_services : gateway_services {
   bool has_majority() const override { return majority; }
   bool can_watch() const override { return versions; }
+  const user_table* users() const override { return known_users ? &*known_users : nullptr; }
+  std::optional<user_table> known_users;
   bool majority = true;
   bool versions = true;
   struct submitted {

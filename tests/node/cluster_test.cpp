@@ -135,16 +135,29 @@ TEST_CASE("a mutated cluster file is read or refused") {
     CHECK_ERROR(text, "file.conf:1: ");
 }
 
-TEST_CASE("an address that others can reach is refused, unless the file says that plain traffic is allowed") {
-  auto open = replaced(sound, "127.0.0.1:7302", "192.0.2.5:7302");
-  CHECK_ERROR(open, "allow-plain-traffic = true");
-  CHECK_ERROR(open, "file.conf:9: key 'address': node 'b': others can reach 192.0.2.5:7302");
-  CHECK(error_of("allow-plain-traffic = true\n" + open) == "no error");
+std::string error_with_secret(const std::string& text) {
+  test::temporary_directory scratch;
+  std::ofstream{scratch.path() / "secret"} << "sixteen or more bytes";
+  std::filesystem::permissions(scratch.path() / "secret", std::filesystem::perms{0600});
+  return error_of("secret-file = '" + (scratch.path() / "secret").string() + "'\n" + text);
 }
 
-TEST_CASE("clients come from this host, unless the file says that plain traffic is allowed") {
+TEST_CASE("a node address that others can reach needs a secret") {
+  auto open = replaced(sound, "127.0.0.1:7302", "192.0.2.5:7302");
+  CHECK_ERROR("allow-plain-traffic = true\n" + open, "or a secret-file");
+  CHECK_ERROR(open, "file.conf:9: key 'address': node 'b': others can reach 192.0.2.5:7302");
+  CHECK(error_with_secret(open) == "no error");
+}
+
+TEST_CASE("a client address that others can reach needs TLS and users, or consent to plain traffic") {
   auto open = replaced(sound, "\"7201\"", "\"192.0.2.5:7201\"");
   CHECK_ERROR(open, "file.conf:5: key 'resp': node 'a': others can reach 192.0.2.5:7201, and clients need no password");
+  std::string users = "users-file = 'users'\n", tls = "resp-tls = {certificate = 'c', key = 'k'}\n";
+  CHECK_ERROR(tls + open, "clients need no password");
+  CHECK_ERROR(users + open, "passwords are not encrypted");
+  CHECK_ERROR("resp-tls = {key = 'k'}\n" + open, "expected both 'certificate' and 'key'");
+  CHECK_ERROR("users-file = ''\n" + open, "expected the path of a file");
+  CHECK(error_of(users + tls + open) == "no error");
   CHECK(error_of("allow-plain-traffic = true\n" + open) == "no error");
 }
 
@@ -155,21 +168,21 @@ TEST_CASE("the secret is the content of a file beside the cluster file, that oth
   auto read = [&] { return parse_cluster(with_secret, file, built_in()); };
   auto error = [&] { return text_of(read().error()); };
   auto write = [&](const std::string& secret) { std::ofstream{beside} << secret; };
-  CHECK(error() == file + ":1: key 'secret-file': " + beside + ": cannot be read");
-  write("sixteen or more bytes \r\n\n");
+  CHECK(error() == file + ":1: key 'secret-file': " + beside + ": cannot be read: No such file or directory");
+  write("sixteen or more bytes \r\n\n# a comment of some length\nand a second secret");
   std::filesystem::permissions(beside, std::filesystem::perms{0644});
   CHECK(error().starts_with(file + ":1: key 'secret-file': " + beside + ": everybody on this host can read it"));
   std::filesystem::permissions(beside, std::filesystem::perms{0640});
   REQUIRE(read());
-  CHECK(read()->secret == "sixteen or more bytes");
+  CHECK(read()->secrets == std::vector<std::string>{"sixteen or more bytes", "and a second secret"});
   write("too short\n");
-  CHECK(error().starts_with(file + ":1: key 'secret-file': " + beside + ": expected 16 to 1024 bytes, found 9"));
+  CHECK(error().starts_with(file + ":1: key 'secret-file': " + beside + ": expected 16 to 1024 bytes in each line, found 9"));
   write("");
   CHECK(error().find("found 0") != std::string::npos);
   write(std::string(1025, 'x'));
   CHECK(error().find("found 1025") != std::string::npos);
-  write(std::string(5000, 'x'));
-  CHECK(error().ends_with(beside + ": is too large: expected at most 4096 bytes"));
+  write(std::string(2 << 20, 'x'));
+  CHECK(error().ends_with(beside + ": is too large: expected at most 1048576 bytes"));
   CHECK_ERROR("secret-file = 5\n" + sound, "file.conf:1: key 'secret-file': expected a string");
 }
 
@@ -180,7 +193,7 @@ TEST_CASE("another file may hold the secret than the one that the cluster file n
   std::ofstream{given} << "given in another way\n";
   std::filesystem::permissions(given, std::filesystem::perms{0400});
   REQUIRE(read_cluster(file, built_in(), given));
-  CHECK(read_cluster(file, built_in(), given)->secret == "given in another way");
+  CHECK(read_cluster(file, built_in(), given)->secrets.at(0) == "given in another way");
   CHECK(text_of(read_cluster(file, built_in(), file).error()).find("--secret-file: " + file + ": everybody")
         != std::string::npos);
   auto empty = (scratch.path() / "empty").string();
@@ -191,7 +204,7 @@ TEST_CASE("another file may hold the secret than the one that the cluster file n
   CHECK(text_of(read_cluster(file, built_in(), empty).error()).find("found 0") != std::string::npos);
   std::ofstream{file} << sound;
   REQUIRE(read_cluster(file, built_in(), empty));
-  CHECK(read_cluster(file, built_in(), empty)->secret.empty());
+  CHECK(read_cluster(file, built_in(), empty)->secrets.empty());
 }
 
 TEST_CASE("what is on this host is told by the address, not by how its name begins") {
@@ -207,7 +220,7 @@ TEST_CASE("what is on this host is told by the address, not by how its name begi
 TEST_CASE("nodes on different hosts may have the same loopback address for clients") {
   auto apart =
     replaced(replaced(sound, "127.0.0.1:7301", "192.0.2.1:7301"), "127.0.0.1:7302\"\n", "192.0.2.2:7302\"\nresp = \"7201\"\n");
-  CHECK(error_of("allow-plain-traffic = true\n" + apart) == "no error");
+  CHECK(error_with_secret(apart) == "no error");
   CHECK_ERROR(replaced(apart, "192.0.2.2", "192.0.2.1"), "key 'resp': node 'b' has the resp of node 'a'");
 }
 

@@ -24,6 +24,10 @@ cluster named(const char* name) {
   return x;
 }
 
+std::shared_ptr<const cluster_keys> keys_of(const char* name) {
+  return std::make_shared<cluster_keys>(named(name));
+}
+
 struct place {
   system_config settings;
   caf::actor_system system{settings};
@@ -31,11 +35,10 @@ struct place {
 
 /// A process with a door, and an actor behind it that tells its own number.
 struct host : place {
-  explicit host(uint64_t number, const char* of = "test") {
+  explicit host(uint64_t number) {
     REQUIRE(at_door.open({"127.0.0.1", 0}).empty());
     shown =
       system.spawn([number](caf::event_based_actor*) -> caf::behavior { return {[number](caf::get_atom) { return number; }}; });
-    key = key_of(named(of));
   }
   ~host() {
     at_door.close();
@@ -43,13 +46,13 @@ struct host : place {
   }
 
   caf::actor shown;
-  cluster_key key = key_of(named("test"));
   std::atomic<int> let_in{0};
   std::shared_ptr<const cluster> config = std::make_shared<const cluster>(named("test"));
-  door at_door{{key, "b", std::make_shared<turned_away>(config),
-                std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()), [this](int socket) {
+  door at_door{{keys_of("test"), "b", to_string(system.node()), std::make_shared<turned_away>(config),
+                std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
+                [this](peer_connection with) {
                   ++let_in;
-                  remote_link::accept(system, socket, caf::actor_cast<caf::strong_actor_ptr>(shown));
+                  remote_link::accept(system, std::move(with), caf::actor_cast<caf::strong_actor_ptr>(shown));
                 }}};
 };
 
@@ -70,7 +73,7 @@ struct fixture : place {
   }
 
   caf::scoped_actor self{system};
-  connector_actor subject = spawn_connector(system, key_of(named("test")), {});
+  connector_actor subject = spawn_connector(system, keys_of("test"), {});
 };
 
 } // namespace

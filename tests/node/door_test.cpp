@@ -44,13 +44,16 @@ public:
     return all;
   }
   bool is_sent_away() { return hear(1).empty(); }
-  bool is_taken(const cluster_key& key) {
-    admission greeting{admission::side::connects, key, "b", fresh_random_bytes()};
-    while (greeting.wants() > 0) {
-      say(greeting.output());
-      greeting.input(hear(greeting.wants()));
+  bool is_taken(std::shared_ptr<const cluster_keys> keys) {
+    link_handshake handshake{tls_side::connects, {std::move(keys), "b", "test"}};
+    while (!handshake.is_complete() && handshake.refusal().empty()) {
+      if (auto bytes = handshake.take_output(); !bytes.empty())
+        say(bytes);
+      auto next = hear(1);
+      REQUIRE(!next.empty());
+      handshake.receive(next);
     }
-    return greeting.admitted();
+    return handshake.is_complete();
   }
 
 private:
@@ -60,13 +63,14 @@ private:
 struct fixture {
   fixture() {
     door::options options;
-    options.key = key;
+    options.keys = keys;
     options.name = "a";
+    options.process = "door";
     options.refused = refused;
     options.log = log;
-    options.let_in = [this](int socket) {
+    options.let_in = [this](peer_connection with) {
       std::lock_guard guard{mutex};
-      let_in.push_back(socket);
+      let_in.push_back(with.socket);
       changed.notify_all();
     };
     subject = std::make_unique<door>(std::move(options));
@@ -86,8 +90,13 @@ struct fixture {
     return socket;
   }
 
-  cluster config{"test", {}, "key-value", false, "a secret of theirs", {}, {}, {}, {}, {}};
-  cluster_key key = key_of(config);
+  cluster config = [] {
+    cluster x;
+    x.name = "test";
+    x.secrets = {"a secret of theirs"};
+    return x;
+  }();
+  std::shared_ptr<const cluster_keys> keys = std::make_shared<cluster_keys>(config);
   std::shared_ptr<turned_away> refused = std::make_shared<turned_away>(std::make_shared<const cluster>(config));
   std::shared_ptr<spdlog::logger> log = std::make_shared<spdlog::logger>("a", std::make_shared<spdlog::sinks::null_sink_mt>());
   std::mutex mutex;
@@ -98,28 +107,22 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "who knows the key is let in, and no byte behind the greeting is taken from the connection") {
+TEST_CASE_FIXTURE(fixture, "who knows the key is let in") {
   visitor one{subject->port()};
-  CHECK(one.is_taken(key));
-  one.say("what comes behind");
-  auto socket = next_let_in();
-  pollfd wait{socket, POLLIN, 0};
-  REQUIRE(::poll(&wait, 1, 20'000) == 1);
-  char piece[100];
-  CHECK(std::string(piece, static_cast<size_t>(::recv(socket, piece, sizeof piece, 0))) == "what comes behind");
-  ::close(socket);
+  CHECK(one.is_taken(keys));
+  ::close(next_let_in());
 }
 
 TEST_CASE_FIXTURE(fixture, "who does not know it is sent away, and others are let in meanwhile") {
   visitor slow{subject->port()};
-  slow.say("syn");
+  slow.say("\x16\3");
   visitor stranger{subject->port()}, wrong{subject->port()}, right{subject->port()};
   stranger.say('\1' + std::string(200, '\0'));
   CHECK(stranger.is_sent_away());
-  config.secret = "another secret";
-  CHECK(!wrong.is_taken(key_of(config)));
+  config.secrets = {"another secret"};
+  CHECK(!wrong.is_taken(std::make_shared<cluster_keys>(config)));
   CHECK(wrong.is_sent_away());
-  CHECK(right.is_taken(key));
+  CHECK(right.is_taken(keys));
   ::close(next_let_in());
 }
 
@@ -128,13 +131,13 @@ TEST_CASE_FIXTURE(fixture, "so many wait and no more: the oldest goes") {
   for (size_t i = 0; i < door::room(1 << 20); ++i)
     waiting.push_back(std::make_unique<visitor>(subject->port()));
   visitor right{subject->port()};
-  CHECK(right.is_taken(key));
+  CHECK(right.is_taken(keys));
   CHECK(waiting.front()->is_sent_away());
   ::close(next_let_in());
 }
 
 TEST_CASE_FIXTURE(fixture, "who says nothing is sent away after a while") {
-  door impatient{{key, "b", refused, log, nullptr, door::room(0), std::chrono::milliseconds{20}}};
+  door impatient{{keys, "b", "door", refused, log, nullptr, door::room(0), std::chrono::milliseconds{20}}};
   REQUIRE(impatient.open({"127.0.0.1", 0}) == "");
   visitor silent{impatient.port()};
   CHECK(silent.is_sent_away());
@@ -142,13 +145,13 @@ TEST_CASE_FIXTURE(fixture, "who says nothing is sent away after a while") {
 
 TEST_CASE_FIXTURE(fixture, "a door that is closed ends what waits") {
   visitor waiting{subject->port()};
-  waiting.say("synod");
+  waiting.say("\x16\3");
   subject->close();
   CHECK(waiting.is_sent_away());
 }
 
 TEST_CASE_FIXTURE(fixture, "a port that is taken is told") {
-  door second{{key, "b", refused, log, nullptr}};
+  door second{{keys, "b", "door", refused, log, nullptr}};
   CHECK(second.open({"127.0.0.1", subject->port()}) == "Address already in use");
 }
 

@@ -99,9 +99,6 @@ TEST_CASE("a node of another cluster, file or version, and one that is not in th
   CHECK(has(a.judge({"b", 7, changed([](cluster& x) { x.nodes[2].roles = {"gateway"}; })}), "the cluster files differ"));
   CHECK(has(a.judge({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not another node"));
   CHECK(has(a.judge(a), "'a' is not another node"));
-  builder<schema::Hello> old;
-  old->setVersion(greeting::protocol_version - 1);
-  CHECK(has(a.subject->refusal_of(*old.finish()), "protocol version"));
 }
 
 TEST_CASE("who is refused tells it on") {

@@ -40,6 +40,7 @@ struct fixture {
     options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};
     options.resident_bytes = [] { return 12345; };
     options.token = 9;
+    options.keys = std::make_shared<cluster_keys>(*config);
     options.known = tokens;
     options.files = files.get();
     options.log = std::make_shared<spdlog::logger>("c", std::make_shared<spdlog::sinks::ostream_sink_mt>(logged));
@@ -201,7 +202,7 @@ TEST_CASE_FIXTURE(fixture, "who takes the place of a node that is still there ma
 
 TEST_CASE_FIXTURE(fixture, "a node that is not of the cluster is told of once") {
   builder<schema::Hello> stranger;
-  stranger->setVersion(greeting::protocol_version);
+  stranger->setVersion(protocol_versions.newest);
   stranger->setCluster(config->name);
   stranger->setNode("nobody");
   auto hello = stranger.finish();

@@ -40,7 +40,8 @@ struct answered : reply_sink<query_format> {
 struct fixture {
   explicit fixture(replicated_state initial = fresh()) : subject{std::move(initial)} {}
 
-  std::vector<outcome> perform(std::vector<message<schema::Request>> requests, int64_t time = 0, uint16_t rules = present_rules) {
+  std::vector<outcome> perform(std::vector<message<schema::Request>> requests, int64_t time = 0,
+                               uint16_t rules = rules_versions.newest) {
     return subject.perform(pvalue_of({1, 0, 1}, subject.slot_out(), std::move(requests), time, 1, rules), client);
   }
   std::vector<std::string> texts() const {

@@ -4,7 +4,7 @@ import os
 import shutil
 import time
 
-from cluster import Cluster, check, wait_until
+from cluster import Cluster, check, ctl, wait_until
 from disks import Disk
 from members import change, join
 from watch import DISK, OPTIONS
@@ -22,7 +22,7 @@ class Places(Cluster):
         self.replaced = 0
         self.leaving = {}  # processes of nodes that were removed, by name
         self.filled, self.filled_before, self.room_since = 0, 0, 0  # so many disks; before that moment (ns) so many
-        super().__init__(extra=OPTIONS)
+        super().__init__(extra=OPTIONS, secret=ctl("make-secret"))
         self.disks = {}  # none: they cannot be filled up
         try:
             for place in self.layout if may_mount else ():

@@ -14,18 +14,27 @@ namespace synod {
 /// CAF's binary format, with two limits that CAF does not have. A sequence cannot announce more elements than the remaining bytes
 /// can hold, because CAF allocates memory for them before it reads them. Messages within messages are nested at most `max_depth`
 /// deep, because each level needs a part of the stack.
-///
-/// CAF loses some errors: those of messages within other values. `failed` reports them.
 class bounded_reader : public caf::deserializer {
 public:
   static constexpr int max_depth = 16;
+  static constexpr size_t max_name_bytes = 200; ///< of a type, in an error
 
   bounded_reader(caf::execution_unit* unit, std::string_view bytes) : deserializer{unit}, in_{unit, bytes.data(), bytes.size()} {}
 
-  bool failed() const { return failed_; }
+  /// Reads a message. Unlike CAF's `operator()`, it also returns the errors of messages within other values.
+  caf::error read(caf::message& content) {
+    auto problem = content.load(*this);
+    if (problem == caf::sec::unknown_type && problem.context().match_elements<std::string>())
+      return caf::make_error(caf::sec::unknown_type, "the type "
+                                                       + problem.context().get_as<std::string>(0).substr(0, max_name_bytes)
+                                                       + " is not registered on the receiving node");
+    return !problem && (failed_ || depth_ != 0) ? caf::sec::invalid_argument : problem;
+  }
 
   caf::error begin_object(uint16_t& type, std::string& name) override {
-    return note(++depth_ > max_depth ? caf::error{caf::sec::invalid_argument} : in_.begin_object(type, name));
+    auto problem = note(++depth_ > max_depth ? caf::error{caf::sec::invalid_argument} : in_.begin_object(type, name));
+    depth_ -= name == "@<>"; // CAF does not call `end_object` for an empty message.
+    return problem;
   }
   caf::error end_object() override {
     --depth_;

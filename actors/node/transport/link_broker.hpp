@@ -1,26 +1,26 @@
 // CAF's remote actors over the sockets of the loop.
 #pragma once
 
-#include "synod/actors/node/transport/remote_link.hpp"
+#include "synod/actors/node/transport/basp_link.hpp"
+#include "synod/actors/role/seldom_told.hpp"
 
 #include <absl/container/flat_hash_map.h>
-#include <absl/container/flat_hash_set.h>
 #include <caf/all.hpp>
 #include <caf/io/basp_broker.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
-#include <typeinfo>
 
 namespace synod {
 
-class loop_scheduler;
+class bounded_reader;
 
-/// Speaks CAF's protocol between processes, BASP. CAF's own broker does the handshakes, names, routes and monitors. Messages,
+/// Speaks CAF's protocol between processes, BASP. CAF's own broker does the handshakes, routes and monitors. Messages,
 /// which are nearly all of the traffic, do not pass its mailbox: a proxy writes them into the buffer of the connection, and they
 /// are delivered when they are read. This class also adds what BASP lacks: limits, an answer for each request that is lost, and
 /// the reason for which a connection has ended.
@@ -29,27 +29,32 @@ class loop_scheduler;
 /// (`on_handshake`), what `instance::handle` does with each type of frame, and which functions CAF's broker calls from other
 /// threads.
 ///
-/// Bounds: `max_links` connections, `max_proxies` actors that each other process may name, frames of `max_frame_bytes`. Requests
-/// that are in flight are answered with an error when their connection ends, up to `max_requests` for each.
+/// Bounds: a connection beyond `max_links` is refused. A process that names more than `max_proxies` actors is disconnected.
 class link_broker : public caf::io::basp_broker {
 public:
   static constexpr size_t max_links = 1000;
   static constexpr size_t max_proxies = 64u << 10;
-  static constexpr size_t max_requests = 64u << 10;
-  static const size_t max_frame_bytes;
 
   explicit link_broker(caf::actor_config& config);
 
   static link_broker& of(caf::actor_system& system);
 
-  /// Takes a socket. `shown`: for the other process, which has connected. `then`: if this process has connected.
-  void open(int socket, caf::strong_actor_ptr shown, remote_link::when_connected then);
+  /// `shown`: for the other process, which has connected. `then`: if this process has connected.
+  void open(peer_connection with, caf::strong_actor_ptr shown, remote_link::when_connected then);
 
-  class link;
+  /// Handles a frame of `from`. Returns false if it is malformed.
+  bool on_frame(basp_link& from, caf::io::basp::header& frame, std::string_view payload);
+  void on_link_end(basp_link& x, const std::string& why);
+
+  using basp_broker::enqueue;
+  /// Refuses CAF's blocking functions, such as `remote_lookup` and `remote_spawn`. From any thread.
+  void enqueue(caf::mailbox_element_ptr what, caf::execution_unit* unit) override;
+
   class proxy;
 
 private:
   using header = caf::io::basp::header;
+  using link = basp_link;
   using link_ptr = std::shared_ptr<link>;
 
   void on_exit() override;
@@ -63,24 +68,22 @@ private:
   void flush(caf::io::connection_handle handle) override;
 
   link_ptr link_to(const caf::node_id& node);
-  caf::error unsendable(const caf::message& content);
+  link_ptr next_hop(const caf::node_id& node);
   void send(proxy& to, caf::mailbox_element& what);
-  bool on_frame(link& from, header& frame, std::string_view payload);
   bool on_handshake(link& from, header& frame, std::string_view payload);
   bool on_message(link& from, header& frame, std::string_view payload);
+  void deliver(link& from, const header& frame, caf::strong_actor_ptr sender, bounded_reader& source);
   bool on_down(link& from, header& frame, std::string_view payload);
   bool forward(link& from, header& frame, std::string_view payload);
-  void on_link_end(link& x, const std::string& why);
   void log_lost(const std::string& why);
 
   loop_scheduler& loop_;
   int64_t last_handle_ = 0;
   absl::flat_hash_map<int64_t, link_ptr> links_;
-  link* reading_ = nullptr;                             // the connection whose frame is being read
-  caf::error unreachable_;                              // why proxies end
-  std::set<std::string> lost_;                          // reasons for which messages were lost, as logged
-  buffer_type no_buffer_;                               // for connections that have ended
-  absl::flat_hash_set<const std::type_info*> sendable_; // types that were sent already
+  link* reading_ = nullptr;                 // the connection whose frame is being read
+  caf::error unreachable_;                  // why proxies end
+  std::map<std::string, seldom_told> lost_; // limits the log, for each reason
+  buffer_type no_buffer_;                   // for connections that have ended
 };
 
 } // namespace synod

@@ -1,8 +1,8 @@
 #include "synod/actors/node/transport/link_middleman.hpp"
 
-#include "synod/actors/node/admission.hpp"
 #include "synod/actors/node/loop_scheduler.hpp"
 #include "synod/actors/node/transport/link_broker.hpp"
+#include "synod/actors/role/digest.hpp"
 
 #include <caf/io/all.hpp>
 
@@ -16,16 +16,15 @@ namespace synod {
 namespace {
 
 caf::error no_port() {
-  return caf::make_error(
-    caf::sec::cannot_open_port,
-    "Synod opens no port for CAF: nodes are connected already; send a handle, or look the actor up by its name");
+  return caf::make_error(caf::sec::cannot_open_port,
+                         "Synod opens no port for CAF: nodes are connected already; send a handle, or use synod::remote_actors");
 }
 
 } // namespace
 
 void link_middleman::init(caf::actor_system_config& config) {
   middleman::init(config);
-  auto bytes = fresh_random_bytes();
+  auto bytes = secure_random_bytes();
   caf::node_id::default_data::host_id_type host;
   static_assert(std::tuple_size_v<decltype(bytes)> >= std::tuple_size_v<decltype(host)>);
   std::copy_n(bytes.begin(), host.size(), host.begin());

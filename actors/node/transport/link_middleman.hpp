@@ -8,7 +8,7 @@
 namespace synod {
 
 /// CAF's I/O module without its thread and sockets: `link_broker` connects processes. CAF's functions that open or connect to a
-/// port are refused, because such a port would have no handshake (admission.hpp).
+/// port are refused, because such a port would have no handshake (link_handshake.hpp).
 ///
 /// This process gets a random node id. CAF's own one consists of the host's addresses, its disk and the process number, which are
 /// the same in some containers.

@@ -14,6 +14,8 @@ namespace {
 
 constexpr size_t first_buffer_bytes = 256u << 10;
 constexpr size_t min_read_bytes = 64u << 10;
+constexpr size_t encrypted_read_bytes = 256u << 10;
+constexpr int max_kernel_unsent_bytes = 64 << 10;
 constexpr size_t max_idle_buffer_bytes = 1u << 20; // Larger buffers are released when they are empty.
 
 void release_if_large(std::vector<char>& buffer) {
@@ -25,8 +27,8 @@ void release_if_large(std::vector<char>& buffer) {
 } // namespace
 
 link_socket::~link_socket() {
-  if (socket_ >= 0)
-    ::close(socket_);
+  if (with_.socket >= 0)
+    ::close(with_.socket);
 }
 
 void link_socket::begin() {
@@ -35,15 +37,27 @@ void link_socket::begin() {
   stream_.data = timer_.data = this;
   open_handles_ = 2;
   loop_.enter(shared_from_this());
-  if (auto failure = uv_tcp_open(&stream_, socket_); failure != 0)
+  if (auto failure = uv_tcp_open(&stream_, with_.socket); failure != 0)
     return end(uv_strerror(failure));
-  socket_ = -1;
+  with_.socket = -1;
+  if (with_.tls)
+    encrypted_.resize(encrypted_read_bytes);
   uv_timer_start(
     &timer_, [](uv_timer_t* x) { static_cast<link_socket*>(x->data)->on_timer(); }, heartbeat.count(), heartbeat.count());
   uv_read_start(
     reinterpret_cast<uv_stream_t*>(&stream_),
     [](uv_handle_t* x, size_t, uv_buf_t* buffer) { *buffer = static_cast<link_socket*>(x->data)->room(); },
     [](uv_stream_t* x, ssize_t size, const uv_buf_t*) { static_cast<link_socket*>(x->data)->on_read(size); });
+}
+
+void link_socket::read_early_bytes() {
+  if (with_.tls)
+    return decrypt();
+  auto early = std::exchange(with_.early_bytes, {});
+  make_room(); // More than a handshake may bring
+  std::memcpy(in_.get(), early.data(), early.size());
+  in_end_ = early.size();
+  read_frames();
 }
 
 void link_socket::end(const std::string& why) {
@@ -62,8 +76,10 @@ void link_socket::end(const std::string& why) {
 void link_socket::on_closed() {
   if (--open_handles_ > 0)
     return;
-  out_ = {};
-  in_flight_ = {};
+  for (auto* each : {&out_, &in_flight_, &encrypted_})
+    *each = std::vector<char>{};
+  with_.tls = nullptr;
+  release_buffers();
   in_.reset();
   loop_.leave(*this);
 }
@@ -72,7 +88,7 @@ void link_socket::on_closed() {
 
 void link_socket::note_output(bool urgent) {
   is_urgent_ |= urgent;
-  if (out_.size() + uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&stream_)) > max_unsent_bytes)
+  if (out_.size() + queued_bytes() + uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&stream_)) > max_unsent_bytes)
     end("it does not receive what is sent");
 }
 
@@ -88,18 +104,31 @@ void link_socket::on_turn_end() {
 }
 
 void link_socket::flush() {
-  if (ended_ || is_writing_ || out_.empty())
+  if (ended_ || is_writing_)
     return;
+  if (queued_bytes() > 0)
+    write_queued_piece();
+  if (out_.empty())
+    return;
+  auto has_more = queued_bytes() > 0;
+  if (has_more && !std::exchange(limits_unsent_, true)) // Urgent bytes cannot overtake what the kernel has accepted.
+    limit_unsent(descriptor(), max_kernel_unsent_bytes);
   has_written_ = true;
+  if (with_.tls) {
+    if (!with_.tls->write({out_.data(), out_.size()}))
+      return end("TLS has failed: " + with_.tls->failure());
+    release_if_large(out_);
+  }
+  auto& bytes = with_.tls ? with_.tls->output() : out_;
   auto* stream = reinterpret_cast<uv_stream_t*>(&stream_);
-  uv_buf_t all{out_.data(), out_.size()};
-  auto written = uv_try_write(stream, &all, 1);
+  uv_buf_t all{bytes.data(), bytes.size()};
+  auto written = has_more ? 0 : uv_try_write(stream, &all, 1); // Only `uv_write` wakes the loop for the next piece.
   if (written < 0 && written != UV_EAGAIN)
     return end(uv_strerror(written));
   auto begin = static_cast<size_t>(std::max(written, 0));
-  if (begin == out_.size())
-    return release_if_large(out_);
-  in_flight_.swap(out_);
+  if (begin == bytes.size())
+    return release_if_large(bytes);
+  in_flight_.swap(bytes);
   is_writing_ = true;
   uv_buf_t rest{in_flight_.data() + begin, in_flight_.size() - begin};
   auto failure = uv_write(&writing_, stream, &rest, 1, [](uv_write_t* request, int status) {
@@ -117,6 +146,8 @@ void link_socket::on_written(int status) {
 }
 
 void link_socket::on_timer() {
+  if (with_.is_revoked && with_.is_revoked())
+    return end("the secret of this link was deleted from the secret-file");
   if (++silent_heartbeats_ * heartbeat > max_silence)
     return end("nothing was received for " + std::to_string(max_silence.count()) + " s");
   if (is_cut()) {
@@ -169,6 +200,8 @@ void link_socket::make_room() {
 uv_buf_t link_socket::room() {
   if (turn_left_ == 0 || ended_)
     return {nullptr, 0};
+  if (with_.tls)
+    return {encrypted_.data(), std::min(encrypted_.size(), turn_left_)};
   make_room();
   return {in_.get() + in_end_, std::min(in_size_ - in_end_, turn_left_)};
 }
@@ -179,8 +212,29 @@ void link_socket::on_read(ssize_t size) {
   if (size < 0)
     return end(size == UV_EOF ? std::string{"it has closed the connection"} : uv_strerror(static_cast<int>(size)));
   silent_heartbeats_ = 0;
-  in_end_ += static_cast<size_t>(size);
   turn_left_ -= static_cast<size_t>(size);
+  if (with_.tls) {
+    with_.tls->receive({encrypted_.data(), static_cast<size_t>(size)});
+    return decrypt();
+  }
+  in_end_ += static_cast<size_t>(size);
+  read_frames();
+}
+
+void link_socket::decrypt() {
+  while (!ended_) {
+    make_room();
+    auto size = with_.tls->read(in_.get() + in_end_, in_size_ - in_end_);
+    if (!size)
+      return end(with_.tls->failure().empty() ? "it has closed the connection" : "TLS has failed: " + with_.tls->failure());
+    if (*size == 0)
+      return;
+    in_end_ += *size;
+    read_frames();
+  }
+}
+
+void link_socket::read_frames() {
   while (!ended_ && in_begin_ < in_end_) {
     auto used = read({in_.get() + in_begin_, in_end_ - in_begin_});
     if (!used)

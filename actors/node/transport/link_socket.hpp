@@ -2,9 +2,11 @@
 #pragma once
 
 #include "synod/actors/node/loop_scheduler.hpp"
+#include "synod/actors/node/transport/peer_connection.hpp"
 
 #include <uv.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace synod {
@@ -23,6 +26,7 @@ namespace synod {
 /// - more than `max_unsent_bytes` wait to be sent,
 /// - the other host acknowledges none of the sent bytes for `max_unacknowledged`: it is lost, the network is cut, or its process
 ///   reads nothing. A slow network is no reason,
+/// - its secret is deleted from the secret file,
 /// - nothing is received for `max_silence`. Each side sends a heartbeat if it has nothing else to send.
 ///
 /// Reads at most `turn_bytes` per turn, and `busy_turn_bytes` while actors cannot keep up. The receive buffer grows as bytes
@@ -48,16 +52,23 @@ public:
   void end(const std::string& why);
 
 protected:
-  /// Takes the connected socket.
-  link_socket(loop_scheduler& loop, int socket) : loop_{loop}, socket_{socket} {}
+  link_socket(loop_scheduler& loop, peer_connection with) : loop_{loop}, with_{std::move(with)} {}
 
   void begin();
+  /// Reads what has arrived with the handshake. To be called after the first output.
+  void read_early_bytes();
   /// Bytes are appended here. To be followed by `note_output`.
   std::vector<char>& output() { return out_; }
   void note_output(bool urgent);
 
   /// Returns how many bytes were used: 0 if the first frame is incomplete, `nullopt` if it is malformed.
   virtual std::optional<size_t> read(std::string_view bytes) = 0;
+  /// Returns how many bytes of low priority wait outside of `output`.
+  virtual size_t queued_bytes() const = 0;
+  /// Moves a small part of those bytes to `output`. Called when the socket has accepted all earlier bytes.
+  virtual void write_queued_piece() = 0;
+  /// Called after the socket is closed, when no frame is being read.
+  virtual void release_buffers() = 0;
   /// Called every `heartbeat`. `idle`: nothing was sent since the last one.
   virtual void on_heartbeat(bool idle) = 0;
   /// Called once.
@@ -75,9 +86,11 @@ private:
   uv_buf_t room();
   void make_room();
   void on_read(ssize_t size);
+  void decrypt();
+  void read_frames();
 
   loop_scheduler& loop_;
-  int socket_; // until libuv owns it
+  peer_connection with_; // its socket until libuv owns it
   uv_tcp_t stream_;
   uv_timer_t timer_;
   uv_write_t writing_;
@@ -85,17 +98,19 @@ private:
   std::atomic<bool> ended_ = false;
 
   // sending
-  std::vector<char> out_;
+  std::vector<char> out_;       // plain text
   std::vector<char> in_flight_; // that the socket did not accept at once
   bool is_writing_ = false;     // in_flight_
   bool is_urgent_ = false;      // something in out_
+  bool limits_unsent_ = false;  // in the kernel
   int delayed_turns_ = 0;
   bool has_written_ = false; // since the last heartbeat
   uint64_t acknowledged_ = 0;
   int unacknowledged_heartbeats_ = 0;
 
   // receiving
-  std::unique_ptr<char[]> in_;
+  std::vector<char> encrypted_;
+  std::unique_ptr<char[]> in_; // plain text
   size_t in_size_ = 0;
   size_t in_begin_ = 0;
   size_t in_end_ = 0;

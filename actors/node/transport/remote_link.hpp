@@ -1,26 +1,26 @@
 // Connections with other processes of the cluster.
 #pragma once
 
+#include "synod/actors/node/transport/peer_connection.hpp"
+
 #include <caf/all.hpp>
 
 #include <chrono>
 #include <functional>
 
-/// CAF's remote actors over connections that Synod has opened and checked (admission.hpp). An actor of another process is used
-/// like a local one: handles to it can be sent in messages, monitored and linked. Each pair of processes has one connection. When
-/// it ends, all actors that were reached over it count as ended, with the reason, and requests to them are refused with
+/// CAF's remote actors over connections that Synod has opened and checked (link_handshake.hpp). An actor of another process is
+/// used like a local one: handles to it can be sent in messages, monitored and linked. Each pair of processes has one connection.
+/// When it ends, all actors that were reached over it count as ended, with the reason, and requests to them are refused with
 /// caf::sec::request_receiver_down.
-///
-/// Messages are neither encrypted nor signed.
 namespace synod::remote_link {
 
 using when_connected = std::function<void(const caf::strong_actor_ptr& other)>;
 
-/// Takes a connected socket that the other process has opened, and gives that process a handle to `shown`. From any thread.
-void accept(caf::actor_system& system, int socket, caf::strong_actor_ptr shown);
-/// Takes a socket that this process has connected. Calls `then` once, in the loop, with the actor that the other process shows,
+/// Takes a connection that the other process has opened, and gives that process a handle to `shown`. From any thread.
+void accept(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr shown);
+/// Takes a connection that this process has opened. Calls `then` once, in the loop, with the actor that the other process shows,
 /// or with null if the connection has ended before. `then` is destroyed without a call if the loop has ended. From any thread.
-void connect(caf::actor_system& system, int socket, when_connected then);
+void connect(caf::actor_system& system, peer_connection with, when_connected then);
 
 /// Closes the connection over which `actor` is reached, if it is an actor of another process. From any thread.
 void close_of(const caf::strong_actor_ptr& actor);

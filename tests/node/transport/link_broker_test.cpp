@@ -21,7 +21,7 @@ using namespace caf::io::basp;
 struct bare_peer {
   explicit bare_peer(socket_pair sockets = local_sockets()) : socket{sockets.second} {
     ::fcntl(socket, F_SETFL, ::fcntl(socket, F_GETFL) & ~O_NONBLOCK);
-    remote_link::connect(process.system, sockets.first, [x = connected](auto& other) { x->set_value(other); });
+    remote_link::connect(process.system, {sockets.first}, [x = connected](auto& other) { x->set_value(other); });
   }
   ~bare_peer() { ::close(socket); }
 
@@ -84,6 +84,13 @@ struct bare_peer {
 
 header message_from(caf::actor_id sender, caf::actor_id to = 1) {
   return {message_type::direct_message, 0, 0, 0, sender, to};
+}
+
+/// A message of the built-in roles.
+message<schema::Hello> hello_with(size_t bytes) {
+  builder<schema::Hello> built{bytes + 256};
+  built->setRefusal(std::string(bytes, 'x'));
+  return built.finish();
 }
 
 /// Returns why the connection ends.
@@ -159,8 +166,8 @@ TEST_CASE("a process that receives nothing is disconnected, and what it is sent 
   auto shown = subject.accept();
   caf::scoped_actor self{subject.process.system};
   self->monitor(shown);
-  std::string large(16u << 20, 'x');
-  for (size_t sent = 0; sent <= link_socket::max_unsent_bytes + (32u << 20); sent += large.size())
+  auto large = hello_with(16u << 20);
+  for (size_t sent = 0; sent <= link_socket::max_unsent_bytes + (32u << 20); sent += large.size_bytes())
     self->send(shown, large);
   CHECK(reason_of_end(self) == "it does not receive what is sent");
 }
@@ -179,22 +186,30 @@ TEST_CASE("a process that pauses receives everything, in order") {
   auto shown = subject.accept();
   caf::scoped_actor self{subject.process.system};
   constexpr uint64_t count = 200;
-  std::string large(300u << 10, 'x');
-  for (uint64_t i = 0; i < count; ++i) {
-    self->send(shown, large);
-    self->send(shown, i);
+  auto large = hello_with(300u << 10);
+  for (uint64_t i = 0; i < count; ++i)
+    self->send(shown, large, i);
+  for (uint64_t received = 0; received < count;)
+    if (auto [frame, payload] = subject.receive(); payload.size() > large.size_bytes())
+      CHECK(static_cast<uint8_t>(payload.back()) == received++);
+}
+
+TEST_CASE("messages of users' roles are limited, and only other senders overtake them") {
+  bare_peer subject;
+  auto shown = subject.accept();
+  caf::scoped_actor user{subject.process.system}, built_in{subject.process.system};
+  for (int i = 0; i < 20; ++i)
+    user->send(shown, std::string(1u << 20, 'x'));
+  CHECK(text_of(ask<uint64_t>(user, shown, uint64_t{1}).second).starts_with("the link has 16 MiB of unsent messages"));
+  user->send(shown, hello_with(0));
+  built_in->send(shown, hello_with(0));
+  CHECK(ask<uint64_t>(user, shown, uint64_t{1}).second); // The loop has handled both.
+  size_t bytes_before = 0;
+  for (auto next = subject.receive(); next.first.source_actor != built_in->id(); next = subject.receive()) {
+    CHECK(next.first.source_actor != user->id());
+    bytes_before += next.second.size();
   }
-  uint64_t numbers = 0, larges = 0;
-  while (numbers < count) {
-    auto [frame, payload] = subject.receive();
-    if (frame.operation != message_type::direct_message)
-      continue;
-    if (payload.size() > large.size())
-      ++larges;
-    else
-      CHECK(static_cast<uint8_t>(payload.back()) == numbers++ % 256);
-  }
-  CHECK(larges == count);
+  CHECK(bytes_before < bulk_queue::max_bytes / 2);
 }
 
 } // namespace synod::link_broker_test

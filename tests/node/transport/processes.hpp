@@ -90,8 +90,8 @@ inline caf::actor connect(test_process& from, test_process& to, const caf::actor
   auto [one, other] = local_sockets();
   auto connected = std::make_shared<std::promise<caf::strong_actor_ptr>>();
   auto found = connected->get_future();
-  remote_link::connect(from.system, one, [connected](auto& x) { connected->set_value(x); });
-  remote_link::accept(to.system, other, caf::actor_cast<caf::strong_actor_ptr>(shown));
+  remote_link::connect(from.system, {one}, [connected](auto& x) { connected->set_value(x); });
+  remote_link::accept(to.system, {other}, caf::actor_cast<caf::strong_actor_ptr>(shown));
   REQUIRE(found.wait_for(30s) == std::future_status::ready);
   return caf::actor_cast<caf::actor>(found.get());
 }

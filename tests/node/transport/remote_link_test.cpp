@@ -166,7 +166,7 @@ TEST_CASE_FIXTURE(fixture, "a handle that another process has sent leads to a th
 TEST_CASE_FIXTURE(fixture, "a message of an unknown type is refused, and the connection stays") {
   auto answers =
     right.system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](const std::string&) { return secret{1}; }}; });
-  CHECK(ask<uint64_t>(self, found, secret{1}).second == caf::sec::request_receiver_down);
+  CHECK(ask<uint64_t>(self, found, secret{1}).second == caf::sec::unknown_type);
   CHECK(ask<secret>(self, connect(left, right, answers), std::string{}).second == caf::sec::unknown_type);
   CHECK(ask<uint64_t>(self, found, uint64_t{1}).first == 1);
   end(answers);
@@ -186,8 +186,8 @@ TEST_CASE("a process ends with connections that are open, that open, and that no
   for (int i = 0; i < 20; ++i) {
     auto [one, other] = local_sockets();
     test_process left, right;
-    remote_link::connect(left.system, one, [](auto&) {});
-    remote_link::accept(right.system, other, nullptr);
+    remote_link::connect(left.system, {one}, [](auto&) {});
+    remote_link::accept(right.system, {other}, nullptr);
   }
 }
 

@@ -1,0 +1,15 @@
+// The actor that serves `remote_actors` on one node.
+#pragma once
+
+#include "synod/actors/role/registry.hpp"
+
+namespace synod {
+
+/// Nodes exchange the handles of their directories like those of roles, under this name. It is never in a cluster file.
+constexpr const char* actor_directory_name = "actor directory";
+
+/// Spawns the directory of the node `own`. It keeps the named and the spawned actors of that node, and forwards requests for
+/// other nodes to their directories. It needs the `peer` messages of its node. `known` must outlive it.
+caf::actor spawn_actor_directory(const registry& known, environment_ptr environment, node_id own);
+
+} // namespace synod

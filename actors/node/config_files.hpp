@@ -1,0 +1,20 @@
+// Reads the small files that an operator writes.
+#pragma once
+
+#include <caf/expected.hpp>
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// Returns the content of a regular file of at most 1 MiB, or an error that starts with its path. Follows symbolic links.
+/// `is_secret`: also refuses a file that every user of this host can read.
+caf::expected<std::string> read_config_file(const std::filesystem::path& file, bool is_secret = false);
+
+/// Returns the lines of a secret file without surrounding blanks, or an error that starts with its path. Skips empty lines and
+/// lines that start with `#`. A file without a secret is an error unless `may_be_empty` is set.
+caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path& file, bool may_be_empty = false);
+
+} // namespace synod

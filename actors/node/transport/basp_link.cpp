@@ -1,0 +1,154 @@
+#include "synod/actors/node/transport/basp_link.hpp"
+
+#include "synod/actors/node/transport/link_broker.hpp"
+#include "synod/actors/role/message_types.hpp"
+#include "synod/messages/roles.hpp"
+
+namespace synod {
+
+namespace basp = caf::io::basp;
+
+namespace {
+
+/// No role waits for a decision to continue with the protocol, so this host serves its own clients first.
+bool may_wait(const caf::message& content) {
+  return content.size() > 0 && content.match_element<caf::atom_value>(0)
+         && content.get_as<caf::atom_value>(0) == decision_atom::value;
+}
+
+} // namespace
+
+basp_link::basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then)
+  : link_socket{loop_scheduler::of(broker.system()), std::move(with)},
+    handle{handle},
+    connects{then != nullptr},
+    broker_{broker},
+    broker_reference_{broker.ctrl()},
+    unit_{loop_scheduler::of(broker.system()).unit()},
+    then_{std::move(then)} {}
+
+void basp_link::connected(const caf::strong_actor_ptr& other) {
+  if (auto then = std::exchange(then_, nullptr))
+    then(other);
+}
+
+// -- sending --------------------------------------------------------------------------
+
+caf::error basp_link::check_capacity() const {
+  if (!bulk_.is_full())
+    return {};
+  return caf::make_error(caf::sec::runtime_error,
+                         "the link has " + std::to_string(bulk_queue::max_bytes >> 20)
+                           + " MiB of unsent messages from users' roles; send less, or wait for responses");
+}
+
+caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content) {
+  auto& sender = envelope.sender;
+  auto is_own = sender && sender->node() == unit_.system().node();
+  auto is_protocol = is_protocol_message(content);
+  if (auto problem = check_sendable(unit_.system(), content))
+    return problem;
+  if (!is_protocol && !content.match_elements<caf::exit_msg>())
+    if (auto problem = check_capacity())
+      return problem;
+  if (is_protocol && to.node() == node && !(is_own && bulk_.has_sender(sender->id()))) {
+    block_transfer repeated{sent_, content}; // Both ends must see the same blocks in the same order, so only here.
+    if (auto problem = write(output(), to, envelope, content))
+      return problem;
+  } else {
+    if (auto problem = write(bulk_.buffer(), to, envelope, content))
+      return problem;
+    if (is_own && (!is_protocol || to.node() == node)) // A reply to a third process must not slow down a built-in role.
+      bulk_.note_sender(sender->id());
+  }
+  if (is_own && envelope.mid.is_request() && requests_.size() < max_requests)
+    requests_[{sender->id(), envelope.mid.response_id().integer_value()}] = caf::weak_actor_ptr{sender.get()};
+  note_output(!may_wait(content));
+  return {};
+}
+
+caf::error basp_link::write(std::vector<char>& buffer, const caf::abstract_actor& to, const caf::mailbox_element& envelope,
+                            const caf::message& content) {
+  auto& sender = envelope.sender;
+  auto& source = sender ? sender->node() : unit_.system().node();
+  auto is_direct = to.node() == node && source == unit_.system().node();
+  auto type = is_direct ? basp::message_type::direct_message : basp::message_type::routed_message;
+  header frame{type, 0, 0, envelope.mid.integer_value(), sender ? sender->id() : caf::invalid_actor_id, to.id()};
+  caf::error problem;
+  auto payload = caf::make_callback([&](caf::serializer& sink) -> caf::error {
+    problem = is_direct ? sink(envelope.stages) : sink(source, to.node(), envelope.stages);
+    return problem ? problem : problem = content.save(sink); // `sink(content)` would lose the error.
+  });
+  auto start = buffer.size();
+  basp::instance::write(&unit_, buffer, frame, &payload);
+  if (!problem && buffer.size() - start > max_frame_bytes)
+    problem = caf::make_error(caf::sec::invalid_argument, "it is larger than " + std::to_string(max_frame_bytes >> 20) + " MiB");
+  if (problem)
+    buffer.resize(start);
+  return problem;
+}
+
+void basp_link::write_queued_piece() {
+  auto piece = bulk_.piece();
+  if (!bulk_.is_whole()) {
+    header frame{
+      basp::message_type::direct_message, header::named_receiver_flag, static_cast<uint32_t>(piece.size()), 0, 0, piece_receiver};
+    basp::instance::write(&unit_, output(), frame);
+  }
+  output().insert(output().end(), piece.begin(), piece.end());
+  bulk_.pop_piece();
+}
+
+void basp_link::on_heartbeat(bool idle) {
+  if (!node && ++heartbeats_without_handshake_ * heartbeat > handshake_timeout)
+    return end("no handshake was received");
+  if (idle && node)
+    broker_.instance.write_heartbeat(&unit_, output());
+}
+
+// -- receiving ------------------------------------------------------------------------
+
+std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_piece) {
+  if (bytes.size() < basp::header_size)
+    return 0;
+  header frame;
+  caf::binary_deserializer source{&unit_, bytes.data(), basp::header_size};
+  if (source(frame) || !basp::valid(frame) || frame.payload_len > max_frame_bytes)
+    return std::nullopt;
+  auto size = basp::header_size + frame.payload_len;
+  if (bytes.size() < size)
+    return 0;
+  auto payload = bytes.substr(basp::header_size, frame.payload_len);
+  auto is_piece = frame.has(header::named_receiver_flag) && frame.dest_actor == piece_receiver;
+  auto good = is_piece ? !is_in_piece && read_piece(payload) : broker_.on_frame(*this, frame, payload);
+  return good ? std::optional{size} : std::nullopt;
+}
+
+/// Returns false if the pieces contain a malformed frame.
+bool basp_link::read_piece(std::string_view piece) {
+  pieces_.append(piece);
+  size_t used = 0;
+  std::optional<size_t> size = 0;
+  while (is_open() && (size = read_frame(std::string_view{pieces_}.substr(used), true)) > 0u)
+    used += *size;
+  if (used > 0)
+    pieces_.erase(0, used).shrink_to_fit();
+  return size.has_value();
+}
+
+void basp_link::on_end(const std::string& why) {
+  for (auto& [request, sender] : std::exchange(requests_, {}))
+    if (auto alive = sender.lock())
+      alive->enqueue(nullptr, caf::message_id{request.second}, caf::make_message(caf::error{caf::sec::request_receiver_down}),
+                     nullptr);
+  broker_.on_link_end(*this, why);
+  connected(nullptr);
+}
+
+void basp_link::release_buffers() {
+  bulk_ = {};
+  pieces_.erase().shrink_to_fit();
+  sent_ = received_ = {};
+}
+
+} // namespace synod

@@ -1,0 +1,81 @@
+// The frames of one connection with another process.
+#pragma once
+
+#include "synod/actors/node/transport/bulk_queue.hpp"
+#include "synod/actors/node/transport/link_socket.hpp"
+#include "synod/actors/node/transport/remote_link.hpp"
+#include "synod/messages/recent_blocks.hpp"
+
+#include <absl/container/flat_hash_map.h>
+#include <caf/io/basp/header.hpp>
+#include <caf/io/connection_handle.hpp>
+
+namespace synod {
+
+class link_broker;
+
+/// Writes messages as frames of CAF's protocol (BASP), splits received bytes into frames for the `link_broker`, and remembers the
+/// requests in flight. Used in the loop's thread only.
+///
+/// Bounds: a frame above `max_frame_bytes` is not sent, and closes the link if it is received. Up to `max_requests` requests fail
+/// at once when the link closes; further ones fail at their timeout.
+class basp_link : public link_socket {
+public:
+  static constexpr size_t max_frame_bytes = message_limit_bytes + (1u << 20); ///< Synod's largest message and its envelope
+  static constexpr size_t max_requests = 64u << 10;
+  static constexpr std::chrono::seconds handshake_timeout{3};
+  /// A piece of the `bulk_queue` travels as a frame for a receiver with this name.
+  static constexpr auto piece_receiver = static_cast<caf::actor_id>(caf::atom("piece"));
+
+  /// `then` is null if the other process has connected.
+  basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then);
+
+  using link_socket::begin;
+  using link_socket::note_output;
+  using link_socket::read_early_bytes;
+
+  /// Writes a message for the actor `to`, which may belong to a third process. Returns an error if nothing was written.
+  caf::error send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content);
+  /// Returns the buffer for the frames that CAF writes. An actor's down message must not overtake its queued messages.
+  std::vector<char>& control_output() { return node ? bulk_.buffer() : output(); }
+  /// Returns an error if no further message of a user's role can be sent now.
+  caf::error check_capacity() const;
+
+  recent_blocks& received() { return received_; }
+  void forget_request(caf::actor_id sender, caf::message_id response) { requests_.erase({sender, response.integer_value()}); }
+  /// Calls `then` of the constructor, once.
+  void connected(const caf::strong_actor_ptr& other);
+  caf::io::connection_handle connection() const { return caf::io::connection_handle::from_int(handle); }
+
+  const int64_t handle;
+  const bool connects; ///< this process has opened the connection
+  caf::node_id node;   ///< of the other process; none before CAF's handshake
+  size_t proxies = 0;  ///< that exist because the other process has named their actors
+
+private:
+  using header = caf::io::basp::header;
+
+  std::optional<size_t> read(std::string_view bytes) override { return read_frame(bytes, false); }
+  size_t queued_bytes() const override { return bulk_.size(); }
+  void write_queued_piece() override;
+  void on_heartbeat(bool idle) override;
+  void on_end(const std::string& why) override;
+  void release_buffers() override;
+
+  caf::error write(std::vector<char>& buffer, const caf::abstract_actor& to, const caf::mailbox_element& envelope,
+                   const caf::message& content);
+  std::optional<size_t> read_frame(std::string_view bytes, bool is_in_piece);
+  bool read_piece(std::string_view piece);
+
+  link_broker& broker_;
+  caf::strong_actor_ptr broker_reference_;
+  caf::execution_unit& unit_;
+  remote_link::when_connected then_;
+  int heartbeats_without_handshake_ = 0;
+  bulk_queue bulk_;
+  std::string pieces_; // received; the start of an incomplete frame
+  recent_blocks sent_, received_;
+  absl::flat_hash_map<std::pair<caf::actor_id, uint64_t>, caf::weak_actor_ptr> requests_; // by sender and response id
+};
+
+} // namespace synod

@@ -1,0 +1,192 @@
+#include "synod/actors/node/transport/tls_stream.hpp"
+
+#include "synod/actors/role/cluster.hpp"
+
+#include <caf/all.hpp>
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <cstring>
+#include <new>
+#include <utility>
+
+// OpenSSL's error queue belongs to the thread. Each function clears it first, or it would see the error of another connection.
+
+namespace synod {
+
+namespace {
+
+constexpr size_t max_idle_tls_input_bytes = 16u << 10;
+
+std::string openssl_reason() {
+  auto code = ::ERR_peek_error();
+  auto* text = ERR_SYSTEM_ERROR(code) ? std::strerror(ERR_GET_REASON(code)) : ::ERR_reason_error_string(code);
+  return text ? text : "unknown error";
+}
+
+caf::error not_loaded(const std::filesystem::path& file, const std::string& expected) {
+  return caf::make_error(caf::sec::invalid_argument, file.string() + ": expected " + expected + " (" + openssl_reason() + ")");
+}
+
+} // namespace
+
+tls_context make_tls_context() {
+  tls_context context{::SSL_CTX_new(::TLS_method()), &::SSL_CTX_free};
+  if (!context)
+    throw std::bad_alloc{};
+  SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  ::SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+  ::SSL_CTX_set_num_tickets(context.get(), 0);
+  SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
+  return context;
+}
+
+caf::expected<tls_context> load_certificates(tls_side side, const std::filesystem::path& certificate,
+                                             const std::filesystem::path& key, const std::filesystem::path& authorities) {
+  ::ERR_clear_error();
+  auto context = make_tls_context();
+  auto* x = context.get();
+  ::SSL_CTX_set_default_passwd_cb(x, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
+  if (side == tls_side::accepts || !certificate.empty()) {
+    if (::SSL_CTX_use_certificate_chain_file(x, certificate.c_str()) != 1)
+      return not_loaded(certificate, "a certificate in PEM format");
+    if (::SSL_CTX_use_PrivateKey_file(x, key.c_str(), SSL_FILETYPE_PEM) != 1 || ::SSL_CTX_check_private_key(x) != 1)
+      return not_loaded(key, "the key of " + certificate.string() + " in PEM format, without a passphrase");
+  }
+  if (!authorities.empty() && ::SSL_CTX_load_verify_file(x, authorities.c_str()) != 1)
+    return not_loaded(authorities, "certificates in PEM format");
+  if (authorities.empty() && side == tls_side::connects)
+    ::SSL_CTX_set_default_verify_paths(x);
+  if (!authorities.empty() || side == tls_side::connects)
+    ::SSL_CTX_set_verify(x, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  return context;
+}
+
+bool has_expired(const tls_context& context) {
+  return ::X509_cmp_current_time(::X509_get0_notAfter(::SSL_CTX_get0_certificate(context.get()))) < 0;
+}
+
+/// Lets OpenSSL use `input_` and `output_`. Its own memory buffers would need another copy, and never shrink.
+struct tls_stream::buffers {
+  static tls_stream& of(BIO* x) { return *static_cast<tls_stream*>(::BIO_get_data(x)); }
+
+  static int read(BIO* x, char* to, size_t size, size_t* done) {
+    auto& self = of(x);
+    BIO_clear_retry_flags(x);
+    *done = self.input_.copy(to, size, self.input_used_);
+    self.input_used_ += *done;
+    if (*done > 0)
+      return 1;
+    self.input_.clear();
+    self.input_used_ = 0;
+    if (self.input_.capacity() > max_idle_tls_input_bytes)
+      self.input_.shrink_to_fit();
+    BIO_set_retry_read(x);
+    return 0;
+  }
+
+  static int write(BIO* x, const char* from, size_t size, size_t* done) {
+    auto& output = of(x).output_;
+    output.insert(output.end(), from, from + size);
+    *done = size;
+    return 1;
+  }
+
+  static BIO_METHOD* method() {
+    static BIO_METHOD* const made = [] {
+      auto* x = ::BIO_meth_new(::BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "synod");
+      if (!x)
+        throw std::bad_alloc{};
+      ::BIO_meth_set_read_ex(x, &read);
+      ::BIO_meth_set_write_ex(x, &write);
+      ::BIO_meth_set_ctrl(x, [](BIO*, int command, long, void*) -> long { return command == BIO_CTRL_FLUSH; });
+      return x;
+    }();
+    return made;
+  }
+};
+
+tls_stream::tls_stream(const tls_context& context, tls_side side) : tls_{::SSL_new(context.get())} {
+  auto* bytes = tls_ ? ::BIO_new(buffers::method()) : nullptr;
+  if (!bytes) {
+    ::SSL_free(tls_);
+    throw std::bad_alloc{};
+  }
+  ::BIO_set_data(bytes, this);
+  ::BIO_set_init(bytes, 1);
+  ::SSL_set_bio(tls_, bytes, bytes);
+  side == tls_side::accepts ? ::SSL_set_accept_state(tls_) : ::SSL_set_connect_state(tls_);
+}
+
+tls_stream::~tls_stream() {
+  ::SSL_free(tls_);
+}
+
+void tls_stream::expect_host(const std::string& host) {
+  if (::SSL_set1_host(tls_, host.c_str()) != 1)
+    failure_ = "the host name cannot be verified";
+  if (!is_ip_address(host))
+    SSL_set_tlsext_host_name(tls_, host.c_str());
+}
+
+std::string tls_stream::take_input() {
+  return std::exchange(input_, {}).substr(std::exchange(input_used_, 0));
+}
+
+/// Examines a call that did not succeed. Returns true if it only waits for input; otherwise records the failure.
+bool tls_stream::needs_input(int result) {
+  auto why = ::SSL_get_error(tls_, result);
+  if (why == SSL_ERROR_WANT_READ)
+    return true;
+  if (why == SSL_ERROR_ZERO_RETURN && established_) // An orderly close
+    return false;
+  auto verified = ::SSL_get_verify_result(tls_);
+  failure_ = verified == X509_V_OK ? openssl_reason() : ::X509_verify_cert_error_string(verified);
+  alert_ = std::max(0, ERR_GET_REASON(::ERR_peek_error()) - SSL_AD_REASON_OFFSET);
+  return false;
+}
+
+bool tls_stream::shake_hands() {
+  if (established_ || !failure_.empty())
+    return established_;
+  ::ERR_clear_error();
+  auto result = ::SSL_do_handshake(tls_);
+  established_ = result == 1;
+  if (!established_)
+    needs_input(result);
+  return established_;
+}
+
+std::optional<size_t> tls_stream::read(char* to, size_t size) {
+  shake_hands();
+  if (!failure_.empty())
+    return std::nullopt;
+  if (!established_)
+    return 0;
+  ::ERR_clear_error();
+  size_t count = 0;
+  auto result = ::SSL_read_ex(tls_, to, size, &count);
+  return result == 1 || needs_input(result) ? std::optional{count} : std::nullopt;
+}
+
+bool tls_stream::write(std::string_view bytes) {
+  ::ERR_clear_error();
+  records_ += 1 + bytes.size() / SSL3_RT_MAX_PLAIN_LENGTH;
+  if (records_ >= records_per_key && ::SSL_version(tls_) == TLS1_3_VERSION
+      && ::SSL_key_update(tls_, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
+    records_ = 0;
+  size_t count = 0;
+  if (failure_.empty() && !bytes.empty() && ::SSL_write_ex(tls_, bytes.data(), bytes.size(), &count) != 1)
+    failure_ = openssl_reason();
+  return failure_.empty();
+}
+
+void tls_stream::close() {
+  if (established_ && failure_.empty())
+    ::SSL_shutdown(tls_);
+}
+
+} // namespace synod

@@ -1,0 +1,89 @@
+// TLS for one connection, without a socket.
+#pragma once
+
+#include <caf/expected.hpp>
+
+#include <cstddef>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+struct ssl_st;
+struct ssl_ctx_st;
+
+namespace synod {
+
+enum class tls_side { connects, accepts };
+
+/// OpenSSL's settings for many connections. Each connection keeps the context that it was created with.
+using tls_context = std::shared_ptr<ssl_ctx_st>;
+
+/// Returns a context for TLS 1.2 and later, without renegotiation and session tickets.
+tls_context make_tls_context();
+
+/// Loads PEM files. Returns a context for TLS with certificates, or an error that names the file.
+/// The accepting side requires a certificate from its clients if `authorities` is not empty. The connecting side always verifies
+/// the server, by default with the system's authorities; its own `certificate` and `key` may be empty.
+caf::expected<tls_context> load_certificates(tls_side side, const std::filesystem::path& certificate,
+                                             const std::filesystem::path& key, const std::filesystem::path& authorities);
+
+/// Returns whether the certificate of `context` has expired, by this host's clock.
+bool has_expired(const tls_context& context);
+
+/// Encrypts and decrypts the bytes of one connection. The owner moves them between this object and its socket, and limits them.
+class tls_stream {
+public:
+  /// A connection renews its sending key after this many records, long before the limit of AES-GCM (RFC 8446, section 5.5).
+  static constexpr size_t records_per_key = 1u << 16;
+
+  tls_stream(const tls_context& context, tls_side side);
+  ~tls_stream();
+  tls_stream(const tls_stream&) = delete;
+  tls_stream& operator=(const tls_stream&) = delete;
+
+  /// Requires that the server's certificate is for this host name or IP address. Call it before the handshake.
+  void expect_host(const std::string& host);
+
+  /// Adds bytes from the socket.
+  void receive(std::string_view bytes) { input_.append(bytes); }
+  /// Removes and returns the received bytes that TLS has not used.
+  std::string take_input();
+  /// Bytes for the socket. The owner removes what it has sent.
+  std::vector<char>& output() { return output_; }
+
+  /// Continues the handshake. Returns true if it is complete.
+  bool shake_hands();
+  bool is_established() const { return established_; }
+  /// Decrypts up to `size` bytes, and continues the handshake first if necessary. Returns the number of bytes, 0 if more input is
+  /// needed, or `nullopt` if the connection has failed or the other side has closed it.
+  std::optional<size_t> read(char* to, size_t size);
+  /// Encrypts `bytes` into `output`. Requires a complete handshake. Returns false if the connection has failed.
+  bool write(std::string_view bytes);
+  /// Writes the notification that nothing more follows.
+  void close();
+
+  /// Returns why the connection has failed, or an empty string if it has not.
+  const std::string& failure() const { return failure_; }
+  /// Returns the number of the alert with which the other side has reported the failure, or 0.
+  int alert() const { return alert_; }
+  ssl_st* native() { return tls_; }
+
+private:
+  struct buffers;
+
+  bool needs_input(int result);
+
+  ssl_st* tls_;
+  std::string input_;
+  size_t input_used_ = 0;
+  std::vector<char> output_;
+  size_t records_ = 0; // sent with the present key
+  bool established_ = false;
+  std::string failure_;
+  int alert_ = 0;
+};
+
+} // namespace synod

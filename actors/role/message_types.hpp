@@ -1,0 +1,15 @@
+// Which messages can travel between hosts. Links, synod-dev and the simulator all use these functions.
+#pragma once
+
+#include <caf/all.hpp>
+
+namespace synod {
+
+/// Returns whether the built-in roles exchange messages like this one: it contains one of Synod's schemas, or it is a status
+/// request, an error or an empty response. All other messages belong to users' roles.
+bool is_protocol_message(const caf::message& content);
+
+/// Returns `caf::sec::unknown_type` with the name of the first element whose type is not registered in `system`, or no error.
+caf::error check_sendable(const caf::actor_system& system, const caf::message& content);
+
+} // namespace synod

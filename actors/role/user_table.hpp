@@ -1,0 +1,53 @@
+// The users that may log in at a gateway.
+#pragma once
+
+#include <caf/expected.hpp>
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace synod {
+
+/// No right includes another one.
+struct user_rights {
+  bool read = false;  ///< commands of the state machine that change nothing, and WATCH
+  bool write = false; ///< all other commands of the state machine
+  bool admin = false; ///< CLIENT LIST, CLIENT KILL and CONFIG GET
+};
+
+/// A successful login of one connection.
+struct login {
+  std::string user;
+  std::string password_hash;
+  user_rights rights;
+};
+
+/// The content of a users file. Each line is `NAME RIGHTS HASH`, for example `app read,write 9f86…`. Lines that start with `#`
+/// are comments. A user may have several hashes, so that a password can be changed without downtime.
+class user_table {
+public:
+  /// Returns the table, or an error that starts with `file` and the line number.
+  static caf::expected<user_table> parse(const std::string& text, const std::string& file);
+  /// Returns the SHA-256 of `password` in hexadecimal, as Redis does. This is safe for long random passwords only.
+  static std::string hash(std::string_view password);
+
+  /// Returns the login, or `nullopt` if the user is unknown or has no password with this hash. Compares hashes in constant time.
+  std::optional<login> authenticate(std::string_view user, const std::string& password_hash) const;
+  size_t size() const { return users_.size(); }
+
+private:
+  struct entry {
+    user_rights rights;
+    std::vector<std::string> hashes;
+  };
+
+  std::string add(const std::string& line);
+
+  std::map<std::string, entry, std::less<>> users_;
+};
+
+} // namespace synod

@@ -1,0 +1,22 @@
+// The versions that this release supports. Each range must include the newest version of the previous release.
+#pragma once
+
+#include <cstdint>
+
+namespace synod {
+
+/// Both ends are included. Versions start at 1.
+struct version_range {
+  uint16_t oldest;
+  uint16_t newest;
+};
+
+/// Versions of the protocol between processes. Two processes connect if their ranges overlap.
+constexpr version_range protocol_versions{9, 9};
+
+/// Versions of the rules by which a replica performs commands. Each batch carries its version, so that every replica gets the
+/// same result. A new batch has a version in this range (actors/replica/common_rules.hpp); stored batches may be older. 1: names
+/// and numbers of arguments are checked; a command that throws has failed; only their size limits a session's results.
+constexpr version_range rules_versions{1, 1};
+
+} // namespace synod

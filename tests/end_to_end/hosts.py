@@ -1,0 +1,130 @@
+"""Three hosts in network namespaces, with only a secret file. Needs root: without it the test exits with 77 (skipped)."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import time
+
+from cluster import BIN, EVERY_ROLE, check, ctl, write_private
+
+TAG = "sy%d" % (os.getpid() % 100000)
+HOSTS = {"a": "10.77.0.1", "b": "10.77.0.2", "c": "10.77.0.3"}
+
+
+def ip(*args, needed=True):
+    done = subprocess.run(["ip", *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    if needed and done.returncode != 0:
+        raise PermissionError(done.stdout)
+
+
+class Hosts:
+    def __init__(self, program="synod-node", roles=EVERY_ROLE, extra=""):
+        self.program, self.roles, self.extra = program, roles, extra
+
+    def __enter__(self):
+        self.dir = tempfile.mkdtemp(prefix="synod-test-")
+        self.processes = {}
+        try:
+            ip("link", "add", "name", TAG, "type", "bridge")
+            ip("link", "set", TAG, "up")
+            for name, address in HOSTS.items():
+                ip("netns", "add", TAG + name)
+                ip("link", "add", TAG + name, "type", "veth", "peer", "name", "e0", "netns", TAG + name)
+                ip("link", "set", TAG + name, "master", TAG, "up")
+                ip("-n", TAG + name, "address", "add", address + "/24", "dev", "e0")
+                ip("-n", TAG + name, "link", "set", "e0", "up")
+                ip("-n", TAG + name, "link", "set", "lo", "up")
+        except (PermissionError, FileNotFoundError) as problem:
+            self.__exit__()
+            print("skipped: no network namespaces here: %s" % problem)
+            raise SystemExit(77)
+        write_private(os.path.join(self.dir, "secret"), ctl("make-secret"))
+        config = self.config = os.path.join(self.dir, "cluster.conf")
+        with open(config, "w") as f:
+            f.write('cluster = "test"\nsecret-file = "secret"\n' + self.extra)
+            for name, address in HOSTS.items():
+                f.write('[[node]]\nname = "%s"\naddress = "%s:7301"\nresp = "7201"\n' % (name, address))
+                f.write("roles = %s\n" % json.dumps(self.roles))
+        for name in HOSTS:
+            log = open(os.path.join(self.dir, name + ".log"), "w")
+            self.processes[name] = subprocess.Popen(
+                ["ip", "netns", "exec", TAG + name, os.path.join(BIN, self.program), "--config-file=" + config, "--node=" + name,
+                 "--data-dir=" + os.path.join(self.dir, name)], stdout=subprocess.PIPE, stderr=log, text=True)
+        for name, process in self.processes.items():
+            check(process.stdout.readline().startswith("ready"), "node %s is ready" % name)
+        return self
+
+    def __exit__(self, *_):
+        for process in self.processes.values():
+            process.kill()
+            process.wait()
+        for name in HOSTS:
+            ip("netns", "delete", TAG + name, needed=False)
+            ip("link", "delete", TAG + name, needed=False)
+        ip("link", "delete", TAG, needed=False)
+        shutil.rmtree(self.dir, ignore_errors=True)
+
+    def cut(self, one, other=None):
+        """One host from all others, or from one other only."""
+        if other is None:
+            return ip("link", "set", TAG + one, "nomaster")
+        ip("-n", TAG + one, "route", "add", "blackhole", HOSTS[other] + "/32")
+        ip("-n", TAG + other, "route", "add", "blackhole", HOSTS[one] + "/32")
+
+    def heal(self, one, other=None):
+        if other is None:
+            return ip("link", "set", TAG + one, "master", TAG)
+        ip("-n", TAG + one, "route", "delete", "blackhole", HOSTS[other] + "/32")
+        ip("-n", TAG + other, "route", "delete", "blackhole", HOSTS[one] + "/32")
+
+    def reset(self, one):
+        """All connections of that host with other nodes, where the kernel can do that."""
+        subprocess.run(["ip", "netns", "exec", TAG + one, "ss", "-K", "-tn", "( sport = :7301 or dport = :7301 )"],
+                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def slow_down(self):
+        """What hosts send to each other: 2 MB a second; False: the kernel does not do that."""
+        return all(subprocess.run(["ip", "netns", "exec", TAG + name, "tc", "qdisc", "add", "dev", "e0", "root", "tbf", "rate", "16mbit",
+                                   "burst", "20kb", "latency", "100ms"], stderr=subprocess.DEVNULL).returncode == 0 for name in HOSTS)
+
+    def speed_up(self):
+        for name in HOSTS:
+            subprocess.run(["ip", "netns", "exec", TAG + name, "tc", "qdisc", "delete", "dev", "e0", "root"], check=True)
+
+    def told(self, text):
+        """How often any node has said that."""
+        return sum(open(os.path.join(self.dir, name + ".log")).read().count(text) for name in HOSTS)
+
+    def use_own_replicas(self):
+        """Whether each gateway uses the one beside it."""
+        logs = [open(os.path.join(self.dir, name + ".log")).read() for name in HOSTS]
+        return all(re.findall(r"uses the replica of (\w+)", log)[-1] == "this" for log in logs)
+
+    def run(self, name, *command, limit=20, stdin=None):
+        """Runs a program on that host. Returns what it prints."""
+        return subprocess.run(["ip", "netns", "exec", TAG + name, *command], stdin=stdin, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=limit).stdout.strip()
+
+    def command(self, name, *args, **options):
+        """Sends a command with redis-cli on that host. Returns the reply and its duration in seconds."""
+        begin = time.monotonic()
+        out = self.run(name, "redis-cli", "-p", "7201", *args, **options)
+        return out, time.monotonic() - begin
+
+    def increment(self, name, expected, within):
+        out, took = self.command(name, "INCR", "n")
+        check(out == str(expected) and took < within, "INCR at %s: %s after %.2f s, expected %s within %s s"
+              % (name, out, took, expected, within))
+
+    def leader(self):
+        """The node that said last that its leader is active."""
+        said = {}
+        for name in HOSTS:
+            for line in open(os.path.join(self.dir, name + ".log")):
+                found = re.search(r"leader is active under ballot <(\d+),", line)
+                if found:
+                    said[int(found.group(1))] = name
+        return said[max(said)]

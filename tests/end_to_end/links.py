@@ -1,0 +1,59 @@
+#!/usr/bin/python3
+"""Links between three hosts: they are encrypted, and a user's role cannot crowd out Paxos. Needs root, like hosts.py."""
+
+import json
+import os
+import socket
+
+from cluster import BIN, EVERY_ROLE, Load, check, wait_until
+from hosts import HOSTS, TAG, Hosts
+
+
+def recorded_traffic(hosts):
+    """Recorded traffic contains no key and no value."""
+    every_protocol = 3
+    packets, load = [], Load()
+    with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as tap:
+        tap.bind((TAG + "a", every_protocol))
+
+        def record():  # Heartbeats end each wait.
+            while not load.stopping.is_set():
+                packets.append(tap.recv(1 << 17))
+        load.run(record)
+        # Only the packets with the value are this large.
+        wait_until(lambda: hosts.command("a", "SET", "private-key", "private-value" * 100)[0] == "OK"
+                   and sum(len(each) > 1300 for each in packets) >= 10, "recorded writes", 60)
+        load.stop()
+    check(not any(b"private-" in each for each in packets), "a key or value is sent in plain text")
+
+
+def flood(hosts):
+    """A role that sends 1 GiB to slow hosts causes no election and closes no link."""
+    def flooder(name):
+        status = hosts.run(name, os.path.join(BIN, "synod-ctl"), "--config-file=" + hosts.config, "--node=" + name, "--json", "status")
+        return json.loads(status)[0].get("roles", {}).get("flooder", {})
+
+    wait_until(lambda: hosts.told("connected with node") >= 6, "connected")
+    if not hosts.slow_down():
+        return print("links: this kernel cannot slow down a link")
+    leader = hosts.leader()
+    follower = next(each for each in HOSTS if each != leader)
+    events = lambda: (hosts.told("leader is active"), hosts.told("is not connected any more"))
+    before = events()
+
+    def serves_until_all_is_sent():
+        reply = hosts.command(follower, "SET", "during", "the flood")[0]
+        check(reply == "OK", "a write during the flood: " + reply)
+        return flooder(leader).get("sent") == 1 << 30
+    wait_until(serves_until_all_is_sent, "sent 1 GiB", 120)
+    check(events() == before, "elections and closed links: %s before the flood, %s after it" % (before, events()))
+    check(hosts.told("16 MiB of unsent messages") > 0, "dropped messages are not logged")
+    hosts.speed_up()
+    wait_until(lambda: flooder(follower).get("received", 0) >= 16 << 20, "received what was queued", 60)
+
+
+# A busy test machine must not cause an election. A heartbeat that waited for the flood would be 16 s late.
+with Hosts("flooding-node", EVERY_ROLE + ["flooder"], '[leader]\nsmallest-timeout = "4s"\n') as three:
+    for test in (recorded_traffic, flood):
+        test(three)
+        print("links: " + test.__doc__, flush=True)

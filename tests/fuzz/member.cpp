@@ -1,0 +1,161 @@
+// Fuzzes the acceptor, leader and replica of one node with well-formed messages from members that send nonsense. Paxos does not
+// tolerate lies, so a role may stop with the name of a broken invariant. Any other stop, a memory error or a hang is a finding.
+#include "harness.hpp"
+#include "platter.hpp"
+#include "test_environment.hpp"
+
+#include "synod/actors/client/client.hpp"
+#include "synod/actors/node/built_in.hpp"
+#include "synod/actors/node/cluster_file.hpp"
+#include "synod/actors/role/upheld.hpp"
+
+#include <fuzzer/FuzzedDataProvider.h>
+
+#include <cstdlib>
+#include <iostream>
+
+namespace {
+
+using namespace synod;
+
+/// Mostly small, so that ballots, slots and node ids match those of the roles.
+uint64_t any_number(FuzzedDataProvider& input) {
+  auto first = input.ConsumeIntegral<uint8_t>();
+  return first < 240 ? first % 5 : first < 248 ? UINT64_MAX - first % 4 : input.ConsumeIntegral<uint64_t>();
+}
+
+capnp::DynamicValue::Reader any_value(capnp::Type type, FuzzedDataProvider& input) {
+  auto number = any_number(input);
+  switch (type.which()) {
+    case capnp::schema::Type::VOID:
+      return capnp::VOID;
+    case capnp::schema::Type::BOOL:
+      return number % 2 == 1;
+    case capnp::schema::Type::TEXT:
+      return input.PickValueInArray<const char*>({"", "a", "acceptor", "leader", "replica"});
+    case capnp::schema::Type::DATA:
+      return as_data(std::string_view{"\1\2\3\4\5\6\7\10"}.substr(0, number));
+    case capnp::schema::Type::INT64:
+      return static_cast<int64_t>(number);
+    case capnp::schema::Type::UINT64:
+      return number;
+    case capnp::schema::Type::UINT32:
+      return static_cast<uint32_t>(number);
+    default:
+      return number % 128;
+  }
+}
+
+template <class Schema>
+message<Schema> any(FuzzedDataProvider& input);
+void fill(capnp::DynamicStruct::Builder value, FuzzedDataProvider& input);
+
+void fill(capnp::DynamicList::Builder list, FuzzedDataProvider& input) {
+  auto type = list.getSchema().getElementType();
+  for (unsigned i = 0; i < list.size(); ++i)
+    if (type.isStruct())
+      fill(list[i].as<capnp::DynamicStruct>(), input);
+    else if (type.isData() && input.ConsumeBool())
+      list.set(i, any<schema::Pvalue>(input).as_data());
+    else if (!type.isList())
+      list.set(i, any_value(type, input));
+}
+
+void fill(capnp::DynamicStruct::Builder value, capnp::StructSchema::Field field, FuzzedDataProvider& input) {
+  auto type = field.getType();
+  if (type == capnp::Type::from<schema::Operations>())
+    value.set(field, capnp::toDynamic(*command({input.PickValueInArray<const char*>({"GET", "INCR", "SET"}), "k"})));
+  else if (type.isStruct())
+    fill(value.init(field).as<capnp::DynamicStruct>(), input);
+  else if (type.isList())
+    fill(value.init(field, input.ConsumeIntegralInRange(0u, 3u)).as<capnp::DynamicList>(), input);
+  else
+    value.set(field, any_value(type, input));
+}
+
+void fill(capnp::DynamicStruct::Builder value, FuzzedDataProvider& input) {
+  for (auto field : value.getSchema().getNonUnionFields())
+    fill(value, field, input);
+  if (auto choices = value.getSchema().getUnionFields(); choices.size() > 0)
+    fill(value, choices[input.ConsumeIntegralInRange(0u, choices.size() - 1)], input);
+}
+
+template <class Schema>
+message<Schema> any(FuzzedDataProvider& input) {
+  builder<Schema> built;
+  fill(capnp::toDynamic(*built), input);
+  return built.finish();
+}
+
+template <class... Schemas>
+caf::message any_of(FuzzedDataProvider& input) {
+  using maker = caf::message (*)(FuzzedDataProvider&);
+  maker makers[] = {[](FuzzedDataProvider& from) { return caf::make_message(any<Schemas>(from)); }...};
+  return input.PickValueInArray(makers)(input);
+}
+
+caf::message any_message(FuzzedDataProvider& input) {
+  using namespace schema;
+  auto kind = input.ConsumeIntegralInRange(0, 9);
+  caf::atom_value with_pvalue[] = {propose_atom::value, p2a_atom::value, decision_atom::value};
+  if (kind < 3)
+    return caf::make_message(with_pvalue[kind], any<Pvalue>(input), any_number(input));
+  if (kind == 3)
+    return caf::make_message(forward_atom_v, any<Request>(input), any_number(input));
+  return any_of<P1a, P1b, P2b, AskLease, Lease, Leading, Received, HigherBallot, DecideAgain, Performed, AskHighest, Highest,
+                Leased, Learn, Learned, Durable, AskSnapshot, SnapshotChunk, Request, Query, Ping, Pong>(input);
+}
+
+const registry known = built_in();
+constexpr const char* broken_invariant = "broken invariant";
+
+class node_environment : public test::test_environment {
+public:
+  using test_environment::test_environment;
+
+  std::unique_ptr<state_machine> make_state_machine() override {
+    auto* machine = known.machine("key-value");
+    return machine->make(option_values{machine->options}, 1);
+  }
+  void fatal(const std::string& why) override {
+    if (ended.empty() && !why.ends_with(broken_invariant)) {
+      std::cerr << "a role has stopped the process: " << why << std::endl;
+      std::abort();
+    }
+    ended = why;
+  }
+};
+
+} // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  FuzzedDataProvider input{data, size};
+  on_broken([](std::string_view, const std::string&) { throw std::runtime_error{broken_invariant}; });
+  auto config = std::make_shared<cluster>(local_cluster(3, 1, known));
+  config->role_options["acceptor"].set("segment-size", int64_t{64 << 10});
+  config->role_options["leader"].set("lease", int64_t{input.ConsumeBool() ? 500 : 0});
+  simulation::platter storage{1, 0};
+  auto files = storage.plug();
+  test::actor_world world;
+  auto environment = std::make_shared<node_environment>(world.system, files.get());
+  test::probe members{world};
+  std::map<std::string, caf::actor> roles;
+  for (auto* name : {"acceptor", "leader", "replica"})
+    roles[name] = *known.role(name)->spawn({{config, 1}, config->options_of(name), environment});
+  for (auto& receiver : roles)
+    for (auto& [name, role] : roles)
+      for (node_id node : {1, 2, 3})
+        caf::anon_send(receiver.second,
+                       peer{node, name, node == 1 ? caf::actor_cast<caf::strong_actor_ptr>(role) : members.ptr()});
+  for (int i = 0; i < 40 && input.remaining_bytes() > 0 && environment->ended.empty(); ++i) {
+    world.stand_still(std::chrono::milliseconds{input.PickValueInArray({0, 0, 5, 100, 600})});
+    auto content = any_message(input);
+    for (auto& [name, role] : roles)
+      caf::send_as(members.as<caf::actor>(), role, content);
+    world.run();
+  }
+  for (auto& [name, role] : roles)
+    world.end(role);
+  members->inbox.clear();
+  return 0;
+}
