@@ -4,6 +4,8 @@
 #include "synod/messages/message.hpp"
 #include "synod/messages/paxos.capnp.h"
 
+#include <algorithm>
+
 namespace synod {
 
 /// Most requests in a batch: a session that one of them opens has the id slot * most_requests + the request's place. The
@@ -14,6 +16,12 @@ constexpr uint64_t most_requests = 65536;
 /// acceptor's piece, is less than a message may have.
 constexpr size_t request_limit_bytes = message_limit_bytes - (4u << 20);
 constexpr size_t pvalue_limit_bytes = message_limit_bytes - (2u << 20);
+
+/// Limits a time from another host, in milliseconds since 1970, so that computing with it cannot overflow. The limit is after the
+/// year 10000.
+constexpr int64_t bounded_time(int64_t ms) {
+  return std::clamp<int64_t>(ms, 0, int64_t{1} << 48);
+}
 
 /// The same for the same value, however it is laid out in its message, and very probably for that one alone.
 uint64_t fingerprint(schema::Batch::Reader value);

@@ -28,6 +28,7 @@ struct client_state {
   std::string library_name{};
   std::string library_version{};
   std::optional<synod::login> login{}; ///< `nullopt`: the client has not logged in, or the cluster has no users
+  time_point without_login_since = created;
 
   /// The user of `AUTH PASSWORD`, and of every client in a cluster without users.
   static constexpr std::string_view default_user = "default";

@@ -289,7 +289,6 @@ void connection::perform_locally(const gateway_command& command, arguments args,
   local_context context{client_, transaction_, services_};
   command.answer(context, args, out);
   closing_ |= context.closes;
-  has_logged_in_ |= client_.login.has_value();
 }
 
 /// In its turn: at once, or behind the replies that are still to come.

@@ -50,9 +50,9 @@ public:
 
   /// Returns whether the cluster has users and this client has not logged in.
   bool awaits_login() const { return !client_.login && services_.users(); }
-  /// Returns whether the client has been connected for longer than `limit` without ever logging in.
+  /// Returns whether the client has been without a login for longer than `limit`.
   bool is_late_to_log_in(time_point now, std::chrono::seconds limit) const {
-    return !has_logged_in_ && awaits_login() && now - client_.created > limit;
+    return awaits_login() && now - client_.without_login_since > limit;
   }
   /// Applies changed users to this client's login. Returns false if its user or password was deleted.
   bool renew_login(const user_table& users);
@@ -144,8 +144,7 @@ private:
 
   bool have_command_ = false; // parsed, not yet dispatched
   bool paused_ = false;
-  bool has_logged_in_ = false; // RESET does not undo this
-  bool blocked_ = false;       // it could not be submitted
+  bool blocked_ = false; // it could not be submitted
   bool waits_for_room_ = false;
   bool closing_ = false;
   bool all_parsed_ = true; // of what came, but for the beginning of a command

@@ -116,15 +116,28 @@ void gateway::on_exit() {
 bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) {
   if (ends_at_)
     return false;
+  make_room_for_client();
   if (clients_.size() >= options_.most_clients) {
     refusal = "-ERR max number of clients reached\r\n";
     ++rejected_;
     return false;
   }
   ++connections_;
+  if (users_)
+    newcomers_.insert(id);
   clients_.emplace(
     id, served{connection{id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this}});
   return true;
+}
+
+void gateway::make_room_for_client() {
+  while (!newcomers_.empty() && options_.most_clients <= clients_.size()) {
+    auto id = newcomers_.extract(newcomers_.begin()).value();
+    if (auto& oldest = clients_.at(id).state; oldest.awaits_login()) {
+      warn("a client without a login is disconnected because most-clients is reached", oldest.remote());
+      sockets_->close(id);
+    }
+  }
 }
 
 void gateway::on_bytes(uint64_t id, std::string_view bytes) {
@@ -156,6 +169,7 @@ void gateway::on_close(uint64_t id) {
   if (found == clients_.end())
     return;
   unread_bytes_ -= found->second.unread_bytes;
+  newcomers_.erase(id);
   clients_.erase(found); // Replies to it find nobody.
 }
 

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -39,6 +40,7 @@ namespace synod {
 /// disconnected.
 ///
 /// In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
+/// At `most_clients`, the oldest client without a login is disconnected for a new one, so that strangers cannot lock others out.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
 public:
   struct options {
@@ -145,6 +147,7 @@ private:
   void close_silent(time_point now);
   void limit_unread();
   void renew_users();
+  void make_room_for_client();
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
@@ -154,8 +157,9 @@ private:
   std::shared_ptr<const user_table> users_ = environment_->users();
 
   std::unordered_map<uint64_t, served> clients_;
-  std::vector<uint64_t> dirty_; // to be settled at the end of the turn
-  size_t unread_bytes_ = 0;     // of all clients: replies that they have not read
+  std::set<uint64_t> newcomers_; // clients that may not have logged in; the oldest has the lowest id
+  std::vector<uint64_t> dirty_;  // to be settled at the end of the turn
+  size_t unread_bytes_ = 0;      // of all clients: replies that they have not read
 
   peers<replica_actor> replicas_;
   node_id replica_node_ = 0;

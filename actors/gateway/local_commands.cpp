@@ -140,7 +140,8 @@ void reset(local_context& of, arguments, resp::writer out) {
   of.queue.discard();
   of.client.version = 2;
   of.client.name.clear();
-  of.client.login.reset();
+  if (std::exchange(of.client.login, std::nullopt))
+    of.client.without_login_since = of.services.now();
   out.in_version(2).status("RESET");
 }
 

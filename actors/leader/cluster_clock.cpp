@@ -1,5 +1,7 @@
 #include "synod/actors/leader/cluster_clock.hpp"
 
+#include "synod/messages/batch.hpp"
+
 #include <algorithm>
 #include <vector>
 
@@ -22,7 +24,7 @@ void cluster_clock::note(node_id node, int64_t shown, time_point now) {
     return;
   auto [known, fresh] = readings_.try_emplace(node);
   auto& x = known->second;
-  auto offset = shown - ms(now);
+  auto offset = bounded_time(shown) - ms(now);
   x.heard = now;
   if (fresh || offset > x.offset || now - x.since > gathering_time) {
     x.offset = offset;
@@ -74,7 +76,7 @@ void write(const std::optional<cluster_clock::interval>& from, schema::ClusterTi
 std::optional<cluster_clock::interval> interval_of(schema::ClusterTime::Reader x) {
   if (x.getAtLeast() <= 0 || x.getAtMost() < x.getAtLeast())
     return std::nullopt;
-  return cluster_clock::interval{x.getAtLeast(), x.getAtMost()};
+  return cluster_clock::interval{bounded_time(x.getAtLeast()), bounded_time(x.getAtMost())};
 }
 
 } // namespace synod

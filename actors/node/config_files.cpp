@@ -27,7 +27,7 @@ caf::error bad_config_file(const std::filesystem::path& file, const std::string&
 
 } // namespace
 
-caf::expected<std::string> read_config_file(const std::filesystem::path& file, bool is_secret) {
+caf::expected<std::string> read_config_file(const std::filesystem::path& file, others_may allowed) {
   auto unreadable = [&](const char* why) { return bad_config_file(file, std::string{"cannot be read: "} + why); };
   auto opened = ::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK); // Does not wait for the writer of a pipe.
   if (opened < 0)
@@ -36,7 +36,9 @@ caf::expected<std::string> read_config_file(const std::filesystem::path& file, b
   struct stat info {};
   if (::fstat(opened, &info) != 0 || !S_ISREG(info.st_mode))
     return unreadable("expected a regular file");
-  if (is_secret && (info.st_mode & S_IROTH) != 0)
+  if (allowed != others_may::write && (info.st_mode & S_IWOTH) != 0)
+    return bad_config_file(file, "everybody on this host can change it: expected a file that others cannot write (chmod o-w)");
+  if (allowed == others_may::nothing && (info.st_mode & S_IROTH) != 0)
     return bad_config_file(file, "everybody on this host can read it: expected a file that others cannot read (chmod o=)");
   std::string text;
   for (std::array<char, 4096> piece; text.size() <= max_config_file_bytes;) {
@@ -51,7 +53,7 @@ caf::expected<std::string> read_config_file(const std::filesystem::path& file, b
 }
 
 caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path& file, bool may_be_empty) {
-  auto text = read_config_file(file, true);
+  auto text = read_config_file(file, others_may::nothing);
   if (!text)
     return text.error();
   std::vector<std::string> secrets;

@@ -9,9 +9,11 @@
 
 namespace synod {
 
+/// What the permissions of a file may allow to every user of this host.
+enum class others_may { write, read, nothing };
+
 /// Returns the content of a regular file of at most 1 MiB, or an error that starts with its path. Follows symbolic links.
-/// `is_secret`: also refuses a file that every user of this host can read.
-caf::expected<std::string> read_config_file(const std::filesystem::path& file, bool is_secret = false);
+caf::expected<std::string> read_config_file(const std::filesystem::path& file, others_may allowed = others_may::write);
 
 /// Returns the lines of a secret file without surrounding blanks, or an error that starts with its path. Skips empty lines and
 /// lines that start with `#`. A file without a secret is an error unless `may_be_empty` is set.

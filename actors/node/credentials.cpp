@@ -77,7 +77,7 @@ caf::error credentials::load_secrets() {
 }
 
 caf::error credentials::load_users() {
-  auto text = read_config_file(config_->users_file);
+  auto text = read_config_file(config_->users_file, others_may::read);
   if (!text)
     return text.error();
   auto table = user_table::parse(*text, config_->users_file.string());
@@ -93,7 +93,8 @@ caf::error credentials::load_users() {
 caf::error credentials::load_client_tls() {
   auto& files = *config_->resp_tls;
   for (auto* each : {&files.certificate, &files.key, &files.client_authorities}) // OpenSSL would wait for a pipe.
-    if (auto content = read_config_file(*each, each == &files.key); !content && !each->empty())
+    if (auto content = read_config_file(*each, each == &files.key ? others_may::nothing : others_may::read);
+        !content && !each->empty())
       return content.error();
   auto context = load_certificates(tls_side::accepts, files.certificate, files.key, files.client_authorities);
   if (!context)

@@ -28,7 +28,7 @@ namespace synod {
 /// that has the most.
 class door {
 public:
-  /// Connections that may wait where there may be so many open files for a node.
+  /// Returns how many handshakes may be incomplete if the node may have this many open files.
   static size_t room(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 8, 64); }
 
   struct options {
@@ -47,11 +47,11 @@ public:
   door(const door&) = delete;
   door& operator=(const door&) = delete;
 
-  /// Listens, and lets in from then on. What is wrong, or nothing.
+  /// Starts to accept connections. Returns an error, or an empty string.
   std::string open(const endpoint& where);
-  /// That it really listens at.
+  /// Returns the bound port.
   uint16_t port() const { return port_; }
-  /// Lets nobody in any more.
+  /// Stops listening, and closes incomplete handshakes.
   void close();
 
 private:

@@ -1,6 +1,7 @@
 #include "synod/actors/node/join.hpp"
 
 #include "synod/actors/node/agreement.hpp"
+#include "synod/actors/node/config_files.hpp"
 #include "synod/actors/node/connector.hpp"
 #include "synod/actors/node/greeting.hpp"
 #include "synod/actors/node/system_config.hpp"
@@ -62,12 +63,15 @@ caf::expected<told_members> ask_members(const cluster& file, const std::string& 
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor asker{system};
+  auto present = file;
   for (int round = 0;; ++round) {
+    if (auto secrets = read_secrets(file.secret_file)) // The operator may correct the file while this node waits.
+      present.secrets = std::move(*secrets);
     for (auto& each : file.nodes) {
       if (each.id == own.id)
         continue;
       std::string problem;
-      auto greeting = ask_greeting(asker, file, each.address, problem);
+      auto greeting = ask_greeting(asker, present, each.address, problem);
       if (greeting && (problem = refusal(file, own, *greeting)).empty())
         return told_members{configurations_of(greeting->getConfigurations()), origin_in(greeting->getAgreement().cStr())};
       if (greeting)

@@ -205,7 +205,8 @@ void node::take(node_id other, const node_actor& to) {
     return;
   show(other, to, taking(), role_handles(), [this, other, to](const message<schema::Hello>& answer, const handles& roles) {
     links_.at(other).trying = false;
-    link_up(other, caf::actor_cast<caf::strong_actor_ptr>(to), *answer, roles);
+    if (!link_up(other, caf::actor_cast<caf::strong_actor_ptr>(to), *answer, roles))
+      connect_later(other);
   });
 }
 

@@ -77,6 +77,8 @@ void socket_server::begin() {
 }
 
 void socket_server::on_polled() {
+  while (!handshake_deadlines_.empty() && handshake_deadlines_.begin()->second < std::chrono::steady_clock::now())
+    close(handshake_deadlines_.begin()->first);
   ++turn_;
   turn_left_ = turn_bytes;
   for_those_ = std::exchange(some_wait_, false);
@@ -174,6 +176,8 @@ void socket_server::accept(int descriptor) {
     return discard(*x);
   }
   accepted_.emplace(x->id, x);
+  if (uses_tls_)
+    handshake_deadlines_[x->id] = std::chrono::steady_clock::now() + handshake_timeout;
   start_reading(*x);
 }
 
@@ -240,6 +244,11 @@ void socket_server::decrypt(accepted_socket& x, std::string_view bytes) {
     if (auto line = tls_failures_.line(std::move(text), std::chrono::steady_clock::now()))
       log_->warn("{}", *line);
     return close(x.id);
+  }
+  if (x.tls->is_established() && handshake_deadlines_.erase(x.id) > 0) {
+    uv_os_fd_t descriptor = -1;
+    uv_fileno(reinterpret_cast<uv_handle_t*>(&x.socket), &descriptor);
+    acknowledge_now(descriptor); // Otherwise a client without TCP_NODELAY holds back its first command for 40 ms.
   }
   // The gateway limits only its own replies. A client could make TLS produce alerts without end, and never read them.
   if (x.unsent > 0 && x.tls->is_established() && !x.tls->output().empty())
@@ -334,6 +343,7 @@ void socket_server::close(uint64_t id) {
     return;
   auto* x = found->second;
   accepted_.erase(found);
+  handshake_deadlines_.erase(id);
   x->closing = true;
   if (x->tls) {
     x->tls->close();

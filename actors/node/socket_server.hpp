@@ -11,6 +11,7 @@
 #include <caf/all.hpp>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -28,12 +29,14 @@ namespace synod {
 /// Bounds: a turn reads `turn_bytes`, at most `read_bytes` of each client, and accepts `turn_clients`; it leaves the rest to the
 /// next one, in which those that have found no room come first. So clients keep nobody waiting for long, nor each other.
 /// A step of a TLS handshake counts as `handshake_cost_bytes`, because its signature may take a millisecond.
+/// A client that does not complete its handshake within `handshake_timeout` is disconnected.
 class socket_server : public sockets, public loop_resident, public std::enable_shared_from_this<socket_server> {
 public:
   static constexpr size_t turn_bytes = 256u << 10;
   static constexpr size_t read_bytes = 64u << 10;
   static constexpr int turn_clients = 64;
   static constexpr size_t handshake_cost_bytes = 32u << 10;
+  static constexpr std::chrono::seconds handshake_timeout{30};
 
   /// Returns the TLS context for a new client, or null for plain text.
   using tls_source = std::function<tls_context()>;
@@ -97,7 +100,8 @@ private:
   tls_source tls_;
   bool uses_tls_;
   seldom_told tls_failures_;
-  loop_scheduler* loop_ = nullptr; // when it serves
+  std::map<uint64_t, std::chrono::steady_clock::time_point> handshake_deadlines_; // by client, so the earliest one is first
+  loop_scheduler* loop_ = nullptr;                                                // when it serves
   uv_poll_t listener_;
   uv_timer_t pause_;      // before it accepts again
   int open_handles_ = 0;  // of these two and the clients'

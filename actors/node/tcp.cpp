@@ -147,6 +147,11 @@ void limit_unsent(int socket, int bytes) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
 
+void acknowledge_now(int socket) {
+  int on = 1;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
+}
+
 int connect_to(const endpoint& where, std::chrono::milliseconds limit) {
   auto all = addresses_of(where, 0).first;
   for (auto* each = all.get(); each; each = each->ai_next) {

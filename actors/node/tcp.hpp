@@ -53,6 +53,9 @@ void drop_unsent(int socket);
 /// Makes the socket refuse further bytes while the kernel holds `bytes` that it has not started to send.
 void limit_unsent(int socket, int bytes);
 
+/// Acknowledges the received bytes now, instead of with the next reply.
+void acknowledge_now(int socket);
+
 /// A connected socket, or -1; waits for each of the host's addresses no longer than `limit`.
 int connect_to(const endpoint& where, std::chrono::milliseconds limit);
 

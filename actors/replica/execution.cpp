@@ -40,7 +40,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   upheld(batch.getRules() <= rules_versions.newest, "rules",
          "slot {} needs version {} of the rules, and this program supports up to {}; upgrade this node", slot_out,
          batch.getRules(), rules_versions.newest);
-  log_time = std::max(log_time, batch.getTime());
+  log_time = std::max(log_time, bounded_time(batch.getTime()));
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
   rules_ = batch.getRules();

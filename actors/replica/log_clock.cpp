@@ -1,5 +1,7 @@
 #include "synod/actors/replica/log_clock.hpp"
 
+#include "synod/messages/batch.hpp"
+
 #include <algorithm>
 
 namespace synod {
@@ -21,11 +23,14 @@ void log_clock::carry_on(int64_t now_us) {
 
 void log_clock::saw(int64_t log_time, time_point now) {
   carry_on(us(now));
+  log_time = bounded_time(log_time);
   log_us_ = std::max(log_us_, log_time * 1000);
 }
 
 void log_clock::told(int64_t at_least, int64_t at_most, time_point now) {
   carry_on(us(now));
+  at_least = bounded_time(at_least);
+  at_most = bounded_time(at_most);
   cluster_ = offsets{at_least * 1000 - us(now), at_most * 1000 - us(now)};
 }
 

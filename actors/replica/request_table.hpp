@@ -1,4 +1,4 @@
-// The requests that a replica has taken and not performed.
+// The requests that a replica has accepted and not performed.
 #pragma once
 
 #include "synod/actors/replica/execution.hpp"
@@ -23,12 +23,11 @@ namespace synod {
 ///
 /// Bounds: `limit_bytes` of clients' requests. Above it requests are refused, and so are later ones of the same session until the
 /// refused one comes again, because they could not be performed before it. A forwarded request is dropped while `limit_bytes` are
-/// queued: its replica sends it again. Sessions: twice as many as there may be, because some may not exist here yet; refused
-/// above.
+/// queued: its replica sends it again. At most `max_series` sessions have requests here; further ones are refused.
 class request_table {
 public:
   using request = message<schema::Request>;
-  using client = caf::strong_actor_ptr; ///< only kept
+  using client = caf::strong_actor_ptr; ///< stored and returned; the table never sends to it
   using time_point = backoff::time_point;
 
   enum class outcome {
@@ -70,11 +69,12 @@ public:
   client on_opened(uint64_t number) { return remove({schema::Request::OPEN, number}); }
   void on_configured() { remove({schema::Request::CONFIGURATION, 0}); }
 
-  /// Queues every request of a client again, because another replica proposes now or a snapshot was installed. Drops forwarded
-  /// requests. Removes and returns, with their clients, the requests that have been performed and those whose session has ended.
+  /// Queues every request of a client again, because another replica proposes now or a snapshot was installed. Drops the
+  /// requests of other replicas. Removes and returns, with their clients, the requests that have been performed and those whose
+  /// session has ended.
   std::vector<std::pair<request, client>> queue_all(bool turns_known);
-  /// Queues forwarded requests again when their pause is over, since they may be lost. If this replica proposes, none is
-  /// forwarded.
+  /// Queues the requests that this replica has forwarded again when their pause is over, since they may be lost. If this replica
+  /// proposes, none is forwarded.
   void send_again(bool proposes, bool turns_known, time_point now);
   /// Removes sessions that have no requests here and do not exist in the replicated state.
   void forget_unknown();
@@ -88,7 +88,7 @@ public:
   size_t client_bytes() const { return client_bytes_; } ///< of these, those of clients here
 
 private:
-  /// A session; or an opening or a configuration, each of which is alone.
+  /// The key of a series: a session, or a single request that opens a session or changes the configuration.
   using owner = std::pair<schema::Request::Which, uint64_t>;
   enum class state { early, queued, sent };
   struct entry {

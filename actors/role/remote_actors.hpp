@@ -40,7 +40,8 @@ public:
   }
 
   /// Spawns an actor on `node`. Its `type` and the types of `arguments` are those given to `registry::add_actor_type`. The actor
-  /// runs until it quits, or until `node` loses its link to this node. Its failure is reported to its monitors only.
+  /// runs until it quits, or until `node` loses its link to this node. It does not stop with `self` unless you link them, nor
+  /// after a timeout of this call. Its failure is reported to its monitors only.
   template <class Handle, class Self, class Then>
   void spawn(Self* self, node_id node, std::string type, caf::message arguments, Then then) const {
     ask<Handle>(self, caf::spawn_atom::value, node, std::move(type), std::move(arguments), std::move(then));

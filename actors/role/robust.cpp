@@ -45,6 +45,7 @@ void robust(caf::scheduled_actor& self, std::function<void(const std::string& wh
 }
 
 actor_host::actor_host(caf::scheduled_actor& self, environment_ptr environment) : host_environment_{std::move(environment)} {
+  self.setf(hosted_flag);
   self.set_exception_handler(
     [](caf::scheduled_actor*, std::exception_ptr& thrown) { return caf::make_error(caf::sec::runtime_error, text_of(thrown)); });
 }

@@ -11,11 +11,9 @@
 
 namespace synod {
 
-/// Whole or gone: called by every role in its `make_behavior`, or for it (`spawn_role`). From then on nothing that another role
-/// sends ends this one: not a message that no handler takes (it is dropped, and not answered with an error that might end its
-/// sender), not an error that comes back for something that was sent (the receiver has no handler for it), not an exit message of
-/// somebody else's. An exception out of one of its own handlers ends the process, with the reason: it is never left running
-/// without the role. Its node ends it by `anon_send_exit`.
+/// Makes a role survive stray messages. Call it in `make_behavior`; `spawn_role` does that for you. The role then ignores
+/// messages without a handler, errors that it did not request, and exit messages of other actors. Only `anon_send_exit` stops it.
+/// An exception from one of its handlers stops the process with the reason, because a node must not run without one of its roles.
 void robust(caf::scheduled_actor& self, environment_ptr environment);
 
 /// For a part of a role that is an actor of its own, as a scout: an exception out of one of its handlers ends the process, too.
@@ -26,8 +24,13 @@ void robust(caf::scheduled_actor& self, std::function<void(const std::string& wh
 
 /// The part of `hosted_actor` that does not depend on the actor's class.
 class actor_host {
+public:
+  /// Returns whether `actor` is a `hosted_actor`. Links ask this for every message, so it is a flag and not a `dynamic_cast`.
+  static bool is_host_of(const caf::abstract_actor& actor) { return actor.getf(hosted_flag); }
+
 protected:
-  /// An exception from a handler of `self` stops that actor, and its monitors receive the text.
+  /// An exception from a handler of `self` stops that actor, and its monitors receive the text. For roles, `robust` replaces
+  /// this.
   actor_host(caf::scheduled_actor& self, environment_ptr environment);
   ~actor_host() = default;
 
@@ -36,6 +39,9 @@ protected:
   void check_types(caf::mailbox_element& incoming) const;
 
   environment_ptr host_environment_;
+
+private:
+  static constexpr int hosted_flag = 0x0010'0000; // CAF 0.17 does not use this bit.
 };
 
 /// A user's actor on a node. In synod-dev it reports unregistered message types, which would be lost between real hosts.

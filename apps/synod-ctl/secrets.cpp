@@ -19,7 +19,8 @@ int make_secret(bool json) {
 
 int hash_password(bool from_input, bool json) {
   constexpr size_t min_bytes = 16, max_bytes = 1024;
-  auto password = from_input ? std::string{} : to_hex(secure_random_bytes());
+  constexpr size_t digits = 48; // Fewer than a hash has, so that a users file refuses a password in place of its hash.
+  auto password = from_input ? std::string{} : to_hex(secure_random_bytes()).substr(0, digits);
   for (char next = 0; from_input && password.size() <= max_bytes && std::cin.get(next) && next != '\n' && next != '\r';)
     password += next;
   if (password.size() < min_bytes || password.size() > max_bytes)

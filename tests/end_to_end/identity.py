@@ -191,14 +191,14 @@ def other_ids():
 
 def reached_in_place_of_another():
     """An address that leads to another node: what is right stays as it is."""
-    with Cluster() as cluster:
+    with Cluster(secret="needed for a host name") as cluster:
         cluster.wait_for_service()
         cluster.kill("a")
         with open(cluster.config) as f:
             text = f.read()
         cluster.config += ".wrong"
         with open(cluster.config, "w") as f:
-            f.write(text.replace("127.0.0.1:%d" % cluster.address["b"], "[::ffff:127.0.0.1]:%d" % cluster.address["c"]))
+            f.write(text.replace("127.0.0.1:%d" % cluster.address["b"], "127.1:%d" % cluster.address["c"]))  # A host name
         cluster.start("a")
         wait_until(lambda: "it is node 'c'" in cluster.refusal("a", "b"), "node a does not tell whom it has reached")
         cluster.wait_for_service(["a", "c"])

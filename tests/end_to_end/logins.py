@@ -109,12 +109,23 @@ def large_values_and_hostile_bytes(cluster):
     check(client.pipeline([("SET", "large", value)] + [("GET", "large")] * 8) == ["OK"] + [value] * 8, "large values")
 
 
+def crowded_port(cluster):
+    client = cluster.connect()
+    strangers = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)]
+    check(cluster.connect()("PING") == client("PING") == "PONG", "strangers lock out a user")
+    for each in strangers:
+        each.close()
+
+
 def changed_users(cluster):
     reader, writer = cluster.connect("reader"), cluster.connect("writer")
     cluster.set_users({"default": "read,write", "reader": "read,write", "new": "read"})
     wait_until(lambda: reply_to(reader, "SET", "k", "v") == "OK", "gave an open connection its new right")
     check("TimeoutError" not in failure_of(writer.read), "the connection of a deleted user stays open")
     check(cluster.connect("new")("GET", "k") == b"v", "a new user")
+    os.chmod(cluster.path("users"), 0o666)
+    wait_until(lambda: cluster.logged("a", "everybody on this host can change it"), "refused a file that all can write")
+    os.chmod(cluster.path("users"), 0o644)
 
 
 def changed_certificates(cluster):
@@ -147,9 +158,9 @@ def client_certificates():
             failure_of(lambda: cluster.connect(own=own))
 
 
-with SecureCluster() as running:
+with SecureCluster("[gateway]\nmost-clients = 30\n") as running:
     running.wait_for_service()
-    for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, changed_users, changed_certificates):
+    for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, crowded_port, changed_users, changed_certificates):
         test(running)
         print("logins: " + test.__name__, flush=True)
 client_certificates()

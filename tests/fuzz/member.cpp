@@ -36,7 +36,7 @@ capnp::DynamicValue::Reader any_value(capnp::Type type, FuzzedDataProvider& inpu
     case capnp::schema::Type::DATA:
       return as_data(std::string_view{"\1\2\3\4\5\6\7\10"}.substr(0, number));
     case capnp::schema::Type::INT64:
-      return static_cast<int64_t>(number);
+      return static_cast<int64_t>(input.ConsumeBool() ? number : number ^ uint64_t{1} << 63); // Also near both limits
     case capnp::schema::Type::UINT64:
       return number;
     case capnp::schema::Type::UINT32:

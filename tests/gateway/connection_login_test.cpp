@@ -43,15 +43,16 @@ TEST_CASE_FIXTURE(fixture, "a login ends when its password is deleted") {
   CHECK(say("GET a").starts_with("-NOAUTH"));
 }
 
-TEST_CASE_FIXTURE(fixture, "only a client that has never logged in is late to log in") {
+TEST_CASE_FIXTURE(fixture, "the time to log in starts again when RESET ends a login") {
   constexpr std::chrono::seconds limit{30};
   auto later = connection::time_point{} + 2 * limit;
-  say("AUTH app wrong");
+  say("AUTH app wrong\r\nRESET");
   CHECK(!subject.is_late_to_log_in({}, limit));
   CHECK(subject.is_late_to_log_in(later, limit));
   say("AUTH app right\r\nRESET");
   CHECK(subject.awaits_login());
-  CHECK(!subject.is_late_to_log_in(later, limit));
+  CHECK(!subject.is_late_to_log_in(services_.now(), limit));
+  CHECK(subject.is_late_to_log_in(services_.now() + 2 * limit, limit));
 }
 
 } // namespace synod::connection_login_test

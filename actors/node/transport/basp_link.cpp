@@ -1,7 +1,9 @@
 #include "synod/actors/node/transport/basp_link.hpp"
 
 #include "synod/actors/node/transport/link_broker.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/message_types.hpp"
+#include "synod/actors/role/robust.hpp"
 #include "synod/messages/roles.hpp"
 
 namespace synod {
@@ -14,6 +16,12 @@ namespace {
 bool may_wait(const caf::message& content) {
   return content.size() > 0 && content.match_element<caf::atom_value>(0)
          && content.get_as<caf::atom_value>(0) == decision_atom::value;
+}
+
+/// Without these small messages, an actor would wait for its timeout, or keep running without an owner.
+bool must_not_be_dropped(const caf::mailbox_element& envelope, const caf::message& content) {
+  return envelope.mid.is_response() ? content.match_elements<caf::error>() || content.match_elements<caf::strong_actor_ptr>()
+                                    : content.match_elements<caf::exit_msg>();
 }
 
 } // namespace
@@ -45,10 +53,10 @@ caf::error basp_link::check_capacity() const {
 caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content) {
   auto& sender = envelope.sender;
   auto is_own = sender && sender->node() == unit_.system().node();
-  auto is_protocol = is_protocol_message(content);
+  auto is_protocol = is_protocol_message(content) && !(sender && actor_host::is_host_of(*sender->get()));
   if (auto problem = check_sendable(unit_.system(), content))
     return problem;
-  if (!is_protocol && !content.match_elements<caf::exit_msg>())
+  if (!is_protocol && !must_not_be_dropped(envelope, content))
     if (auto problem = check_capacity())
       return problem;
   if (is_protocol && to.node() == node && !(is_own && bulk_.has_sender(sender->id()))) {
@@ -64,6 +72,7 @@ caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_ele
   if (is_own && envelope.mid.is_request() && requests_.size() < max_requests)
     requests_[{sender->id(), envelope.mid.response_id().integer_value()}] = caf::weak_actor_ptr{sender.get()};
   note_output(!may_wait(content));
+  end_if_overfull();
   return {};
 }
 
@@ -80,12 +89,24 @@ caf::error basp_link::write(std::vector<char>& buffer, const caf::abstract_actor
     return problem ? problem : problem = content.save(sink); // `sink(content)` would lose the error.
   });
   auto start = buffer.size();
-  basp::instance::write(&unit_, buffer, frame, &payload);
+  try {
+    basp::instance::write(&unit_, buffer, frame, &payload);
+  } catch (...) { // From a user's `inspect`. Half a frame would break the link.
+    problem = caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
+  }
   if (!problem && buffer.size() - start > max_frame_bytes)
     problem = caf::make_error(caf::sec::invalid_argument, "it is larger than " + std::to_string(max_frame_bytes >> 20) + " MiB");
   if (problem)
     buffer.resize(start);
   return problem;
+}
+
+void basp_link::send_down(const caf::node_id& third, caf::actor_id actor) {
+  header frame{basp::message_type::down_message, 0, 0, 0, actor, caf::invalid_actor_id};
+  caf::error reason{caf::exit_reason::remote_link_unreachable};
+  auto payload = caf::make_callback([&](caf::serializer& sink) -> caf::error { return sink(third, node, reason); });
+  basp::instance::write(&unit_, control_output(), frame, &payload);
+  note_output(true);
 }
 
 void basp_link::write_queued_piece() {
@@ -100,7 +121,8 @@ void basp_link::write_queued_piece() {
 }
 
 void basp_link::on_heartbeat(bool idle) {
-  if (!node && ++heartbeats_without_handshake_ * heartbeat > handshake_timeout)
+  ++heartbeats_;
+  if (!node && !is_new())
     return end("no handshake was received");
   if (idle && node)
     broker_.instance.write_heartbeat(&unit_, output());

@@ -27,7 +27,7 @@ public:
   /// A piece of the `bulk_queue` travels as a frame for a receiver with this name.
   static constexpr auto piece_receiver = static_cast<caf::actor_id>(caf::atom("piece"));
 
-  /// `then` is null if the other process has connected.
+  /// `then` is null for an incoming connection.
   basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then);
 
   using link_socket::begin;
@@ -36,11 +36,14 @@ public:
 
   /// Writes a message for the actor `to`, which may belong to a third process. Returns an error if nothing was written.
   caf::error send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content);
+  /// Reports that an actor of a third process can no longer be reached through this process.
+  void send_down(const caf::node_id& third, caf::actor_id actor);
   /// Returns the buffer for the frames that CAF writes. An actor's down message must not overtake its queued messages.
   std::vector<char>& control_output() { return node ? bulk_.buffer() : output(); }
   /// Returns an error if no further message of a user's role can be sent now.
   caf::error check_capacity() const;
 
+  bool is_new() const { return heartbeats_ * heartbeat <= handshake_timeout; }
   recent_blocks& received() { return received_; }
   void forget_request(caf::actor_id sender, caf::message_id response) { requests_.erase({sender, response.integer_value()}); }
   /// Calls `then` of the constructor, once.
@@ -51,6 +54,8 @@ public:
   const bool connects; ///< this process has opened the connection
   caf::node_id node;   ///< of the other process; none before CAF's handshake
   size_t proxies = 0;  ///< that exist because the other process has named their actors
+  /// Actors of the other process that third processes monitor through this one, each with the monitoring process.
+  std::set<std::pair<caf::node_id, caf::actor_id>> relayed_monitors;
 
 private:
   using header = caf::io::basp::header;
@@ -71,7 +76,7 @@ private:
   caf::strong_actor_ptr broker_reference_;
   caf::execution_unit& unit_;
   remote_link::when_connected then_;
-  int heartbeats_without_handshake_ = 0;
+  int64_t heartbeats_ = 0;
   bulk_queue bulk_;
   std::string pieces_; // received; the start of an incomplete frame
   recent_blocks sent_, received_;

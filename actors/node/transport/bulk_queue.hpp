@@ -11,11 +11,11 @@
 
 namespace synod {
 
-/// Holds the frames of users' roles until the socket has room. In a single queue, 16 MiB of them would delay heartbeats for
-/// seconds on a slow network and cause an election. The link sends this queue in pieces, and Paxos messages pass between two
+/// Holds the frames of users' roles until the socket has room. In a single queue, 16 MiB of them would delay the leaders' pings
+/// for seconds on a slow network and cause an election. The link sends this queue in pieces, and Paxos messages pass between two
 /// pieces.
 ///
-/// Bound: the link adds no further message of a user's role while `is_full`.
+/// Bound: while `is_full`, a request of a user's role fails, and any other message of such a role is dropped and logged.
 class bulk_queue {
 public:
   static constexpr size_t max_bytes = 16u << 20;

@@ -108,7 +108,7 @@ link_broker& link_broker::of(caf::actor_system& system) {
 }
 
 void link_broker::enqueue(caf::mailbox_element_ptr what, caf::execution_unit* unit) {
-  if (!is_blocking(what->sender))
+  if (!is_blocking(what->sender) || what->content().match_elements<caf::down_msg>())
     return basp_broker::enqueue(std::move(what), unit);
   static constexpr const char* why =
     "CAF's remote_lookup, remote_spawn and other blocking calls are refused; use synod::remote_actors";
@@ -161,6 +161,9 @@ void link_broker::on_link_end(link& x, const std::string& why) {
     return;
   unreachable_ = unreachable(why);
   connection_cleanup(x.connection(), caf::sec::none);
+  for (auto& [watcher, actor] : std::exchange(x.relayed_monitors, {}))
+    if (auto route = link_to(watcher))
+      route->send_down(x.node, actor);
   std::vector<caf::node_id> lost; // that were reached by way of it
   for (auto& [node, hops] : instance.tbl().indirect_)
     if (!instance.tbl().lookup(node))
@@ -250,7 +253,7 @@ bool link_broker::on_frame(link& from, header& frame, std::string_view payload) 
     else if (frame.operation == message_type::down_message)
       good = on_down(from, frame, payload);
     else if (frame.operation == message_type::monitor_message)
-      good = forward(from, frame, payload);
+      good = on_monitor(from, frame, payload);
     else
       good = frame.operation == message_type::heartbeat || on_message(from, frame, payload);
   } catch (const std::exception& thrown) { // By a user's type, or there is no memory for it.
@@ -274,7 +277,12 @@ bool link_broker::on_handshake(link& from, header& frame, std::string_view paylo
     caf::node_id node;
     if (bounded_reader{&loop_.unit(), payload}(node) || !node || node == system().node())
       return false;
-    if (auto earlier = link_to(node))
+    auto earlier = link_to(node);
+    if (earlier && earlier->connects && earlier->is_new() && system().node() < node) {
+      from.end({}); // Both have connected at the same time. The other process gives up its connection.
+      return true;
+    }
+    if (earlier)
       earlier->end("it has connected once more");
   }
   if (!forward(from, frame, payload))
@@ -300,14 +308,33 @@ bool link_broker::forward(link& from, header& frame, std::string_view payload) {
   return !requires_shutdown(state) || !from.is_open();
 }
 
+/// Another process wants to learn when an actor ends. If the actor belongs to a third process, this one reports that process's
+/// loss.
+bool link_broker::on_monitor(link& from, header& frame, std::string_view payload) {
+  caf::node_id source, to;
+  if (bounded_reader{&loop_.unit(), payload}(source, to) || !source || !to)
+    return false;
+  if (to == system().node())
+    return forward(from, frame, payload);
+  auto route = link_to(to);
+  if (!route || route->relayed_monitors.size() >= max_proxies) {
+    from.send_down(to, frame.dest_actor);
+    return true;
+  }
+  route->relayed_monitors.emplace(from.node, frame.dest_actor);
+  return forward(from, frame, payload);
+}
+
 /// An actor of the other process has ended. Its earlier messages were delivered.
 bool link_broker::on_down(link& from, header& frame, std::string_view payload) {
   caf::node_id source, to;
   caf::error reason;
   if (bounded_reader{&loop_.unit(), payload}(source, to, reason))
     return false;
-  if (to != system().node())
-    return forward(from, frame, payload);
+  if (to != system().node()) {
+    from.relayed_monitors.erase({to, frame.source_actor});
+    return !link_to(to) || forward(from, frame, payload);
+  }
   proxies().erase(source, frame.source_actor, std::move(reason));
   return true;
 }

@@ -22,7 +22,7 @@ class bounded_reader;
 
 /// Speaks CAF's protocol between processes, BASP. CAF's own broker does the handshakes, routes and monitors. Messages,
 /// which are nearly all of the traffic, do not pass its mailbox: a proxy writes them into the buffer of the connection, and they
-/// are delivered when they are read. This class also adds what BASP lacks: limits, an answer for each request that is lost, and
+/// are delivered when they are read. This class also adds what BASP lacks: limits, errors for lost requests, and
 /// the reason for which a connection has ended.
 ///
 /// CAF replaces this part of its library in version 3. To be checked with another version than 0.17.6: the order of the handshake
@@ -73,6 +73,7 @@ private:
   bool on_handshake(link& from, header& frame, std::string_view payload);
   bool on_message(link& from, header& frame, std::string_view payload);
   void deliver(link& from, const header& frame, caf::strong_actor_ptr sender, bounded_reader& source);
+  bool on_monitor(link& from, header& frame, std::string_view payload);
   bool on_down(link& from, header& frame, std::string_view payload);
   bool forward(link& from, header& frame, std::string_view payload);
   void log_lost(const std::string& why);

@@ -86,13 +86,13 @@ void link_socket::on_closed() {
 
 // -- sending ------------------------------------------------------------------------
 
-void link_socket::note_output(bool urgent) {
-  is_urgent_ |= urgent;
+void link_socket::end_if_overfull() {
   if (out_.size() + queued_bytes() + uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&stream_)) > max_unsent_bytes)
     end("it does not receive what is sent");
 }
 
 void link_socket::on_turn_end() {
+  end_if_overfull();
   turn_left_ = loop_.is_behind() ? busy_turn_bytes : turn_bytes;
   if (is_writing_)
     return;

@@ -59,7 +59,9 @@ protected:
   void read_early_bytes();
   /// Bytes are appended here. To be followed by `note_output`.
   std::vector<char>& output() { return out_; }
-  void note_output(bool urgent);
+  void note_output(bool urgent) { is_urgent_ |= urgent; }
+  /// Applies `max_unsent_bytes` now instead of at the end of the turn.
+  void end_if_overfull();
 
   /// Returns how many bytes were used: 0 if the first frame is incomplete, `nullopt` if it is malformed.
   virtual std::optional<size_t> read(std::string_view bytes) = 0;

@@ -109,7 +109,8 @@ struct tls_stream::buffers {
   }
 };
 
-tls_stream::tls_stream(const tls_context& context, tls_side side) : tls_{::SSL_new(context.get())} {
+tls_stream::tls_stream(const tls_context& context, tls_side side)
+  : tls_{::SSL_new(context.get())}, awaits_hello_{side == tls_side::accepts} {
   auto* bytes = tls_ ? ::BIO_new(buffers::method()) : nullptr;
   if (!bytes) {
     ::SSL_free(tls_);
@@ -149,8 +150,26 @@ bool tls_stream::needs_input(int result) {
   return false;
 }
 
+/// OpenSSL would allocate up to 128 KiB for the length that a stranger announces. Returns true if the handshake may start.
+bool tls_stream::check_hello_size() {
+  auto number = [this](size_t at, size_t size) {
+    size_t value = 0;
+    for (auto each : input_.substr(at, size))
+      value = value << 8 | static_cast<unsigned char>(each);
+    return value;
+  };
+  if (!input_.empty() && input_[0] != SSL3_RT_HANDSHAKE)
+    failure_ = "it does not use TLS";
+  else if (input_.size() < SSL3_RT_HEADER_LENGTH + SSL3_HM_HEADER_LENGTH)
+    return false;
+  else if (number(3, 2) < SSL3_HM_HEADER_LENGTH || input_[5] != SSL3_MT_CLIENT_HELLO || number(6, 3) > max_hello_bytes)
+    failure_ = "its ClientHello is malformed or too long";
+  awaits_hello_ = false;
+  return failure_.empty();
+}
+
 bool tls_stream::shake_hands() {
-  if (established_ || !failure_.empty())
+  if (established_ || !failure_.empty() || (awaits_hello_ && !check_hello_size()))
     return established_;
   ::ERR_clear_error();
   auto result = ::SSL_do_handshake(tls_);

@@ -38,6 +38,7 @@ class tls_stream {
 public:
   /// A connection renews its sending key after this many records, long before the limit of AES-GCM (RFC 8446, section 5.5).
   static constexpr size_t records_per_key = 1u << 16;
+  static constexpr size_t max_hello_bytes = 16u << 10; ///< a longer ClientHello fails the handshake
 
   tls_stream(const tls_context& context, tls_side side);
   ~tls_stream();
@@ -74,6 +75,7 @@ public:
 private:
   struct buffers;
 
+  bool check_hello_size();
   bool needs_input(int result);
 
   ssl_st* tls_;
@@ -81,6 +83,7 @@ private:
   size_t input_used_ = 0;
   std::vector<char> output_;
   size_t records_ = 0; // sent with the present key
+  bool awaits_hello_;
   bool established_ = false;
   std::string failure_;
   int alert_ = 0;

@@ -115,6 +115,25 @@ TEST_CASE("a connection that ends or shows nobody before the handshake is report
   CHECK(waits.connected->get_future().wait_for(10s) == std::future_status::ready);
 }
 
+TEST_CASE("when two processes connect at the same time, the connection of the one with the lower id stays") {
+  for (uint8_t byte : {0, 255}) {
+    bare_peer subject;
+    caf::node_id::default_data::host_id_type host;
+    host.fill(byte);
+    host.back() = 1;
+    subject.node = caf::make_node_id(1, host);
+    auto shown = subject.accept();
+    auto [accepted, crossing] = local_sockets();
+    remote_link::accept(subject.process.system, {accepted}, nullptr);
+    subject.add({message_type::client_handshake, header::select_connection_flag, 0, 0, 0, 0}, subject.node);
+    REQUIRE(::send(crossing, subject.bytes.data(), subject.bytes.size(), MSG_NOSIGNAL) > 0);
+    pollfd both[] = {{subject.socket, 0, 0}, {crossing, 0, 0}};
+    REQUIRE(::poll(both, 2, 30'000) == 1);
+    CHECK((both[0].revents == 0) == (subject.process.system.node() < subject.node));
+    ::close(crossing);
+  }
+}
+
 TEST_CASE("malformed frames end the connection") {
   auto ends = [](auto add) {
     bare_peer subject;

@@ -157,7 +157,12 @@ TEST_CASE_FIXTURE(fixture, "a handle that another process has sent leads to a th
   });
   CHECK(ask<std::string>(self, connect(left, right, delegates), found_third).first == "by way of the left one");
   CHECK(ask<std::string>(self, connect(left, right, watches), found_third).first == "watched");
-  remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found));
+  SUBCASE("the first link closes") {
+    remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found));
+  }
+  SUBCASE("the second link closes") {
+    remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found_third));
+  }
   CHECK(lost.get_future().wait_for(30s) == std::future_status::ready);
   for (auto& each : {of_third, delegates, watches})
     end(each);
@@ -170,6 +175,16 @@ TEST_CASE_FIXTURE(fixture, "a message of an unknown type is refused, and the con
   CHECK(ask<secret>(self, connect(left, right, answers), std::string{}).second == caf::sec::unknown_type);
   CHECK(ask<uint64_t>(self, found, uint64_t{1}).first == 1);
   end(answers);
+}
+
+TEST_CASE_FIXTURE(fixture, "the end of a blocking actor is reported to another process") {
+  {
+    caf::scoped_actor blocking{right.system};
+    self->monitor(connect(left, right, blocking));
+    for (uint64_t i : {1, 2}) // Then the other process knows of the monitor.
+      REQUIRE(ask<uint64_t>(self, found, i).first == i);
+  }
+  CHECK(reason_of_end(self) != "no end");
 }
 
 TEST_CASE("CAF's ports are refused") {
