@@ -97,6 +97,7 @@ add_library(synod STATIC
   node/socket_server.cpp
   node/tcp.cpp
   node/turned_away.cpp
+  node/transport/basp_codec.cpp
   node/transport/basp_link.cpp
   node/transport/cluster_keys.cpp
   node/transport/link_broker.cpp

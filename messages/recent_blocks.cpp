@@ -1,7 +1,5 @@
 #include "synod/messages/recent_blocks.hpp"
 
-#include "synod/messages/paxos.capnp.h"
-
 #include <algorithm>
 
 namespace synod {
@@ -27,11 +25,9 @@ block_ptr recent_blocks::at(uint64_t number) const {
   return found == blocks_.end() ? nullptr : found->second;
 }
 
-block_transfer::block_transfer(recent_blocks& sent, const caf::message& x) : blocks_{sent} {
-  using pvalue = message<schema::Pvalue>;
-  for (size_t i = 0; i < x.size() && !pvalue_; ++i)
-    if (x.match_element<pvalue>(i) && x.get_as<pvalue>(i).size_bytes() <= recent_blocks::max_block_bytes)
-      pvalue_ = x.get_as<pvalue>(i).content();
+block_transfer::block_transfer(recent_blocks& sent, block_ptr pvalue) : blocks_{sent} {
+  if (pvalue && pvalue->size_bytes() <= recent_blocks::max_block_bytes)
+    pvalue_ = std::move(pvalue);
   present = this;
 }
 

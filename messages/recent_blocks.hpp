@@ -36,11 +36,11 @@ private:
   size_t bytes_ = 0;
 };
 
-/// While it exists, this thread saves the pvalue in `x`, or loads pvalues, with these blocks.
+/// While it exists, this thread saves `pvalue`, which may be null, or loads pvalues, with these blocks.
 class block_transfer {
 public:
   explicit block_transfer(recent_blocks& received) : blocks_{received} { present = this; }
-  block_transfer(recent_blocks& sent, const caf::message& x);
+  block_transfer(recent_blocks& sent, block_ptr pvalue);
   ~block_transfer() { present = nullptr; }
   block_transfer(const block_transfer&) = delete;
   block_transfer& operator=(const block_transfer&) = delete;

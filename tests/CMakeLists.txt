@@ -82,6 +82,7 @@ add_executable(unit-tests
   node/transport/link_broker_test.cpp
   node/transport/remote_link_test.cpp
   node/transport/link_handshake_test.cpp
+  node/transport/basp_codec_test.cpp
   node/transport/bulk_queue_test.cpp
   node/run_test.cpp
   node/socket_server_test.cpp
@@ -146,7 +147,7 @@ add_test(NAME unit-roles COMMAND unit-tests --source-file-exclude=*/node/*,*/sim
 add_executable(find-mutants simulation/find_mutants.cpp)
 target_link_libraries(find-mutants PRIVATE mutants)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
-add_test(NAME mutants COMMAND find-mutants)
+add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/simulation/mutants.md)
 add_test(NAME simulation COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/check $<TARGET_FILE:synod-sim>)
 add_test(NAME edits-apply COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/edits --check) # They are tried by hand.
 # For builds that take ten times as long: the same, and seeds that nobody has seen.

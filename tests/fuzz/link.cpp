@@ -77,8 +77,11 @@ private:
 
   const caf::node_id& any_node(FuzzedDataProvider& input) { return nodes_[input.ConsumeIntegralInRange(0, 2)]; }
 
-  /// A message with up to three elements of any known type.
+  /// A p2a, or a message with up to three elements of any known type.
   std::string any_message(FuzzedDataProvider& input) {
+    if (input.ConsumeIntegralInRange(0, 3) == 3)
+      return encoded(std::vector<caf::strong_actor_ptr>{},
+                     caf::make_message(p2a_atom_v, builder<schema::Pvalue>{}.finish(), uint64_t{1}));
     std::string types = "@<>", values;
     for (auto count = input.ConsumeIntegralInRange(0, 3); count > 0; --count) {
       types += "+" + type_names_[input.ConsumeIntegralInRange<size_t>(0, type_names_.size() - 1)];

@@ -33,8 +33,12 @@ struct fixture {
     std::vector<char> bytes;
     caf::binary_serializer sink{&unit, bytes};
     auto content = caf::make_message(xs...);
+    block_ptr first_pvalue;
+    for (size_t i = 0; i < content.size() && !first_pvalue; ++i)
+      if (content.template match_element<message<schema::Pvalue>>(i))
+        first_pvalue = content.template get_as<message<schema::Pvalue>>(i).content();
     {
-      block_transfer now{sent, content};
+      block_transfer now{sent, first_pvalue};
       REQUIRE(!content.save(sink));
     }
     caf::binary_deserializer source{&unit, bytes};

@@ -1,5 +1,5 @@
 // Runs the simulator with each wrong role until a check fails, and tells after how many runs.
-// Usage: find-mutants [NAME ...]
+// Usage: find-mutants [--seeds mutants.md] [NAME ...]
 //        find-mutants --table                   writes mutants.md
 //        find-mutants --run NAME [OPTION ...]   is synod-sim with that wrong role
 #include "simulation/mutants.hpp"
@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <fstream>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -28,29 +30,41 @@ constexpr const char* table_head =
   R"(What the simulator finds: each row is a role made wrong on purpose (`mutants.cpp`), the check that noticed, and how many
 runs that took, with seeds 1, 2, 3, ... The test `mutants` fails if one is not found within 600 runs. The last column
 changes with the roles and the simulator. `reads-earlier-round` shows where messages are delayed, doubled and overtake each
-other, and has runs with these faults alone; the others have any. To write this table again:
+other, and has runs with these faults alone; the others have any. The test tries the recorded seed first, so it is much faster
+with a current table. To write this table again:
 `build/release/bin/find-mutants --table > tests/simulation/mutants.md`.
 
 | mutant | what is wrong | found by | runs |
 |---|---|---|---|
 )";
 
-/// The seeds are 1, 2, 3, ...; prints one row. True: a check failed in time.
-bool find(const mutant& wrong, bool as_table) {
+/// Returns the seed that has found this mutant according to `table`, or 1.
+uint64_t recorded_seed(const std::string& table, const mutant& wrong) {
+  std::ifstream in{table};
+  for (std::string row; std::getline(in, row);)
+    if (row.starts_with(fmt::format("| `{}` |", wrong.name)))
+      return std::max<uint64_t>(1, std::strtoull(&row[row.rfind("| ") + 1], nullptr, 10));
+  return 1;
+}
+
+/// Tries the seeds from 1 to `most_runs`, with `first_seed` in place of 1 and the other way round. Prints one row. Returns
+/// whether a check has failed.
+bool find(const mutant& wrong, bool as_table, uint64_t first_seed) {
   auto known = registry_with(wrong);
   simulation::run_options options;
   if (wrong.faults) {
     options.draws_faults = false;
     static_cast<void>(simulation::parse_faults(wrong.faults, options.faults));
   }
-  for (options.seed = 1; options.seed <= most_runs; ++options.seed) {
+  for (uint64_t run = 1; run <= most_runs; ++run) {
+    options.seed = run == 1 ? first_seed : run == first_seed ? 1 : run;
     auto result = simulation::run(options, known);
     if (!result.broken)
       continue;
     if (as_table)
       fmt::print("| `{}` | {} | {} | {} |\n", wrong.name, wrong.what, result.broken->invariant, options.seed);
     else
-      fmt::print("{}: {} after {} run{}: {}\n", wrong.name, result.broken->invariant, options.seed, options.seed == 1 ? "" : "s",
+      fmt::print("{}: {} with seed {}: {}\n", wrong.name, result.broken->invariant, options.seed,
                  result.broken->text.substr(0, result.broken->text.find('\n')));
     return true;
   }
@@ -75,6 +89,11 @@ int main(int argc, char** argv) {
   if (names.size() > 1 && names[0] == "--run") {
     auto* wrong = mutant_of(names[1]);
     return wrong ? simulation::run_simulator(registry_with(*wrong), argc - 2, argv + 2) : unknown(names[1]);
+  }
+  std::string table; // A recorded seed usually finds its mutant again, which saves hundreds of runs.
+  if (names.size() > 1 && names[0] == "--seeds") {
+    table = names[1];
+    names.erase(names.begin(), names.begin() + 2);
   }
   auto as_table = std::erase(names, "--table") > 0;
   for (auto name : names)
@@ -104,7 +123,7 @@ int main(int argc, char** argv) {
       return 1;
     }
     if (process == 0) {
-      auto found = find(each, as_table);
+      auto found = find(each, as_table, recorded_seed(table, each));
       std::fflush(stdout);
       ::_exit(found ? 0 : 1);
     }

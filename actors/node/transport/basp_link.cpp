@@ -1,5 +1,6 @@
 #include "synod/actors/node/transport/basp_link.hpp"
 
+#include "synod/actors/node/transport/basp_codec.hpp"
 #include "synod/actors/node/transport/link_broker.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/message_types.hpp"
@@ -13,9 +14,8 @@ namespace basp = caf::io::basp;
 namespace {
 
 /// No role waits for a decision to continue with the protocol, so this host serves its own clients first.
-bool may_wait(const caf::message& content) {
-  return content.size() > 0 && content.match_element<caf::atom_value>(0)
-         && content.get_as<caf::atom_value>(0) == decision_atom::value;
+bool may_wait(const caf::type_erased_tuple& frequent) {
+  return frequent.size() > 1 && frequent.get_as<caf::atom_value>(0) == decision_atom::value;
 }
 
 /// Without these small messages, an actor would wait for its timeout, or keep running without an owner.
@@ -50,6 +50,19 @@ caf::error basp_link::check_capacity() const {
                            + " MiB of unsent messages from users' roles; send less, or wait for responses");
 }
 
+bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& what) {
+  auto& sender = *what.sender;
+  if (!is_open() || !what.mid.is_async() || !what.stages.empty() || actor_host::is_host_of(*sender.get())
+      || bulk_.has_sender(sender.id()))
+    return false;
+  header frame{basp::message_type::direct_message, 0, 0, what.mid.integer_value(), sender.id(), to};
+  if (!basp_codec::write_frequent(output(), frame, what.content(), sent_))
+    return false;
+  note_output(!may_wait(what.content()));
+  end_if_overfull();
+  return true;
+}
+
 caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content) {
   auto& sender = envelope.sender;
   auto is_own = sender && sender->node() == unit_.system().node();
@@ -60,7 +73,6 @@ caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_ele
     if (auto problem = check_capacity())
       return problem;
   if (is_protocol && to.node() == node && !(is_own && bulk_.has_sender(sender->id()))) {
-    block_transfer repeated{sent_, content}; // Both ends must see the same blocks in the same order, so only here.
     if (auto problem = write(output(), to, envelope, content))
       return problem;
   } else {
@@ -71,7 +83,7 @@ caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_ele
   }
   if (is_own && envelope.mid.is_request() && requests_.size() < max_requests)
     requests_[{sender->id(), envelope.mid.response_id().integer_value()}] = caf::weak_actor_ptr{sender.get()};
-  note_output(!may_wait(content));
+  note_output(true);
   end_if_overfull();
   return {};
 }
@@ -133,17 +145,33 @@ void basp_link::on_heartbeat(bool idle) {
 std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_piece) {
   if (bytes.size() < basp::header_size)
     return 0;
-  header frame;
-  caf::binary_deserializer source{&unit_, bytes.data(), basp::header_size};
-  if (source(frame) || !basp::valid(frame) || frame.payload_len > max_frame_bytes)
+  auto frame = basp_codec::read_header(bytes);
+  if (!basp::valid(frame) || frame.payload_len > max_frame_bytes)
     return std::nullopt;
   auto size = basp::header_size + frame.payload_len;
   if (bytes.size() < size)
     return 0;
   auto payload = bytes.substr(basp::header_size, frame.payload_len);
   auto is_piece = frame.has(header::named_receiver_flag) && frame.dest_actor == piece_receiver;
-  auto good = is_piece ? !is_in_piece && read_piece(payload) : broker_.on_frame(*this, frame, payload);
+  auto good =
+    is_piece ? !is_in_piece && read_piece(payload) : deliver_frequent(frame, payload) || broker_.on_frame(*this, frame, payload);
   return good ? std::optional{size} : std::nullopt;
+}
+
+/// Returns false if the broker has to handle the frame. It also handles the first message of each sender, and creates its proxy.
+bool basp_link::deliver_frequent(const header& frame, std::string_view payload) {
+  if (frame.operation != basp::message_type::direct_message || frame.flags != 0
+      || frame.operation_data != caf::make_message_id().integer_value())
+    return false;
+  if (!last_sender_ || last_sender_->id() != frame.source_actor)
+    last_sender_ = broker_.proxies().get(node, frame.source_actor);
+  auto element = last_sender_ ? basp_codec::read_frequent(payload, received_) : nullptr;
+  if (!element)
+    return false;
+  element->sender = last_sender_;
+  if (auto receiver = unit_.system().registry().get(frame.dest_actor))
+    receiver->enqueue(std::move(element), &unit_);
+  return true;
 }
 
 /// Returns false if the pieces contain a malformed frame.
@@ -169,6 +197,7 @@ void basp_link::on_end(const std::string& why) {
 
 void basp_link::release_buffers() {
   bulk_ = {};
+  last_sender_ = nullptr;
   pieces_.erase().shrink_to_fit();
   sent_ = received_ = {};
 }

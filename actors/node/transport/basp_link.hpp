@@ -36,6 +36,9 @@ public:
 
   /// Writes a message for the actor `to`, which may belong to a third process. Returns an error if nothing was written.
   caf::error send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content);
+  /// Writes a frequent message of a built-in role for an actor of the other process (basp_codec.hpp). The sender must be an actor
+  /// in this process's registry. Returns false if the message needs `send`.
+  bool send_frequent(caf::actor_id to, const caf::mailbox_element& what);
   /// Reports that an actor of a third process can no longer be reached through this process.
   void send_down(const caf::node_id& third, caf::actor_id actor);
   /// Returns the buffer for the frames that CAF writes. An actor's down message must not overtake its queued messages.
@@ -70,6 +73,7 @@ private:
   caf::error write(std::vector<char>& buffer, const caf::abstract_actor& to, const caf::mailbox_element& envelope,
                    const caf::message& content);
   std::optional<size_t> read_frame(std::string_view bytes, bool is_in_piece);
+  bool deliver_frequent(const header& frame, std::string_view payload);
   bool read_piece(std::string_view piece);
 
   link_broker& broker_;
@@ -77,6 +81,7 @@ private:
   caf::execution_unit& unit_;
   remote_link::when_connected then_;
   int64_t heartbeats_ = 0;
+  caf::strong_actor_ptr last_sender_; // of a frequent message; saves the lookup of its proxy
   bulk_queue bulk_;
   std::string pieces_; // received; the start of an incomplete frame
   recent_blocks sent_, received_;

@@ -213,8 +213,10 @@ caf::strong_actor_ptr link_broker::make_proxy(caf::node_id node, caf::actor_id i
 }
 
 void link_broker::send(proxy& to, caf::mailbox_element& what) {
-  auto is_own = !what.sender || what.sender->node() == system().node();
-  if (what.sender && is_own && !system().registry().get(what.sender->id()))
+  auto is_registered = what.sender && system().registry().get(what.sender->id()).get() == what.sender.get();
+  if (is_registered && to.route && to.route->send_frequent(to.id(), what))
+    return;
+  if (what.sender && !is_registered && what.sender->node() == system().node())
     system().registry().put(what.sender->id(), what.sender); // Responses find it there.
   auto content = what.move_content_to_message();
   if (content.match_elements<caf::exit_msg>()) // CAF's proxies do so, too.

@@ -1,0 +1,28 @@
+// Writes and reads the most frequent frames of BASP without CAF's generic code.
+#pragma once
+
+#include "synod/messages/recent_blocks.hpp"
+
+#include <caf/io/basp/header.hpp>
+
+#include <string_view>
+#include <vector>
+
+/// CAF builds and parses the type names of every message. These functions know them in advance for the messages on the path of a
+/// write or a read. The bytes are the same as CAF's, so either side may use the generic code. Without these functions, a GET of a
+/// single client takes about a quarter more processor time.
+namespace synod::basp_codec {
+
+/// `bytes` must have at least the size of a header.
+caf::io::basp::header read_header(std::string_view bytes);
+
+/// Appends a frame with `content` and no forwarding stages. Returns false, and appends nothing, if the message is not a frequent
+/// one.
+bool write_frequent(std::vector<char>& out, caf::io::basp::header frame, const caf::type_erased_tuple& content,
+                    recent_blocks& sent);
+
+/// Returns the message in the payload of a direct frame, without sender and id. Returns null if it is malformed or not a frequent
+/// one.
+caf::mailbox_element_ptr read_frequent(std::string_view payload, recent_blocks& received);
+
+} // namespace synod::basp_codec
