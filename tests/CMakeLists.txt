@@ -187,7 +187,7 @@ if(SYSTEM_PYTHON AND hiredis_FOUND)
   endforeach()
   list(TRANSFORM end_to_end PREPEND end-to-end-)
   set_tests_properties(end-to-end-soak ${end_to_end} PROPERTIES
-    ENVIRONMENT SYNOD_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} LABELS end-to-end TIMEOUT 300 SKIP_RETURN_CODE 77)
+    ENVIRONMENT SYNOD_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} LABELS end-to-end TIMEOUT 600 SKIP_RETURN_CODE 77)
   add_test(NAME soak-checker COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/soak/checker_test.py)
   add_test(NAME soak-checks COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/soak/checks_test.py)
   add_test(NAME installed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/end_to_end/installed ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})

@@ -62,8 +62,8 @@ class Hosts:
             process.kill()
             process.wait()
         for name in HOSTS:
+            ip("link", "delete", TAG + name, needed=False)  # First, because the kernel deletes those of a namespace later.
             ip("netns", "delete", TAG + name, needed=False)
-            ip("link", "delete", TAG + name, needed=False)
         ip("link", "delete", TAG, needed=False)
         shutil.rmtree(self.dir, ignore_errors=True)
 

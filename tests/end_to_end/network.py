@@ -88,7 +88,11 @@ with Hosts() as hosts:
     wait_for(hosts, victim, 30)
     print("network: the active leader cut from one other host only")
 
-    hosts.command("a", "SET", "n", "0")
+# On a busy machine, connecting again may take longer than the default timeout. Then an election would be correct.
+with Hosts(extra='[leader]\nsmallest-timeout = "4s"\n') as hosts:
+    for name in HOSTS:
+        wait_for(hosts, name, 60)
+    victim = hosts.leader()
     leads, lost = hosts.told("leader is active"), hosts.told("is not connected any more")
     for i in range(1, 9):
         hosts.reset(victim)

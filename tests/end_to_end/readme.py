@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import time
 
-from cluster import BIN, Client, Cluster, check
+from cluster import BIN, Client, Cluster, ReplyError, check
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 
@@ -20,11 +20,11 @@ def section(title):
 
 
 def wait_until_served(port):
-    deadline = time.monotonic() + 15
+    deadline = time.monotonic() + 60
     while True:
         try:
             return Client(port)("SET", "waits", "1")
-        except OSError:
+        except (OSError, ReplyError):
             check(time.monotonic() < deadline, "nobody serves port %d" % port)
             time.sleep(0.05)
 
@@ -52,8 +52,8 @@ def three_processes():
     script = section("Three processes, or three hosts")
     check("apps/run synod-node" in script, "the README starts nodes by apps/run")
     script = script.replace("apps/run ", BIN + "/").replace("data/", "\"$DATA\"/").replace("mkdir -p data", "DATA=$(mktemp -d)")
-    # What a person does between two commands: waits for the line that says ready.
-    script = script.replace("redis-cli -p 7201 set", "until redis-cli -p 7201 ping && redis-cli -p 7203 ping; do :; done >/dev/null 2>&1\nredis-cli -p 7201 set", 1)
+    # What a person does between two commands: waits until the nodes are ready.
+    script = script.replace("redis-cli -p 7201 set", "until " + BIN + "/synod-ctl --config-file=config/three-nodes.conf status; do sleep 0.1; done >/dev/null 2>&1\nredis-cli -p 7201 set", 1)
     # Of the same cluster, while it runs.
     script += "\n" + section("Backup and restore").replace("/tmp/", "$DATA/").replace("apps/run ", BIN + "/").replace(" data/", " \"$DATA\"/")
     script += "\npids=$(jobs -p)\nkill $pids\nfor p in $pids; do wait $p; done\nrm -r \"$DATA\"\necho ended\n"
