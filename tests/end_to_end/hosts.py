@@ -57,10 +57,12 @@ class Hosts:
             check(process.stdout.readline().startswith("ready"), "node %s is ready" % name)
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, failure=None, *_):
         for process in self.processes.values():
             process.kill()
             process.wait()
+        for name in self.processes if failure else []:
+            print("---- log of node %s\n%s" % (name, open(os.path.join(self.dir, name + ".log")).read()[-4000:]))
         for name in HOSTS:
             ip("link", "delete", TAG + name, needed=False)  # First, because the kernel deletes those of a namespace later.
             ip("netns", "delete", TAG + name, needed=False)

@@ -55,9 +55,14 @@ with Hosts() as hosts:
         wait_for(hosts, name, 30)
     large_value(hosts)
     hosts.increment("a", 1, 15)
+    for name in HOSTS:  # No replica may still be fetching the large values from the host that is cut off next.
+        wait_for(hosts, name, 60)
+    wait_until(hosts.use_own_replicas, "a gateway does not go back to its own replica", 60)
     victim = hosts.leader()
     others = [n for n in HOSTS if n != victim]
     hosts.cut(victim)
+    for name in others:  # A command that is sent during the election may time out.
+        wait_for(hosts, name, 30)
     hosts.increment(others[0], 2, 15)
     hosts.increment(others[1], 3, 15)
     out, _ = hosts.command(victim, "GET", "n")
