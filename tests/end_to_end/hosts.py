@@ -82,9 +82,9 @@ class Hosts:
         ip("-n", TAG + one, "route", "delete", "blackhole", HOSTS[other] + "/32")
         ip("-n", TAG + other, "route", "delete", "blackhole", HOSTS[one] + "/32")
 
-    def reset(self, one):
-        """All connections of that host with other nodes, where the kernel can do that."""
-        subprocess.run(["ip", "netns", "exec", TAG + one, "ss", "-K", "-tn", "( sport = :7301 or dport = :7301 )"],
+    def reset(self, one, other):
+        """Resets the connection between two hosts, if the kernel can do that."""
+        subprocess.run(["ip", "netns", "exec", TAG + one, "ss", "-K", "-tn", "dst", HOSTS[other]],
                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def slow_down(self):

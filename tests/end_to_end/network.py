@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Three hosts in network namespaces: links that are slow break none. Then the active leader is cut off whole, then from one other
-host only, then its connections are reset. A majority that can talk makes progress, what was cut off catches up, and no reset costs
+host only, then one of its connections is reset. A majority that can talk makes progress, what was cut off catches up, and no reset costs
 a leader its lead. Needs root; exits with 77 (skipped) without."""
 
 import os
@@ -93,14 +93,15 @@ with Hosts() as hosts:
     wait_for(hosts, victim, 30)
     print("network: the active leader cut from one other host only")
 
-# On a busy machine, connecting again may take longer than the default timeout. Then an election would be correct.
-with Hosts(extra='[leader]\nsmallest-timeout = "4s"\n') as hosts:
+# The leader keeps its lead only while the third node receives its pongs. The default intervals are too short for a busy machine.
+with Hosts(extra='[leader]\nsmallest-timeout = "4s"\nping-interval = "1s"\n') as hosts:
     for name in HOSTS:
         wait_for(hosts, name, 60)
     victim = hosts.leader()
+    other = [n for n in HOSTS if n != victim][0]
     leads, lost = hosts.told("leader is active"), hosts.told("is not connected any more")
     for i in range(1, 9):
-        hosts.reset(victim)
+        hosts.reset(victim, other)
         hosts.increment("abc"[i % 3], i, 15)
     if hosts.told("is not connected any more") == lost:
         print("network: this kernel resets no connections")
