@@ -78,12 +78,15 @@ def content_of(directory):
 def bad_surroundings(cluster):
     refused(1, "another process uses this data directory", *options(cluster))
     lock = os.path.join(cluster.data("a"), "lock")  # Of an earlier version.
-    for there in (False, True):
-        if there:
+
+    def changes_nothing(with_lock):
+        if with_lock:
             open(lock, "w").close()
         before = content_of(cluster.data("a"))
         refused(1, "another process uses this data directory", *options(cluster))
-        check(content_of(cluster.data("a")) == before, "what is in use was changed by who was refused")
+        return content_of(cluster.data("a")) == before
+    for there in (False, True):  # The running node also writes now and then.
+        wait_until(lambda: changes_nothing(there), "refused without a change of the directory", 60)
     os.remove(lock)
     cluster.kill("b")
     refused(2, "belongs to node 'b'", *options(cluster, data=cluster.data("b")))

@@ -160,7 +160,7 @@ TEST_CASE("sizes and depths that a message announces are not believed") {
   subject.process.system.registry().put(receiver.id(), caf::actor_cast<caf::strong_actor_ptr>(receiver));
   std::vector<caf::strong_actor_ptr> stages;
   auto deep = caf::make_message(uint64_t{1});
-  for (int i = 0; i < 10'000; ++i)
+  for (int i = 0; i < 100; ++i) // Above the limit, but not too deep for this test's own stack.
     deep = caf::make_message(caf::error{1, caf::atom("deep"), deep});
   subject.add(message_from(5, receiver.id()), stages, deep);
   subject.add(message_from(5, receiver.id()), uint8_t{0xff}, uint32_t{0xffffffff}); // As many stages
