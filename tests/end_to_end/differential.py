@@ -220,8 +220,8 @@ def run_once(steps, theirs, ours):
             asked = commands[where] if where < len(commands) else send
             return "%r\n  Redis: %s\n  Synod: %s" % (asked, told(replies[0], where), told(replies[1], where))
         if step[0] == "expire" and replies[0] == [(b"+", b"QUEUED")]:  # After EXEC, later commands would race with the expiry.
-            for server in (theirs, ours):
-                server.send(step[1], [[b"PERSIST", step[2]]])
+            persist = [[b"PERSIST", step[2]]]
+            comparison.differs(step[1], persist, theirs.send(step[1], persist), ours.send(step[1], persist))
         if step[0] == "expire" and replies[0] == [(b":", 1)]:  # Within MULTI it was only queued.
             ours.wait_until_gone(step[2])
             time.sleep(0.03)

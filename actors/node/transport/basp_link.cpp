@@ -198,6 +198,7 @@ void basp_link::on_end(const std::string& why) {
 void basp_link::release_buffers() {
   bulk_ = {};
   last_sender_ = nullptr;
+  broker_reference_ = nullptr; // Proxies in the broker's mailbox keep this link, which would form a cycle.
   pieces_.erase().shrink_to_fit();
   sent_ = received_ = {};
 }

@@ -52,6 +52,8 @@ TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
 
 TEST_CASE_FIXTURE(fixture, "an actor that has ended is reported, and requests to it are refused") {
   self->monitor(found);
+  for (uint64_t i : {1, 2}) // Then the other process knows of the monitor.
+    REQUIRE(ask<uint64_t>(self, found, i).first == i);
   end(served);
   CHECK(reason_of_end(self) == "user shutdown");
   CHECK(ask<uint64_t>(self, found, uint64_t{1}).second == caf::sec::request_receiver_down);
