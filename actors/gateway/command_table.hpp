@@ -29,7 +29,7 @@ struct gateway_command {
     exec,    ///< the connection submits what was queued
   };
 
-  /// What a client needs in a cluster with users. Commands of the state machine also need the right to read or to write.
+  /// The requirement in a cluster with users. Commands of the state machine also need the right to read or to write.
   enum class requirement : uint8_t { nothing, login, admin };
 
   command_spec spec;

@@ -161,7 +161,7 @@ void resp_connection::flush() {
 void resp_connection::on_bytes(const char* bytes, size_t size) {
   redisReaderFeed(reader_, bytes, size);
   void* reply = nullptr;
-  while (connected_ || logs_in_) { // What an answer leads to may lose the connection.
+  while (connected_ || logs_in_) { // Handling a reply may close the connection.
     error_.reset();
     if (redisReaderGetReply(reader_, &reply) != REDIS_OK)
       return owner_.fail(name_ + ": not the Redis protocol: " + reader_->errstr);
