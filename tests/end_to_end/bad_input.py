@@ -161,7 +161,6 @@ def damaged_logs(cluster):
     c = cluster.client("a")
     for i in range(300):
         c("SET", "k%d" % i, "x" * 200)
-    c("SET", "last", "x" * 200)  # Its record is torn below. Then a single node may have it: nobody is asked for it.
     cluster.kill("c")
     log = os.path.join(cluster.data("c"), "acceptor", "000000000001.log")
     kept = log + ".kept"
@@ -176,7 +175,8 @@ def damaged_logs(cluster):
     shutil.copy(kept, log)
     size = len(open(log, "rb").read().rstrip(b"\0"))
     with open(log, "r+b") as f:
-        f.seek(size - 20)
+        # After the last record, which may end with zeros. Other nodes would notice the loss of a record that was durable.
+        f.seek(size + 512)
         f.write(b"torn")
     os.remove(kept)
     cluster.start("c")
