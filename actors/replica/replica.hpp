@@ -207,6 +207,7 @@ private:
   std::optional<uint64_t> told_configuration_; // to all leaders that are reached
   slot_number told_slot_out_ = 0;              // to leaders, and to its node
   bool told_far_behind_ = false;
+  backoff repeat_performed_{tell_interval, tell_interval};
   node_actor node_;
   performed_history history_;
   seldom_told failed_told_;

@@ -73,6 +73,11 @@ void replica::tell_performed() {
   auto& members = execution_->members();
   auto missing = missing_slots();
   auto is_far_behind = missing >= options_.window;
+  if (auto now = clock().now(); repeat_performed_.due(now)) { // A lost report would leave a leader in an old configuration.
+    repeat_performed_.tried(now);
+    told_slot_out_ = 0;
+    told_configuration_.reset();
+  }
   if ((told_slot_out_ == slot_out() && told_far_behind_ == is_far_behind) || members.empty())
     return;
   told_slot_out_ = slot_out();

@@ -25,6 +25,15 @@ struct fixture : replica_fixture {
 
 } // namespace
 
+TEST_CASE_FIXTURE(fixture, "an idle replica repeats its report to leaders, because a report may be lost") {
+  start();
+  decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1))});
+  pass(std::chrono::milliseconds{200});
+  told();
+  pass(std::chrono::milliseconds{1000});
+  CHECK(!told().empty());
+}
+
 TEST_CASE_FIXTURE(fixture,
                   "a configuration that is decided at slot s rules from s + WINDOW on, and all who count votes are told") {
   start();
