@@ -74,29 +74,29 @@ add_library(synod STATIC
   gateway/replies.cpp
   gateway/resp.cpp
   gateway/transaction.cpp
-  node/built_in.cpp
-  node/cluster_file.cpp
-  node/command_line.cpp
-  node/config_files.cpp
-  node/credentials.cpp
-  node/logging.cpp
-  node/process.cpp
-  node/run.cpp
-  node/service_manager.cpp
-  node/terminal_progress.cpp
-  node/data_directory.cpp
-  node/disk_ring.cpp
-  node/local_disk.cpp
-  node/local_file.cpp
-  node/restore.cpp
-  node/verify.cpp
-  node/connector.cpp
-  node/door.cpp
-  node/loop_clock.cpp
-  node/loop_scheduler.cpp
-  node/socket_server.cpp
-  node/tcp.cpp
-  node/turned_away.cpp
+  node/process/built_in.cpp
+  node/process/cluster_file.cpp
+  node/process/command_line.cpp
+  node/process/config_files.cpp
+  node/process/credentials.cpp
+  node/process/logging.cpp
+  node/process/process.cpp
+  node/process/run.cpp
+  node/process/service_manager.cpp
+  node/process/terminal_progress.cpp
+  node/storage/data_directory.cpp
+  node/storage/disk_ring.cpp
+  node/storage/local_disk.cpp
+  node/storage/local_file.cpp
+  node/storage/restore.cpp
+  node/storage/verify.cpp
+  node/transport/connector.cpp
+  node/transport/door.cpp
+  node/transport/loop_clock.cpp
+  node/transport/loop_scheduler.cpp
+  node/transport/socket_server.cpp
+  node/transport/tcp.cpp
+  node/transport/turned_away.cpp
   node/transport/basp_codec.cpp
   node/transport/basp_link.cpp
   node/transport/cluster_keys.cpp
@@ -105,25 +105,25 @@ add_library(synod STATIC
   node/transport/link_middleman.cpp
   node/transport/link_socket.cpp
   node/transport/tls_stream.cpp
-  node/actor_directory.cpp
-  node/agreement.cpp
-  node/change.cpp
-  node/greeting.cpp
-  node/join.cpp
-  node/known_nodes.cpp
-  node/membership.cpp
-  node/node.cpp
-  node/node_changes.cpp
-  node/node_members.cpp)
+  node/transport/actor_directory.cpp
+  node/members/agreement.cpp
+  node/members/change.cpp
+  node/members/greeting.cpp
+  node/members/join.cpp
+  node/members/known_nodes.cpp
+  node/members/membership.cpp
+  node/members/node.cpp
+  node/members/node_changes.cpp
+  node/members/node_members.cpp)
 add_library(synod::synod ALIAS synod)
 target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11>)
 target_precompile_headers(synod REUSE_FROM synod_messages)
-set_source_files_properties(node/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON) # The kernel's <linux/tcp.h> excludes libc's.
+set_source_files_properties(node/transport/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON) # The kernel's <linux/tcp.h> excludes libc's.
 synod_unity(synod 13)
 
 # What users include: the contract of roles and state machines, and what main() calls.
 set(api role/backoff.hpp role/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/flow_control.hpp role/operation_buffer.hpp role/options.hpp
   role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/remote_actors.hpp role/robust.hpp role/sockets.hpp role/state_machine.hpp role/upheld.hpp
-  client/client.hpp node/built_in.hpp node/run.hpp)
+  client/client.hpp node/process/built_in.hpp node/process/run.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/actors/)
 target_sources(synod PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${api})

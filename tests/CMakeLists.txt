@@ -62,33 +62,33 @@ add_executable(unit-tests
   messages/message_test.cpp
   messages/operations_test.cpp
   messages/recent_blocks_test.cpp
-  node/actor_directory_test.cpp
-  node/agreement_test.cpp
-  node/change_test.cpp
-  node/cluster_test.cpp
-  node/connector_test.cpp
-  node/credentials_test.cpp
-  node/data_directory_test.cpp
-  node/restore_test.cpp
-  node/disk_ring_test.cpp
-  node/door_test.cpp
-  node/greeting_test.cpp
-  node/known_nodes_test.cpp
-  node/local_disk_test.cpp
-  node/loop_scheduler_test.cpp
-  node/membership_test.cpp
-  node/node_test.cpp
-  node/process_test.cpp
+  node/transport/actor_directory_test.cpp
+  node/members/agreement_test.cpp
+  node/members/change_test.cpp
+  node/process/cluster_file_test.cpp
+  node/transport/connector_test.cpp
+  node/process/credentials_test.cpp
+  node/storage/data_directory_test.cpp
+  node/storage/restore_test.cpp
+  node/storage/disk_ring_test.cpp
+  node/transport/door_test.cpp
+  node/members/greeting_test.cpp
+  node/members/known_nodes_test.cpp
+  node/storage/local_disk_test.cpp
+  node/transport/loop_scheduler_test.cpp
+  node/members/membership_test.cpp
+  node/members/node_test.cpp
+  node/process/process_test.cpp
   node/transport/link_broker_test.cpp
   node/transport/remote_link_test.cpp
   node/transport/link_handshake_test.cpp
   node/transport/basp_codec_test.cpp
   node/transport/bulk_queue_test.cpp
-  node/run_test.cpp
-  node/socket_server_test.cpp
-  node/tcp_test.cpp
-  node/turned_away_test.cpp
-  node/verify_test.cpp
+  node/process/run_test.cpp
+  node/transport/socket_server_test.cpp
+  node/transport/tcp_test.cpp
+  node/transport/turned_away_test.cpp
+  node/storage/verify_test.cpp
   replica/catch_up_test.cpp
   replica/clients_test.cpp
   replica/common_rules_test.cpp

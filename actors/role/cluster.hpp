@@ -47,8 +47,8 @@ struct tls_files {
   std::filesystem::path client_authorities; ///< empty: clients need no certificate
 };
 
-/// A cluster file that was found to be sound (node/cluster_file.hpp reads it). Names and ids are unique; the order of nodes
-/// means nothing.
+/// A cluster file that was found to be sound (node/process/cluster_file.hpp reads it). Names and ids are unique; the order of
+/// nodes means nothing.
 struct cluster {
   std::string name;
   std::vector<node_description> nodes;

@@ -13,7 +13,7 @@
 
 namespace synod {
 
-/// Roles and state machines by name; the built-in ones (actors/node/built_in.hpp) are registered like any other.
+/// Roles and state machines by name; the built-in ones (actors/node/process/built_in.hpp) are registered like any other.
 class registry {
 public:
   /// Spawns an actor. Returns null if the arguments have the wrong types.

@@ -4,9 +4,9 @@
 #include "own_cluster.hpp"
 #include "report.hpp"
 
-#include "synod/actors/node/command_line.hpp"
-#include "synod/actors/node/config_files.hpp"
-#include "synod/actors/node/terminal_progress.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 #include <CLI/CLI.hpp>

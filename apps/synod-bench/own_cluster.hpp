@@ -4,7 +4,7 @@
 #include "stages.hpp"
 
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/node/process.hpp"
+#include "synod/actors/node/process/process.hpp"
 
 #include <filesystem>
 #include <memory>

@@ -1,8 +1,8 @@
 #include "asking.hpp"
 
-#include "synod/actors/node/connector.hpp"
-#include "synod/actors/node/membership.hpp"
-#include "synod/actors/node/system_config.hpp"
+#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/transport/connector.hpp"
+#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -1,7 +1,7 @@
 // synod-ctl backup.
 #pragma once
 
-#include "synod/actors/node/terminal_progress.hpp"
+#include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/replica/snapshot_file.hpp"
 #include "synod/actors/role/cluster.hpp"
 

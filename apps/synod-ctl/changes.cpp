@@ -3,9 +3,9 @@
 #include "asking.hpp"
 #include "node_connection.hpp"
 
-#include "synod/actors/node/command_line.hpp"
-#include "synod/actors/node/join.hpp"
-#include "synod/actors/node/system_config.hpp"
+#include "synod/actors/node/members/join.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -7,12 +7,12 @@
 #include "secrets.hpp"
 #include "status.hpp"
 
-#include "synod/actors/node/built_in.hpp"
-#include "synod/actors/node/cluster_file.hpp"
-#include "synod/actors/node/command_line.hpp"
-#include "synod/actors/node/local_disk.hpp"
-#include "synod/actors/node/terminal_progress.hpp"
-#include "synod/actors/node/verify.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/terminal_progress.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/verify.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 #include <CLI/CLI.hpp>

@@ -2,7 +2,7 @@
 
 #include "asking.hpp"
 
-#include "synod/actors/node/connector.hpp"
+#include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/messages/roles.hpp"
 

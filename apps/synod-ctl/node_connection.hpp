@@ -1,7 +1,7 @@
 // A connection with one node.
 #pragma once
 
-#include "synod/actors/node/connector.hpp"
+#include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"

@@ -4,12 +4,12 @@
 #include "node_connection.hpp"
 
 #include "synod/actors/acceptor/surviving_slots.hpp"
-#include "synod/actors/node/agreement.hpp"
-#include "synod/actors/node/built_in.hpp"
-#include "synod/actors/node/command_line.hpp"
-#include "synod/actors/node/data_directory.hpp"
-#include "synod/actors/node/local_disk.hpp"
-#include "synod/actors/node/restore.hpp"
+#include "synod/actors/node/members/agreement.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/restore.hpp"
 #include "synod/actors/role/durable_message.hpp"
 #include "synod/actors/role/error_text.hpp"
 

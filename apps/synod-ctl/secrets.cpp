@@ -1,6 +1,6 @@
 #include "secrets.hpp"
 
-#include "synod/actors/node/command_line.hpp"
+#include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/digest.hpp"
 #include "synod/actors/role/user_table.hpp"
 

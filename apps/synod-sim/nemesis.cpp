@@ -1,6 +1,6 @@
 #include "nemesis.hpp"
 
-#include "synod/actors/node/change.hpp"
+#include "synod/actors/node/members/change.hpp"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 
 #include "workload.hpp"
 
-#include "synod/actors/node/cluster_file.hpp"
-#include "synod/actors/node/command_line.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>

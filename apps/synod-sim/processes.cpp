@@ -1,6 +1,6 @@
 #include "processes.hpp"
 
-#include "synod/actors/node/command_line.hpp"
+#include "synod/actors/node/process/command_line.hpp"
 
 #include <poll.h>
 #include <signal.h>

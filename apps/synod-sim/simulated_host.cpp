@@ -1,6 +1,6 @@
 #include "simulated_host.hpp"
 
-#include "synod/actors/node/actor_directory.hpp"
+#include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 
@@ -148,7 +148,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   stage_.net->begin(index_);
 }
 
-/// As a process does it (actors/node/process.hpp), until something is wrong.
+/// As a process does it (actors/node/process/process.hpp), until something is wrong.
 void simulated_host::start_roles() {
   auto& files = environment_->files();
   directory_ = {};
@@ -208,7 +208,7 @@ std::string simulated_host::find_members() {
   return {};
 }
 
-/// Hears what its replica tells, and other nodes, as a node actor does (actors/node/node_members.cpp).
+/// Hears what its replica tells, and other nodes, as a node actor does (actors/node/members/node_members.cpp).
 class simulated_host::ears : public caf::event_based_actor {
 public:
   ears(caf::actor_config& config, simulated_host* of) : caf::event_based_actor{config}, host_{of} {}
@@ -303,7 +303,7 @@ bool simulated_host::ends_by(const std::string& wrong) {
   return !disk_.plugged() || !alive_;
 }
 
-/// As node actors do it (actors/node/node.hpp).
+/// As node actors do it (actors/node/members/node.hpp).
 bool simulated_host::admits(participant& other) {
   auto* node = dynamic_cast<simulated_host*>(&other);
   if (!node)

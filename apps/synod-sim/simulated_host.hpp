@@ -7,10 +7,10 @@
 #include "platter.hpp"
 #include "tcp.hpp"
 
-#include "synod/actors/node/data_directory.hpp"
-#include "synod/actors/node/greeting.hpp"
-#include "synod/actors/node/known_nodes.hpp"
-#include "synod/actors/node/membership.hpp"
+#include "synod/actors/node/members/greeting.hpp"
+#include "synod/actors/node/members/known_nodes.hpp"
+#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
 
 #include <spdlog/logger.h>
 

@@ -3,7 +3,7 @@
 #include "processes.hpp"
 #include "shrink.hpp"
 
-#include "synod/actors/node/command_line.hpp"
+#include "synod/actors/node/process/command_line.hpp"
 
 #include <CLI/CLI.hpp>
 

@@ -1,6 +1,6 @@
 #include "acceptor/logs.hpp"
 
-#include "synod/actors/node/local_disk.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
 #include "temporary_directory.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // One durable append to the acceptor's log, by way of the disk's thread, against a plain pwrite and fdatasync to a pre-written
 // file, side by side. Usage: log-benchmark [DIRECTORY [APPENDS [BYTES]]]
 #include "synod/actors/acceptor/log/log.hpp"
-#include "synod/actors/node/local_disk.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
 
 #include "harness.hpp"
 #include "temporary_directory.hpp"

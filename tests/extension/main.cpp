@@ -4,8 +4,8 @@
 #include "offices.hpp"
 #include "payer.hpp"
 
-#include <synod/actors/node/built_in.hpp>
-#include <synod/actors/node/run.hpp>
+#include <synod/actors/node/process/built_in.hpp>
+#include <synod/actors/node/process/run.hpp>
 
 #include <string_view>
 

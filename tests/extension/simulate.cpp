@@ -3,7 +3,7 @@
 #include "bank.hpp"
 #include "offices.hpp"
 
-#include <synod/actors/node/built_in.hpp>
+#include <synod/actors/node/process/built_in.hpp>
 #include <synod/simulation/simulator.hpp>
 
 namespace {

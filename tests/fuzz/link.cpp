@@ -1,7 +1,7 @@
 // Fuzzes what a link reads: the handshake of a stranger, and the frames of a member.
-#include "synod/actors/node/system_config.hpp"
 #include "synod/actors/node/transport/basp_link.hpp"
 #include "synod/actors/node/transport/link_handshake.hpp"
+#include "synod/actors/node/transport/system_config.hpp"
 
 #include <caf/io/basp/all.hpp>
 #include <fuzzer/FuzzedDataProvider.h>

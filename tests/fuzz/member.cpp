@@ -5,8 +5,8 @@
 #include "test_environment.hpp"
 
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/node/built_in.hpp"
-#include "synod/actors/node/cluster_file.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/upheld.hpp"
 
 #include <fuzzer/FuzzedDataProvider.h>

@@ -1,6 +1,6 @@
 #include "simulation/mutants.hpp"
 
-#include "synod/actors/node/built_in.hpp"
+#include "synod/actors/node/process/built_in.hpp"
 
 namespace synod::test {
 

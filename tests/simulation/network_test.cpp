@@ -2,7 +2,7 @@
 #include "run.hpp"
 #include "workload.hpp"
 
-#include "synod/actors/node/built_in.hpp"
+#include "synod/actors/node/process/built_in.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 #include "shrink.hpp"
 #include "workload.hpp"
 
-#include "synod/actors/node/built_in.hpp"
+#include "synod/actors/node/process/built_in.hpp"
 
 #include <doctest/doctest.h>
 

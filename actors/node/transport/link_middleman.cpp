@@ -1,7 +1,7 @@
 #include "synod/actors/node/transport/link_middleman.hpp"
 
-#include "synod/actors/node/loop_scheduler.hpp"
 #include "synod/actors/node/transport/link_broker.hpp"
+#include "synod/actors/node/transport/loop_scheduler.hpp"
 #include "synod/actors/role/digest.hpp"
 
 #include <caf/io/all.hpp>

@@ -1,6 +1,6 @@
 #include "synod/actors/node/transport/link_socket.hpp"
 
-#include "synod/actors/node/tcp.hpp"
+#include "synod/actors/node/transport/tcp.hpp"
 
 #include <unistd.h>
 

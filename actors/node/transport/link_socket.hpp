@@ -1,7 +1,7 @@
 // The bytes of a connection with another process.
 #pragma once
 
-#include "synod/actors/node/loop_scheduler.hpp"
+#include "synod/actors/node/transport/loop_scheduler.hpp"
 #include "synod/actors/node/transport/peer_connection.hpp"
 
 #include <uv.h>

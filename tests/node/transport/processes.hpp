@@ -1,9 +1,9 @@
 // Actor systems that play the processes of a cluster, and connections between them.
 #pragma once
 
-#include "synod/actors/node/system_config.hpp"
-#include "synod/actors/node/tcp.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
+#include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/node/transport/tcp.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 #include <doctest/doctest.h>

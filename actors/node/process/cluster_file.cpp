@@ -1,0 +1,428 @@
+#include "synod/actors/node/process/cluster_file.hpp"
+
+#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/role/error_text.hpp"
+
+// Bad input is an error here, never an abort: the library asserts on some of it in builds without NDEBUG.
+#define TOML_ASSERT(expression) static_cast<void>(0)
+#define TOML_HEADER_ONLY 0 // The library is linked.
+#include <spdlog/fmt/fmt.h>
+#include <toml++/toml.h>
+
+#include <algorithm>
+#include <charconv>
+#include <sstream>
+
+namespace synod {
+
+namespace {
+
+constexpr size_t most_nodes = 64;
+constexpr size_t max_name_bytes = 64;
+
+bool is_name(const std::string& text) {
+  return !text.empty() && text.size() <= max_name_bytes && std::all_of(text.begin(), text.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+  });
+}
+
+/// Reads one file; the first thing wrong ends it.
+class reader {
+public:
+  reader(std::string file, const registry& known, std::filesystem::path secret_file)
+    : file_{std::move(file)}, known_{known}, secret_file_{std::move(secret_file)} {}
+
+  caf::expected<cluster> read(std::string_view text) {
+    try {
+      if (text.find_first_not_of(" \t\r\n") == text.npos)
+        refuse({}, "is empty: expected cluster = \"NAME\" and [[node]] tables");
+      auto document = toml::parse(text, file_);
+      if (!secret_file_.empty())
+        read_secret({}, "--secret-file", secret_file_, false);
+      read_document(document);
+      check();
+      check_contradictions(document);
+      return std::move(result_);
+    } catch (const toml::parse_error& problem) {
+      return error(problem.source(), std::string{problem.description()});
+    } catch (const caf::error& problem) {
+      return problem;
+    }
+  }
+
+private:
+  caf::error error(const toml::source_region& where, const std::string& what) const {
+    auto line = where.begin.line ? ":" + std::to_string(where.begin.line) : std::string{};
+    return caf::make_error(caf::sec::invalid_argument, file_ + line + ": " + what);
+  }
+
+  [[noreturn]] void refuse(const toml::source_region& where, const std::string& what) const { throw error(where, what); }
+
+  static std::string type_of(const toml::node& x) {
+    std::ostringstream text;
+    text << x.type();
+    return text.str();
+  }
+
+  std::string text(const toml::node& x, const std::string& key) const {
+    if (auto* value = x.as_string())
+      return value->get();
+    refuse(x.source(), "key '" + key + "': expected a string, found a " + type_of(x));
+  }
+
+  bool flag(const toml::node& x, const std::string& key) const {
+    if (auto* value = x.as_boolean())
+      return value->get();
+    refuse(x.source(), "key '" + key + "': expected true or false, found a " + type_of(x));
+  }
+
+  [[noreturn]] void unknown_key(const toml::source_region& where, const std::string& key, const std::string& in,
+                                const std::vector<std::string>& known) const {
+    std::string list;
+    for (auto& each : known)
+      list += (list.empty() ? "" : ", ") + each;
+    refuse(where, "unknown key '" + key + "' in " + in + "; known are: " + (list.empty() ? "none" : list));
+  }
+
+  void read_document(const toml::table& document) {
+    std::vector<std::string> tables{"cluster",    "allow-plain-traffic", "secret-file", "users-file",
+                                    "[resp-tls]", "state-machine",       "node"};
+    for (auto& [name, role] : known_.roles()) {
+      tables.push_back("[" + name + "]");
+      result_.role_options.emplace(name, option_values{role.options});
+    }
+    for (auto&& [key, value] : document) {
+      std::string name{key.str()};
+      if (name == "cluster")
+        result_.name = text(value, name);
+      else if (name == "allow-plain-traffic")
+        result_.allow_plain_traffic = flag(value, name);
+      else if (name == "secret-file")
+        read_named_secret(value);
+      else if (name == "users-file")
+        result_.users_file = path_in(value, name);
+      else if (name == "resp-tls")
+        read_resp_tls(value);
+      else if (name == "state-machine")
+        read_state_machine(value);
+      else if (name == "node")
+        read_nodes(value);
+      else if (auto* role = known_.role(name))
+        read_options(value, name, role->options, result_.role_options[name], {});
+      else if (!known_.accepts_unknown() || !value.is_table())
+        unknown_key(key.source(), name, "the cluster file", tables);
+    }
+    if (!document.contains("state-machine"))
+      choose_machine({}, result_.state_machine);
+    if (!document.contains("cluster"))
+      refuse({}, "key 'cluster' is missing: expected the name of the cluster");
+    if (!is_name(result_.name))
+      refuse(document.get("cluster")->source(), "key 'cluster': expected a name of letters, digits, '-', '_' and '.', at most "
+                                                  + std::to_string(max_name_bytes) + ", found '" + result_.name + "'");
+  }
+
+  /// A relative path starts at the folder of the cluster file.
+  std::filesystem::path path_in(const toml::node& value, const std::string& key) const {
+    if (text(value, key).empty())
+      refuse(value.source(), "key '" + key + "': expected the path of a file, found an empty string");
+    return std::filesystem::path{file_}.parent_path() / text(value, key);
+  }
+
+  void read_named_secret(const toml::node& value) {
+    auto path = path_in(value, "secret-file");
+    if (result_.secrets.empty()) // Otherwise --secret-file replaces this file, which may not be readable here.
+      read_secret(value.source(), "key 'secret-file'", path, true);
+  }
+
+  void read_secret(const toml::source_region& where, const std::string& named_by, const std::filesystem::path& path,
+                   bool is_required) {
+    auto secrets = read_secrets(path, !is_required);
+    if (!secrets)
+      refuse(where, named_by + ": " + text_of(secrets.error()));
+    result_.secrets = std::move(*secrets);
+    if (!result_.secrets.empty())
+      result_.secret_file = path;
+  }
+
+  void read_resp_tls(const toml::node& value) {
+    auto* table = value.as_table();
+    if (!table)
+      refuse(value.source(), "key 'resp-tls': expected a table with 'certificate' and 'key', found a " + type_of(value));
+    tls_files files;
+    for (auto&& [key, each] : *table) {
+      std::string name{key.str()};
+      if (name == "certificate")
+        files.certificate = path_in(each, name);
+      else if (name == "key")
+        files.key = path_in(each, name);
+      else if (name == "client-authorities")
+        files.client_authorities = path_in(each, name);
+      else
+        unknown_key(key.source(), name, "[resp-tls]", {"certificate", "key", "client-authorities"});
+    }
+    if (files.certificate.empty() || files.key.empty())
+      refuse(value.source(), "[resp-tls]: expected both 'certificate' and 'key'");
+    result_.resp_tls = std::move(files);
+  }
+
+  const state_machine_definition* choose_machine(const toml::source_region& where, const std::string& name) {
+    auto* found = known_.machine(name);
+    if (!found && known_.accepts_unknown()) {
+      result_.state_machine = name;
+      return nullptr;
+    }
+    if (!found) {
+      std::string list;
+      for (auto& [each, definition] : known_.machines())
+        list += (list.empty() ? "" : ", ") + each;
+      refuse(where, "unknown state machine '" + name + "'; known are: " + list);
+    }
+    result_.state_machine = name;
+    result_.machine_options = option_values{found->options};
+    return found;
+  }
+
+  void read_state_machine(const toml::node& value) {
+    auto* table = value.as_table();
+    if (!table) {
+      choose_machine(value.source(), text(value, "state-machine"));
+      return;
+    }
+    auto* name = table->get("name");
+    auto* machine = choose_machine(name ? name->source() : value.source(), name ? text(*name, "name") : result_.state_machine);
+    if (machine)
+      read_options(value, "state-machine", machine->options, result_.machine_options, {"name"});
+  }
+
+  void check_contradictions(const toml::table& document) const {
+    for (auto& [name, role] : known_.roles()) {
+      auto problem = role.contradiction ? role.contradiction(result_) : std::nullopt;
+      if (!problem)
+        continue;
+      auto* table = document.get(name);
+      refuse(table ? table->source() : toml::source_region{}, "[" + name + "]: " + *problem);
+    }
+  }
+
+  void read_options(const toml::node& value, const std::string& table_name, const std::vector<option_spec>& specs,
+                    option_values& into, const std::vector<std::string>& others) {
+    auto* table = value.as_table();
+    if (!table)
+      refuse(value.source(), "key '" + table_name + "': expected a table of options, found a " + type_of(value));
+    for (auto&& [key, node] : *table) {
+      std::string name{key.str()};
+      if (std::find(others.begin(), others.end(), name) != others.end())
+        continue;
+      auto spec = std::find_if(specs.begin(), specs.end(), [&](auto& x) { return x.name == name; });
+      if (spec == specs.end()) {
+        auto names = others;
+        for (auto& each : specs)
+          names.push_back(each.name);
+        unknown_key(key.source(), name, "[" + table_name + "]", names);
+      }
+      read_option(node, table_name, *spec, into);
+    }
+  }
+
+  void read_option(const toml::node& node, const std::string& table_name, const option_spec& spec, option_values& into) {
+    std::string as_text;
+    auto is_plain_number = spec.type == option_spec::kind::number || spec.type == option_spec::kind::bytes;
+    if (node.is_integer() && is_plain_number)
+      as_text = std::to_string(node.as_integer()->get());
+    else if (node.is_boolean() && spec.type == option_spec::kind::flag)
+      as_text = node.as_boolean()->get() ? "true" : "false";
+    else if (node.is_string() && spec.type != option_spec::kind::number && spec.type != option_spec::kind::flag)
+      as_text = node.as_string()->get();
+    else
+      refuse(node.source(),
+             "key '" + spec.name + "' in [" + table_name + "]: a " + type_of(node) + " is of the wrong type; the default is "
+               + (is_plain_number || spec.type == option_spec::kind::flag ? spec.initial : "\"" + spec.initial + "\""));
+    std::variant<int64_t, std::string> value;
+    if (auto problem = option_values::parse(spec, as_text, value))
+      refuse(node.source(), "key '" + spec.name + "' in [" + table_name + "]: " + *problem);
+    into.set(spec.name, std::move(value));
+  }
+
+  void read_nodes(const toml::node& value) {
+    auto* list = value.as_array();
+    if (!list || !list->is_array_of_tables())
+      refuse(value.source(), "key 'node': expected [[node]] tables");
+    if (list->size() > most_nodes)
+      refuse(value.source(), "more than " + std::to_string(most_nodes) + " nodes");
+    for (auto&& each : *list)
+      read_node(*each.as_table());
+  }
+
+  void read_node(const toml::table& table) {
+    node_description node;
+    for (auto&& [key, value] : table) {
+      std::string name{key.str()};
+      if (name == "id") {
+        auto* number = value.as_integer();
+        if (!number || number->get() < 1 || number->get() > UINT32_MAX)
+          refuse(value.source(), "key 'id': expected a whole number from 1 to " + std::to_string(UINT32_MAX));
+        node.id = static_cast<node_id>(number->get());
+      } else if (name == "name") {
+        node.name = text(value, name);
+        if (!is_name(node.name))
+          refuse(value.source(), "key 'name': expected letters, digits, '-', '_' and '.', found '" + node.name + "'");
+      } else if (name == "address") {
+        auto where = parse_endpoint(text(value, name));
+        if (!where || where->port == 0)
+          refuse(value.source(), "key 'address': expected \"HOST:PORT\", found '" + text(value, name) + "'");
+        if (is_any_address(where->host))
+          refuse(value.source(), "key 'address': expected an address at which other nodes reach this one, found '"
+                                   + text(value, name) + "', which is every address of a host");
+        node.address = *where;
+      } else if (name == "resp") {
+        node.resp = read_resp(value);
+      } else if (name == "roles") {
+        read_roles(value, node);
+      } else {
+        unknown_key(key.source(), name, "[[node]]", {"name", "id", "address", "resp", "roles"});
+      }
+    }
+    for (auto* needed : {"name", "address", "roles"})
+      if (!table.contains(needed))
+        refuse(table.source(), std::string{"a [[node]] without '"} + needed + "'");
+    auto line_of = [this](const node_description& known) {
+      return std::to_string(node_lines_[static_cast<size_t>(&known - result_.nodes.data())].begin.line);
+    };
+    if (auto* other = result_.find(node.name))
+      refuse(table.source(), "node '" + node.name + "' is a duplicate: it is in line " + line_of(*other) + " already");
+    if (node.id == 0)
+      node.id = id_of_name(node.name);
+    if (auto* other = result_.find(node.id))
+      refuse(table.source(), "node '" + node.name + "' has the id of node '" + other->name + "' in line " + line_of(*other) + ", "
+                               + std::to_string(node.id) + ": expected an id of its own, given as 'id' (otherwise it is made of"
+                               + " the name)");
+    if (node.has("gateway") && !node.resp)
+      refuse(table.source(), "node '" + node.name + "' has a gateway and no 'resp': expected resp = \"HOST:PORT\"");
+    read_places(table, node);
+    node_lines_.push_back(table.source());
+    result_.nodes.push_back(std::move(node));
+  }
+
+  endpoint read_resp(const toml::node& value) const {
+    auto where = parse_endpoint(text(value, "resp"), "127.0.0.1");
+    if (!where)
+      refuse(value.source(), "key 'resp': expected \"HOST:PORT\" or \"PORT\", found '" + text(value, "resp") + "'");
+    if (where->host == "localhost")
+      where->host = "127.0.0.1";
+    return *where;
+  }
+
+  /// Where the node listens: nobody else may, and not everybody is to reach it.
+  void read_places(const toml::table& table, const node_description& node) {
+    read_place(*table.get("address"), "address", node, node.address);
+    if (node.resp)
+      read_place(*table.get("resp"), "resp", node, *node.resp);
+  }
+
+  /// The same loopback address is another place on each host.
+  static std::string place_of(const node_description& node, const endpoint& where) {
+    auto text = to_string(endpoint{plain_host(where.host), where.port});
+    auto is_everywhere = is_loopback(where.host) || is_any_address(where.host);
+    return is_everywhere && !is_loopback(node.address.host) ? text + " of " + plain_host(node.address.host) : text;
+  }
+
+  void read_place(const toml::node& value, const std::string& key, const node_description& description, const endpoint& where) {
+    auto& node = description.name;
+    auto line = value.source().begin.line;
+    auto [taken, fresh] = places_.try_emplace(place_of(description, where), place{node, key, line});
+    if (!fresh && where.port != 0) // 0: whatever is free.
+      refuse(value.source(), fmt::format("key '{}': node '{}' has the {} of node '{}' in line {}, {}: expected one of its own",
+                                         key, node, taken->second.key, taken->second.node, taken->second.line, taken->first));
+    if (!is_loopback(where.host))
+      exposed_.try_emplace(key, value.source(),
+                           fmt::format("key '{}': node '{}': others can reach {}", key, node, to_string(where)));
+  }
+
+  void read_roles(const toml::node& value, node_description& node) {
+    auto* list = value.as_array();
+    if (!list || list->empty())
+      refuse(value.source(), "key 'roles': expected a list of role names");
+    for (auto&& each : *list) {
+      auto role = text(each, "roles");
+      if (!known_.role(role) && !known_.accepts_unknown()) {
+        std::string names;
+        for (auto& [name, definition] : known_.roles())
+          names.append(names.empty() ? "" : ", ").append(name);
+        refuse(each.source(), fmt::format("unknown role '{}'; known are: {}", role, names));
+      }
+      if (node.has(role))
+        refuse(each.source(), "role '" + role + "' is named twice");
+      node.roles.push_back(role);
+    }
+  }
+
+  /// What no single line shows.
+  void check() const {
+    if (result_.nodes.empty())
+      refuse({}, "no node: expected [[node]] tables");
+    for (auto* role : {"acceptor", "leader", "replica"})
+      if (result_.nodes_with(role).empty())
+        refuse({}, std::string{"no node has the role '"} + role + "': "
+                     + (role == std::string{"acceptor"} ? "there would be no majority of acceptors"
+                                                        : "nothing would be decided or performed"));
+    if (result_.secrets.empty())
+      refuse_if_exposed("address",
+                        "the cluster has no secret: expected a loopback address, or a secret-file (synod-ctl make-secret)");
+    if (!result_.allow_plain_traffic && (result_.users_file.empty() || !result_.resp_tls))
+      refuse_if_exposed("resp",
+                        std::string{result_.users_file.empty() ? "clients need no password" : "passwords are not encrypted"}
+                          + ": expected a loopback address, or both users-file and [resp-tls], or allow-plain-traffic = true"
+                            " if this network is yours alone");
+  }
+
+  void refuse_if_exposed(const std::string& key, const std::string& why) const {
+    if (auto first = exposed_.find(key); first != exposed_.end())
+      refuse(first->second.first, first->second.second + ", and " + why);
+  }
+
+  struct place {
+    std::string node;
+    std::string key;
+    toml::source_index line;
+  };
+
+  std::string file_;
+  const registry& known_;
+  std::filesystem::path secret_file_; // instead of the one that the file names; empty: none
+  cluster result_;
+  std::vector<toml::source_region> node_lines_;
+  std::map<std::string, place> places_;
+  std::map<std::string, std::pair<toml::source_region, std::string>> exposed_; // by key: the first address that is not loopback
+};
+
+} // namespace
+
+caf::expected<cluster> parse_cluster(std::string_view text, const std::string& name, const registry& known) {
+  return reader{name, known, {}}.read(text);
+}
+
+caf::expected<cluster> read_cluster(const std::filesystem::path& file, const registry& known,
+                                    const std::filesystem::path& secret_file) {
+  auto text = read_config_file(file);
+  if (!text)
+    return text.error();
+  return reader{file.string(), known, secret_file}.read(*text);
+}
+
+cluster local_cluster(size_t count, uint16_t first_port, const registry& known) {
+  cluster result;
+  result.name = "dev";
+  for (size_t i = 0; i < count; ++i)
+    result.nodes.push_back({std::string(1, static_cast<char>('a' + i)),
+                            static_cast<node_id>(i + 1),
+                            {"127.0.0.1", 0},
+                            endpoint{"127.0.0.1", static_cast<uint16_t>(first_port + i)},
+                            {"replica", "leader", "acceptor", "gateway"}});
+  for (auto& [name, role] : known.roles())
+    result.role_options.emplace(name, option_values{role.options});
+  result.machine_options = option_values{known.machine(result.state_machine)->options};
+  return result;
+}
+
+} // namespace synod

@@ -1,0 +1,76 @@
+#include "synod/actors/node/process/config_files.hpp"
+
+#include <caf/all.hpp>
+#include <caf/detail/scope_guard.hpp>
+#include <spdlog/fmt/fmt.h>
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <sstream>
+
+namespace synod {
+
+namespace {
+
+constexpr size_t max_config_file_bytes = 1u << 20;
+constexpr size_t min_secret_bytes = 16, max_secret_bytes = 1024;
+constexpr size_t max_secrets = 16;
+
+caf::error bad_config_file(const std::filesystem::path& file, const std::string& why) {
+  return caf::make_error(caf::sec::invalid_argument, file.string() + ": " + why);
+}
+
+} // namespace
+
+caf::expected<std::string> read_config_file(const std::filesystem::path& file, others_may allowed) {
+  auto unreadable = [&](const char* why) { return bad_config_file(file, std::string{"cannot be read: "} + why); };
+  auto opened = ::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK); // Does not wait for the writer of a pipe.
+  if (opened < 0)
+    return unreadable(std::strerror(errno));
+  auto closer = caf::detail::make_scope_guard([opened] { ::close(opened); });
+  struct stat info {};
+  if (::fstat(opened, &info) != 0 || !S_ISREG(info.st_mode))
+    return unreadable("expected a regular file");
+  if (allowed != others_may::write && (info.st_mode & S_IWOTH) != 0)
+    return bad_config_file(file, "everybody on this host can change it: expected a file that others cannot write (chmod o-w)");
+  if (allowed == others_may::nothing && (info.st_mode & S_IROTH) != 0)
+    return bad_config_file(file, "everybody on this host can read it: expected a file that others cannot read (chmod o=)");
+  std::string text;
+  for (std::array<char, 4096> piece; text.size() <= max_config_file_bytes;) {
+    auto count = ::read(opened, piece.data(), piece.size());
+    if (count < 0)
+      return unreadable(std::strerror(errno));
+    if (count == 0)
+      return text;
+    text.append(piece.data(), static_cast<size_t>(count));
+  }
+  return bad_config_file(file, fmt::format("is too large: expected at most {} bytes", max_config_file_bytes));
+}
+
+caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path& file, bool may_be_empty) {
+  auto text = read_config_file(file, others_may::nothing);
+  if (!text)
+    return text.error();
+  std::vector<std::string> secrets;
+  std::istringstream lines{*text};
+  for (std::string line; std::getline(lines >> std::ws, line);) {
+    line.erase(line.find_last_not_of(" \t\r") + 1);
+    if (line.starts_with('#')) // A comment would otherwise be a secret that is easy to guess.
+      continue;
+    if (line.size() < min_secret_bytes || line.size() > max_secret_bytes)
+      return bad_config_file(file,
+                             fmt::format("expected {} to {} bytes in each line, found {}; synod-ctl make-secret prints a secret",
+                                         min_secret_bytes, max_secret_bytes, line.size()));
+    secrets.push_back(line);
+  }
+  if ((secrets.empty() && !may_be_empty) || secrets.size() > max_secrets)
+    return bad_config_file(file, fmt::format("expected 1 to {} secrets, found {}", max_secrets, secrets.size()));
+  return secrets;
+}
+
+} // namespace synod

@@ -1,0 +1,34 @@
+#include "synod/actors/node/process/service_manager.hpp"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdlib>
+#include <string_view>
+
+namespace synod {
+
+void notify_service_manager(const std::string& state) {
+  auto* name = std::getenv("NOTIFY_SOCKET");
+  std::string_view path = name ? name : "";
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  if ((!path.starts_with('/') && !path.starts_with('@')) || path.size() >= sizeof address.sun_path)
+    return;
+  std::copy(path.begin(), path.end(), address.sun_path);
+  if (path.front() == '@') // An abstract one.
+    address.sun_path[0] = '\0';
+  auto socket = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  if (socket < 0)
+    return;
+  // A notification that cannot be sent is lost.
+  static_cast<void>(::sendto(socket, state.data(), state.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
+                             reinterpret_cast<sockaddr*>(&address),
+                             static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size())));
+  ::close(socket);
+}
+
+} // namespace synod

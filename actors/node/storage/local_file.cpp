@@ -1,0 +1,201 @@
+#include "synod/actors/node/storage/local_file.hpp"
+
+#include <caf/sec.hpp>
+
+#include <fcntl.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <climits>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+namespace synod {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+/// What goes around the cache at once: blocks, at an address that is a multiple of theirs.
+struct alignas(disk::block_bytes) staging {
+  std::array<std::byte, 256u << 10> bytes;
+};
+
+/// This thread's: it writes one thing after the other.
+std::span<std::byte> staged_here() {
+  thread_local auto own = std::make_unique_for_overwrite<staging>();
+  return own->bytes;
+}
+
+/// With zeros up to the end of its last block, for which there is room behind it.
+std::span<std::byte> fill_last(std::span<std::byte> staged) {
+  auto lacking = (disk::block_bytes - staged.size() % disk::block_bytes) % disk::block_bytes;
+  std::fill_n(staged.data() + staged.size(), lacking, std::byte{});
+  return {staged.data(), staged.size() + lacking};
+}
+
+} // namespace
+
+caf::error file_problem(const fs::path& path, const std::string& doing, int why) {
+  auto text = path.string() + ": " + doing + ": " + std::generic_category().message(why);
+  return why == ENOSPC || why == EDQUOT ? want_of_room(std::move(text))
+                                        : caf::make_error(caf::sec::runtime_error, std::move(text));
+}
+
+local_file::~local_file() {
+  ::close(cached_);
+  if (blocks_ != cached_ && blocks_ >= 0)
+    ::close(blocks_);
+}
+
+/// Where there is no other way than through the cache, that will do.
+void local_file::write_in_order() {
+  if (read_only_ != 0 || blocks_ >= 0)
+    return;
+  blocks_ = ::open(path_.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC);
+  if (blocks_ < 0)
+    blocks_ = cached_;
+}
+
+caf::error local_file::write(size_t offset, std::span<const std::span<const std::byte>> parts) {
+  if (read_only_ != 0)
+    return file_problem(path_, "cannot write", read_only_);
+  return blocks_ < 0 ? write_cached(offset, parts) : write_blocks(offset, parts);
+}
+
+caf::error local_file::cannot_write(size_t offset, int why) const {
+  return file_problem(path_, "cannot write at offset " + std::to_string(offset), why);
+}
+
+caf::error local_file::write_cached(size_t offset, std::span<const std::span<const std::byte>> parts) {
+  std::vector<iovec> left;
+  left.reserve(parts.size());
+  for (auto& each : parts)
+    if (!each.empty())
+      left.push_back({const_cast<std::byte*>(each.data()), each.size()});
+  for (size_t next = 0; next < left.size();) {
+    auto count = std::min<size_t>(left.size() - next, IOV_MAX);
+    auto written = ::pwritev(cached_, &left[next], static_cast<int>(count), static_cast<off_t>(offset));
+    if (written < 0 && errno == EINTR)
+      continue;
+    if (written <= 0)
+      return cannot_write(offset);
+    offset += static_cast<size_t>(written);
+    auto rest = static_cast<size_t>(written);
+    for (; rest > 0 && rest >= left[next].iov_len; ++next)
+      rest -= left[next].iov_len;
+    if (rest > 0) {
+      left[next].iov_base = static_cast<char*>(left[next].iov_base) + rest;
+      left[next].iov_len -= rest;
+    }
+  }
+  size_ = std::max(size_, offset);
+  return caf::none;
+}
+
+/// Lays the parts out one behind the other, behind what their first block begins with, and writes that.
+caf::error local_file::write_blocks(size_t offset, std::span<const std::span<const std::byte>> parts) {
+  auto staged = staged_here();
+  auto used = offset % disk::block_bytes;
+  offset -= used;
+  if (auto failure = begin_block(offset, staged.first(used)))
+    return failure;
+  for (auto part : parts)
+    while (!part.empty()) {
+      auto now = part.first(std::min(part.size(), staged.size() - used));
+      std::copy(now.begin(), now.end(), staged.begin() + static_cast<ptrdiff_t>(used));
+      part = part.subspan(now.size());
+      used += now.size();
+      if (used < staged.size())
+        continue;
+      if (auto failure = write_whole_blocks(offset, staged))
+        return failure;
+      offset += std::exchange(used, 0);
+    }
+  return end_blocks(offset, staged.first(used));
+}
+
+std::optional<local_file::blocks> local_file::lay_out(const disk::records& x, bytes staged) {
+  auto used = x.offset % disk::block_bytes;
+  auto offset = x.offset - used;
+  auto is_kept = used == 0 || (offset == kept_at_ && used <= kept_bytes_); // Otherwise it would have to be read.
+  auto room = std::min(staged.size(), size_ - std::min(size_, offset)) / disk::block_bytes * disk::block_bytes;
+  if (read_only_ != 0 || blocks_ < 0 || blocks_ == cached_ || !is_kept || used + x.bytes > room)
+    return std::nullopt;
+  std::copy_n(kept_.begin(), used, staged.begin());
+  for (auto part : x.parts()) {
+    std::copy(part.begin(), part.end(), staged.begin() + static_cast<ptrdiff_t>(used));
+    used += part.size();
+  }
+  keep_last(offset, staged.first(used));
+  return blocks{blocks_, offset, fill_last(staged.first(used))};
+}
+
+caf::error local_file::begin_block(size_t block, bytes into) const {
+  if (block != kept_at_ || into.size() > kept_bytes_)
+    return read(block, into);
+  std::copy_n(kept_.begin(), into.size(), into.begin());
+  return caf::none;
+}
+
+/// The next write goes on in the last block, behind what it begins with. Gives that.
+local_file::bytes local_file::keep_last(size_t offset, bytes staged) {
+  auto rest = staged.last(staged.size() % disk::block_bytes);
+  kept_at_ = offset + staged.size() - rest.size();
+  kept_bytes_ = rest.size();
+  std::copy(rest.begin(), rest.end(), kept_.begin());
+  return rest;
+}
+
+/// The last block is filled with zeros, or ends the file, which has no whole one there.
+caf::error local_file::end_blocks(size_t offset, bytes staged) {
+  auto rest = keep_last(offset, staged);
+  if (!rest.empty() && kept_at_ + disk::block_bytes <= size_)
+    return write_whole_blocks(offset, fill_last(staged));
+  if (auto failure = write_whole_blocks(offset, staged.first(staged.size() - rest.size())))
+    return failure;
+  const std::span<const std::byte> last = rest;
+  return write_cached(kept_at_, {&last, 1});
+}
+
+caf::error local_file::write_whole_blocks(size_t offset, bytes whole) {
+  while (!whole.empty()) {
+    auto written = ::pwrite(blocks_, whole.data(), whole.size(), static_cast<off_t>(offset));
+    if (written < 0 && errno == EINTR)
+      continue;
+    if (written < 0 && errno == EINVAL) { // This file system has larger blocks, or no such way after all.
+      const std::span<const std::byte> left = whole;
+      return write_cached(offset, {&left, 1});
+    }
+    auto blocks = written < 0 ? 0 : static_cast<size_t>(written) / disk::block_bytes * disk::block_bytes;
+    if (blocks == 0)
+      return cannot_write(offset, written < 0 ? errno : ENOSPC);
+    offset += blocks;
+    whole = whole.subspan(blocks);
+  }
+  size_ = std::max(size_, offset);
+  return caf::none;
+}
+
+caf::error local_file::sync() {
+  return ::fdatasync(cached_) == 0 ? caf::error{} : file_problem(path_, "cannot sync");
+}
+
+caf::error local_file::read(size_t offset, std::span<std::byte> into) const {
+  while (!into.empty()) {
+    auto count = ::pread(cached_, into.data(), into.size(), static_cast<off_t>(offset));
+    if (count < 0 && errno == EINTR)
+      continue;
+    if (count < 0)
+      return file_problem(path_, "cannot read at offset " + std::to_string(offset));
+    if (count == 0)
+      return caf::make_error(caf::sec::runtime_error, path_.string() + ": ends at offset " + std::to_string(offset));
+    offset += static_cast<size_t>(count);
+    into = into.subspan(static_cast<size_t>(count));
+  }
+  return caf::none;
+}
+
+} // namespace synod

@@ -1,0 +1,106 @@
+#include "synod/actors/node/transport/connector.hpp"
+
+#include "synod/actors/node/transport/link_handshake.hpp"
+#include "synod/actors/node/transport/remote_link.hpp"
+#include "synod/actors/node/transport/tcp.hpp"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <future>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace synod {
+
+namespace {
+
+using clock = std::chrono::steady_clock;
+
+/// Something can be read, or the other end is gone.
+bool is_readable(int socket, clock::time_point until) {
+  auto limit = std::chrono::ceil<std::chrono::milliseconds>(until - clock::now()).count();
+  pollfd wait{socket, POLLIN, 0};
+  return ::poll(&wait, 1, static_cast<int>(std::max<int64_t>(0, limit))) == 1;
+}
+
+/// Of a process that stands still, for example: the kernel takes connections for it.
+const std::string silent = "it is connected with, and does not answer";
+
+/// Runs the handshake until it is complete or refused, or until the other side stops answering.
+void run_handshake(int socket, link_handshake& handshake) {
+  std::array<char, 4096> piece;
+  for (auto until = clock::now() + handshake_limit;;) {
+    auto bytes = handshake.take_output();
+    auto sent = ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
+    if (!sent || handshake.is_complete() || !handshake.refusal().empty())
+      return;
+    auto size = is_readable(socket, until) ? ::recv(socket, piece.data(), piece.size(), 0) : 0;
+    if (size <= 0)
+      return;
+    handshake.receive({piece.data(), static_cast<size_t>(size)});
+  }
+}
+
+class connector : public connector_actor::base {
+public:
+  connector(caf::actor_config& config, link_handshake::options opts) : connector_actor::base{config}, options_{std::move(opts)} {}
+
+  const char* name() const override { return "connector"; }
+
+  behavior_type make_behavior() override {
+    // Nobody else would catch it either: the process ends with the reason, and is not left without a connector.
+    set_exception_handler(
+      [](caf::scheduled_actor*, std::exception_ptr& thrown) -> caf::error { std::rethrow_exception(thrown); });
+    return {[this](caf::connect_atom, const std::string& host, uint16_t port) -> caf::result<caf::strong_actor_ptr> {
+      if (auto problem = connect({host, port}))
+        return problem;
+      return other_;
+    }};
+  }
+
+private:
+  caf::error connect(const endpoint& where) {
+    if (other_ && !remote_link::is_gone(other_) && to_string(where) == to_string(where_))
+      return {};
+    drop();
+    auto socket = connect_to(where, connect_limit);
+    if (socket < 0)
+      return caf::sec::cannot_connect_to_node;
+    link_handshake handshake{tls_side::connects, options_};
+    run_handshake(socket, handshake);
+    if (!handshake.is_complete()) {
+      ::close(socket);
+      return handshake.refusal().empty() ? caf::make_error(caf::sec::cannot_connect_to_node, silent)
+                                         : caf::make_error(caf::sec::invalid_argument, handshake.refusal());
+    }
+    auto shown = std::make_shared<std::promise<caf::strong_actor_ptr>>();
+    auto comes = shown->get_future();
+    where_ = where;
+    remote_link::connect(system(), handshake.finish(socket), [shown](auto& other) { shown->set_value(other); });
+    if (comes.wait_for(first_word_limit) == std::future_status::ready && (other_ = comes.get()))
+      return {};
+    drop();
+    return caf::make_error(caf::sec::cannot_connect_to_node, silent);
+  }
+
+  void drop() { remote_link::close_of(std::exchange(other_, nullptr)); }
+
+  link_handshake::options options_;
+  endpoint where_;              // the link leads
+  caf::strong_actor_ptr other_; // its end's node actor
+};
+
+} // namespace
+
+connector_actor spawn_connector(caf::actor_system& system, std::shared_ptr<const cluster_keys> keys, const std::string& name,
+                                const std::string& expected) {
+  return system.spawn<connector, caf::detached + caf::hidden>(
+    link_handshake::options{std::move(keys), name, to_string(system.node()), expected});
+}
+
+} // namespace synod

@@ -1,0 +1,359 @@
+#include "synod/actors/node/transport/socket_server.hpp"
+
+#include "synod/actors/node/transport/tcp.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <system_error>
+#include <utility>
+
+namespace synod {
+
+namespace {
+
+constexpr int client_backlog = 511;
+constexpr std::chrono::milliseconds accept_pause{100};
+constexpr unsigned keepalive_seconds = 300;            // Of silence, before the kernel asks whether the client is there.
+constexpr size_t kept_client_buffer_bytes = 64u << 10; // of a client's buffer, when all in it was sent
+
+/// A write that the socket did not take at once.
+struct late_write {
+  uv_write_t request;
+  std::string bytes;
+  size_t taken; // of them, at once
+};
+
+/// Of any size; `uv_buf_init` takes 32 bits of it.
+uv_buf_t buffer_of(char* bytes, size_t size) {
+  uv_buf_t buffer;
+  buffer.base = bytes;
+  buffer.len = size;
+  return buffer;
+}
+
+/// `which`: uv_tcp_getpeername or uv_tcp_getsockname.
+std::string socket_address(const uv_tcp_t& socket, int (*which)(const uv_tcp_t*, sockaddr*, int*)) {
+  sockaddr_storage address{};
+  int size = sizeof address;
+  which(&socket, reinterpret_cast<sockaddr*>(&address), &size);
+  return to_string(endpoint_of(address));
+}
+
+/// Sends as much as the socket accepts at once.
+void write_before_close(uv_tcp_t& socket, char* bytes, size_t size) {
+  auto buffer = buffer_of(bytes, size);
+  uv_try_write(reinterpret_cast<uv_stream_t*>(&socket), &buffer, 1);
+}
+
+} // namespace
+
+socket_server::~socket_server() {
+  if (listening_at_ >= 0)
+    ::close(listening_at_);
+}
+
+void socket_server::start() {
+  loop_scheduler::of(system_).post(loop_task{[self = shared_from_this()] { self->begin(); }});
+}
+
+void socket_server::begin() {
+  if (stopping_)
+    return;
+  loop_ = &loop_scheduler::of(system_);
+  loop_->enter(shared_from_this());
+  if (auto failure = uv_poll_init(&loop_->loop(), &listener_, listening_at_); failure != 0)
+    throw std::system_error{-failure, std::generic_category(), "clients cannot be waited for"};
+  ++open_handles_;
+  uv_timer_init(&loop_->loop(), &pause_);
+  ++open_handles_;
+  listener_.data = pause_.data = this;
+  accept_all();
+}
+
+void socket_server::on_polled() {
+  while (!handshake_deadlines_.empty() && handshake_deadlines_.begin()->second < std::chrono::steady_clock::now())
+    close(handshake_deadlines_.begin()->first);
+  ++turn_;
+  turn_left_ = turn_bytes;
+  for_those_ = std::exchange(some_wait_, false);
+  end_turn();
+}
+
+/// Replies take many system calls, so messages to other nodes and to the disk go first.
+void socket_server::on_turn_end() {
+  if (turn_ends_soon_ && !loop_->is_busy())
+    end_turn();
+}
+
+void socket_server::end_turn() {
+  turn_ends_soon_ = false;
+  if (events_)
+    events_->on_turn_end();
+}
+
+// -- the listening socket -------------------------------------------------------
+
+std::string socket_server::listen(const std::string& host, uint16_t port) {
+  auto found = listen_at({host, port}, client_backlog);
+  listening_at_ = found.socket;
+  port_ = found.port;
+  return found.problem.empty() ? "" : "cannot listen at " + to_string(endpoint{host, port}) + ": " + found.problem;
+}
+
+void socket_server::stop() {
+  if (std::exchange(stopping_, true))
+    return;
+  events_ = nullptr;
+  std::vector<uint64_t> ids;
+  for (auto& [id, x] : accepted_)
+    ids.push_back(id);
+  for (auto id : ids)
+    close(id);
+  if (!loop_)
+    return;
+  auto closed = [](uv_handle_t* x) { static_cast<socket_server*>(x->data)->on_closed(); };
+  uv_close(reinterpret_cast<uv_handle_t*>(&listener_), closed);
+  uv_close(reinterpret_cast<uv_handle_t*>(&pause_), closed);
+  ::close(std::exchange(listening_at_, -1));
+}
+
+/// The last one was: nothing here is the loop's any more.
+void socket_server::on_closed() {
+  if (--open_handles_ == 0)
+    loop_->leave(*this);
+}
+
+/// libuv would go on with one error for ever, in the thread of all roles: so each is accepted here. Where there is no descriptor
+/// for another one, it waits until a client has gone, or for a pause.
+void socket_server::accept_all() {
+  accepts_ = true;
+  uv_poll_start(&listener_, UV_READABLE, [](uv_poll_t* poll, int, int) {
+    auto* self = static_cast<socket_server*>(poll->data);
+    for (int i = 0; i < turn_clients && self->accepts_; ++i) {
+      auto descriptor = ::accept4(self->listening_at_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+      if (descriptor >= 0)
+        self->accept(descriptor);
+      else if (errno == EAGAIN || errno == EWOULDBLOCK)
+        return;
+      else if (errno != EINTR && errno != ECONNABORTED)
+        self->accept_later(errno);
+    }
+  });
+}
+
+void socket_server::accept_later(int why) {
+  auto text = std::string{"no client can connect for now: "} + uv_strerror(uv_translate_sys_error(why));
+  if (auto line = told_.line(std::move(text), std::chrono::steady_clock::now()))
+    log_->warn("{}", *line);
+  accepts_ = false;
+  uv_poll_stop(&listener_);
+  uv_timer_start(
+    &pause_, [](uv_timer_t* x) { static_cast<socket_server*>(x->data)->accept_all(); }, accept_pause.count(), 0);
+}
+
+void socket_server::accept(int descriptor) {
+  auto* x = new accepted_socket{{}, this, next_id_++};
+  uv_tcp_init(&loop_->loop(), &x->socket);
+  ++open_handles_;
+  x->socket.data = x;
+  if (uv_tcp_open(&x->socket, descriptor) != 0) {
+    ::close(descriptor);
+    return discard(*x);
+  }
+  uv_tcp_nodelay(&x->socket, 1);
+  uv_tcp_keepalive(&x->socket, 1, keepalive_seconds);
+  auto remote = socket_address(x->socket, uv_tcp_getpeername), local = socket_address(x->socket, uv_tcp_getsockname);
+  std::string refusal;
+  if (!events_ || !events_->on_connect(x->id, std::move(remote), std::move(local), refusal)) {
+    if (!uses_tls_)
+      write_before_close(x->socket, refusal.data(), refusal.size());
+    return discard(*x);
+  }
+  accepted_.emplace(x->id, x);
+  if (uses_tls_)
+    handshake_deadlines_[x->id] = std::chrono::steady_clock::now() + handshake_timeout;
+  start_reading(*x);
+}
+
+void socket_server::discard(accepted_socket& x) {
+  uv_close(reinterpret_cast<uv_handle_t*>(&x.socket), [](uv_handle_t* handle) {
+    std::unique_ptr<accepted_socket> closed{static_cast<accepted_socket*>(handle->data)};
+    closed->owner->on_closed();
+  });
+}
+
+void socket_server::start_reading(accepted_socket& x) {
+  x.reading = true;
+  uv_read_start(
+    reinterpret_cast<uv_stream_t*>(&x.socket),
+    [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
+      auto& asked = *static_cast<accepted_socket*>(handle->data);
+      *buffer = asked.owner->room(asked);
+    },
+    [](uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
+      auto& from = *static_cast<accepted_socket*>(stream->data);
+      from.owner->on_read(from, size, *buffer);
+    });
+}
+
+/// The kernel tells of ready sockets in the same order again and again: those that found no room before have it first.
+uv_buf_t socket_server::room(accepted_socket& x) {
+  if (turn_left_ == 0 || (for_those_ && !x.waits) || x.read_in == turn_) {
+    some_wait_ |= x.waits = x.read_in != turn_;
+    return uv_buf_init(nullptr, 0);
+  }
+  x.waits = false;
+  x.read_in = turn_;
+  return uv_buf_init(buffer_.data(), static_cast<unsigned>(std::min(buffer_.size(), turn_left_)));
+}
+
+void socket_server::on_read(accepted_socket& x, ssize_t size, const uv_buf_t& room) {
+  if (size > 0) {
+    turn_left_ -= static_cast<size_t>(size);
+    if (uses_tls_)
+      decrypt(x, {room.base, static_cast<size_t>(size)});
+    else if (events_)
+      events_->on_bytes(x.id, {room.base, static_cast<size_t>(size)});
+  } else if (size == UV_EOF) {
+    end(x);
+  } else if (size < 0 && size != UV_ENOBUFS) { // That: there was no room in this turn.
+    close(x.id);
+  }
+}
+
+void socket_server::decrypt(accepted_socket& x, std::string_view bytes) {
+  if (!x.tls)
+    x.tls = std::make_unique<tls_stream>(tls_(), tls_side::accepts);
+  if (!x.tls->is_established())
+    turn_left_ -= std::min(turn_left_, handshake_cost_bytes);
+  x.tls->receive(bytes);
+  std::optional<size_t> size;
+  while (!x.closing && (size = x.tls->read(buffer_.data(), buffer_.size())) > 0u)
+    events_->on_bytes(x.id, {buffer_.data(), *size});
+  if (x.closing)
+    return;
+  if (!x.tls->failure().empty()) {
+    auto text = fmt::format("gateway: TLS with a client has failed: {}; client={}", x.tls->failure(),
+                            socket_address(x.socket, uv_tcp_getpeername));
+    if (auto line = tls_failures_.line(std::move(text), std::chrono::steady_clock::now()))
+      log_->warn("{}", *line);
+    return close(x.id);
+  }
+  if (x.tls->is_established() && handshake_deadlines_.erase(x.id) > 0) {
+    uv_os_fd_t descriptor = -1;
+    uv_fileno(reinterpret_cast<uv_handle_t*>(&x.socket), &descriptor);
+    acknowledge_now(descriptor); // Otherwise a client without TCP_NODELAY holds back its first command for 40 ms.
+  }
+  // The gateway limits only its own replies. A client could make TLS produce alerts without end, and never read them.
+  if (x.unsent > 0 && x.tls->is_established() && !x.tls->output().empty())
+    return close(x.id);
+  write_encrypted(x);
+  if (!size && !x.closing)
+    end(x);
+}
+
+/// The client has closed its side, or all of it: its gateway has to say which.
+void socket_server::end(accepted_socket& x) {
+  x.ended = true;
+  uv_read_stop(reinterpret_cast<uv_stream_t*>(&x.socket));
+  if (events_)
+    events_->on_end(x.id);
+}
+
+void socket_server::read(uint64_t id, bool on) {
+  auto found = accepted_.find(id);
+  if (found == accepted_.end() || found->second->reading == on || found->second->ended)
+    return;
+  if (on) {
+    start_reading(*found->second);
+  } else {
+    found->second->reading = false;
+    uv_read_stop(reinterpret_cast<uv_stream_t*>(&found->second->socket));
+  }
+}
+
+void socket_server::send(uint64_t id, std::string& bytes) {
+  auto found = accepted_.find(id);
+  if (found == accepted_.end() || bytes.empty())
+    return bytes.clear();
+  auto& x = *found->second;
+  if (!uses_tls_)
+    return write(x, bytes);
+  auto plain = std::exchange(bytes, {});
+  x.tls&& x.tls->write(plain) ? write_encrypted(x) : close(id);
+}
+
+void socket_server::write_encrypted(accepted_socket& x) {
+  auto encrypted = std::exchange(x.tls->output(), {});
+  if (std::string bytes{encrypted.begin(), encrypted.end()}; !bytes.empty())
+    write(x, bytes);
+}
+
+void socket_server::write(accepted_socket& x, std::string& bytes) {
+  auto* stream = reinterpret_cast<uv_stream_t*>(&x.socket);
+  size_t taken = 0;
+  if (x.unsent == 0) {
+    auto now = buffer_of(bytes.data(), bytes.size());
+    auto result = uv_try_write(stream, &now, 1);
+    if (result < 0 && result != UV_EAGAIN) {
+      bytes.clear();
+      return close(x.id);
+    }
+    taken = result > 0 ? static_cast<size_t>(result) : 0;
+  }
+  if (taken == bytes.size()) {
+    bytes.clear();
+    if (bytes.capacity() > kept_client_buffer_bytes)
+      bytes.shrink_to_fit();
+    return;
+  }
+  auto* late = new late_write{{}, std::exchange(bytes, {}), taken};
+  x.unsent += late->bytes.size() - taken;
+  late->request.data = late;
+  auto rest = buffer_of(late->bytes.data() + taken, late->bytes.size() - taken);
+  uv_write(&late->request, stream, &rest, 1, [](uv_write_t* request, int status) {
+    std::unique_ptr<late_write> done{static_cast<late_write*>(request->data)};
+    auto* to = static_cast<accepted_socket*>(request->handle->data);
+    to->unsent -= done->bytes.size() - done->taken;
+    auto* owner = to->owner;
+    if (status != 0)
+      owner->close(to->id);
+    else if (owner->events_ && !to->closing)
+      owner->events_->on_sent(to->id);
+  });
+}
+
+size_t socket_server::unsent_bytes(uint64_t id) const {
+  auto found = accepted_.find(id);
+  if (found == accepted_.end() || found->second->unsent == 0)
+    return 0;
+  // Until the end of a write is told, something is left of it.
+  return std::max<size_t>(1, uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&found->second->socket)));
+}
+
+void socket_server::close(uint64_t id) {
+  auto found = accepted_.find(id);
+  if (found == accepted_.end())
+    return;
+  auto* x = found->second;
+  accepted_.erase(found);
+  handshake_deadlines_.erase(id);
+  x->closing = true;
+  if (x->tls) {
+    x->tls->close();
+    write_before_close(x->socket, x->tls->output().data(), x->tls->output().size());
+  }
+  discard(*x);
+  if (!accepts_ && loop_ && !stopping_)
+    accept_all();
+  if (events_)
+    events_->on_close(id);
+}
+
+} // namespace synod
