@@ -1,22 +1,22 @@
 add_library(synod STATIC
-  role/client_session.cpp
+  role/internal/client_session.cpp
   role/cluster.cpp
-  role/digest.cpp
+  role/internal/digest.cpp
   role/disk.cpp
-  role/durable_message.cpp
-  role/error_text.cpp
-  role/explained.cpp
-  role/message_types.cpp
-  role/operation_buffer.cpp
+  role/internal/durable_message.cpp
+  role/internal/error_text.cpp
+  role/internal/explained.cpp
+  role/internal/message_types.cpp
+  role/internal/operation_buffer.cpp
   role/options.cpp
   role/progress.cpp
-  role/record.cpp
-  role/record_window.cpp
+  role/internal/record.cpp
+  role/internal/record_window.cpp
   role/redis_text.cpp
   role/robust.cpp
   role/state_machine.cpp
   role/upheld.cpp
-  role/user_table.cpp
+  role/internal/user_table.cpp
   acceptor/accepted.cpp
   acceptor/acceptor.cpp
   acceptor/acceptor_role.cpp
@@ -122,7 +122,7 @@ set_source_files_properties(node/transport/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HE
 synod_unity(synod 13)
 
 # What users include: the contract of roles and state machines, and what main() calls.
-set(api role/backoff.hpp role/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/flow_control.hpp role/operation_buffer.hpp role/options.hpp
+set(api role/backoff.hpp role/internal/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/flow_control.hpp role/internal/operation_buffer.hpp role/options.hpp
   role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/remote_actors.hpp role/robust.hpp role/sockets.hpp role/state_machine.hpp role/upheld.hpp
   client/client.hpp node/process/built_in.hpp node/process/run.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/actors/)

@@ -114,20 +114,20 @@ add_executable(unit-tests
   replica/snapshot_copy_test.cpp
   replica/snapshot_file_test.cpp
   replica/snapshots_test.cpp
-  role/client_session_test.cpp
-  role/operation_buffer_test.cpp
+  role/internal/client_session_test.cpp
+  role/internal/operation_buffer_test.cpp
   role/backoff_test.cpp
-  role/durable_message_test.cpp
-  role/error_text_test.cpp
-  role/explained_test.cpp
+  role/internal/durable_message_test.cpp
+  role/internal/error_text_test.cpp
+  role/internal/explained_test.cpp
   role/flow_control_test.cpp
   role/peers_test.cpp
   role/progress_test.cpp
-  role/recent_slots_test.cpp
-  role/record_test.cpp
+  role/internal/recent_slots_test.cpp
+  role/internal/record_test.cpp
   role/robust_test.cpp
   role/upheld_test.cpp
-  role/user_table_test.cpp
+  role/internal/user_table_test.cpp
   simulation/linearizability_test.cpp
   simulation/network_test.cpp
   simulation/platter_test.cpp

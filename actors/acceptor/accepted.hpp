@@ -1,7 +1,7 @@
 // What an acceptor has accepted.
 #pragma once
 
-#include "synod/actors/role/record.hpp"
+#include "synod/actors/role/internal/record.hpp"
 #include "synod/messages/ballot.hpp"
 
 #include <algorithm>

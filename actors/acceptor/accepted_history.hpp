@@ -1,8 +1,8 @@
 // When an acceptor accepted what.
 #pragma once
 
-#include "synod/actors/role/explained.hpp"
-#include "synod/actors/role/recent_slots.hpp"
+#include "synod/actors/role/internal/explained.hpp"
+#include "synod/actors/role/internal/recent_slots.hpp"
 
 #include <vector>
 

@@ -1,7 +1,7 @@
 #include "synod/actors/acceptor/acceptor.hpp"
 
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/explained.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/explained.hpp"
 #include "synod/actors/role/robust.hpp"
 #include "synod/actors/role/upheld.hpp"
 #include "synod/messages/status.hpp"

@@ -1,8 +1,8 @@
 // The client: has operations performed for other actors of its process.
 #pragma once
 
-#include "synod/actors/role/client_session.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/internal/client_session.hpp"
 #include "synod/actors/role/peers.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -20,9 +20,9 @@ enum class client_fault : uint8_t {
   not_read,          ///< the client has ended
 };
 
-/// A client with a session of its own (role/client_session.hpp), as an actor. Asked to `perform` operations, or to `query`
-/// read-only ones, it replies when they were performed, however often replicas are lost meanwhile. Each operation is performed
-/// once. To wait for a limited time only, give the request a timeout. Errors are a `client_error`.
+/// A client with a session of its own (role/internal/client_session.hpp), as an actor. Asked to `perform` operations, or to
+/// `query` read-only ones, it replies when they were performed, however often replicas are lost meanwhile. Each operation is
+/// performed once. To wait for a limited time only, give the request a timeout. Errors are a `client_error`.
 ///
 ///     auto mine = spawn<client, caf::linked>(environment, client::options{});
 ///     send(mine, peer_from_node);   // each `peer` that the role receives from its node

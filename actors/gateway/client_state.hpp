@@ -1,7 +1,7 @@
 // A client as its connection knows it: where it is, and what it has chosen.
 #pragma once
 
-#include "synod/actors/role/user_table.hpp"
+#include "synod/actors/role/internal/user_table.hpp"
 
 #include <chrono>
 #include <cstddef>

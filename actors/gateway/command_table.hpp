@@ -2,9 +2,9 @@
 #pragma once
 
 #include "synod/actors/gateway/resp.hpp"
+#include "synod/actors/role/internal/user_table.hpp"
 #include "synod/actors/role/redis_text.hpp"
 #include "synod/actors/role/state_machine.hpp"
-#include "synod/actors/role/user_table.hpp"
 
 #include <span>
 #include <string>

@@ -3,10 +3,10 @@
 
 #include "synod/actors/gateway/connection.hpp"
 #include "synod/actors/role/backoff.hpp"
-#include "synod/actors/role/client_session.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/internal/client_session.hpp"
+#include "synod/actors/role/internal/seldom_told.hpp"
 #include "synod/actors/role/peers.hpp"
-#include "synod/actors/role/seldom_told.hpp"
 #include "synod/messages/status.hpp"
 
 #include <map>

@@ -4,7 +4,7 @@
 #include "synod/actors/gateway/client_state.hpp"
 #include "synod/actors/gateway/command_table.hpp"
 #include "synod/actors/gateway/transaction.hpp"
-#include "synod/actors/role/client_session.hpp"
+#include "synod/actors/role/internal/client_session.hpp"
 
 #include <string>
 #include <vector>

@@ -17,8 +17,8 @@
 #include "synod/actors/replica/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/internal/seldom_told.hpp"
 #include "synod/actors/role/peers.hpp"
-#include "synod/actors/role/seldom_told.hpp"
 
 #include <functional>
 #include <map>

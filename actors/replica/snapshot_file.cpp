@@ -1,6 +1,6 @@
 #include "synod/actors/replica/snapshot_file.hpp"
 
-#include "synod/actors/role/record_window.hpp"
+#include "synod/actors/role/internal/record_window.hpp"
 
 #include <algorithm>
 #include <array>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/replica/execution.hpp"
+#include "synod/actors/role/internal/record.hpp"
 #include "synod/actors/role/progress.hpp"
-#include "synod/actors/role/record.hpp"
 #include "synod/messages/snapshot.capnp.h"
 
 #include <filesystem>
@@ -27,8 +27,8 @@ struct snapshot_info {
   bool operator==(const snapshot_info&) const = default;
 };
 
-/// A snapshot is a file `SLOT.snapshot` of records (role/record.hpp): a head, sessions, pieces of the state machine, an end
-/// (messages/snapshot.capnp); SLOT is its slot_out, with zeros in front.
+/// A snapshot is a file `SLOT.snapshot` of records (role/internal/record.hpp): a head, sessions, pieces of the state machine, an
+/// end (messages/snapshot.capnp); SLOT is its slot_out, with zeros in front.
 constexpr uint32_t snapshot_format_version = 1;
 std::filesystem::path snapshot_path(const std::filesystem::path& directory, slot_number slot_out);
 /// None: a file of that name is no snapshot.

@@ -1,7 +1,7 @@
 #include "synod/actors/role/robust.hpp"
 
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/message_types.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/message_types.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -3,7 +3,7 @@
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <algorithm>

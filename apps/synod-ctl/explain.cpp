@@ -1,6 +1,6 @@
 #include "explain.hpp"
 
-#include "synod/actors/role/recent_slots.hpp"
+#include "synod/actors/role/internal/recent_slots.hpp"
 #include "table.hpp"
 
 #include <nlohmann/json.hpp>

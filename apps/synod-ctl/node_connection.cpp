@@ -3,7 +3,7 @@
 #include "asking.hpp"
 
 #include "synod/actors/node/transport/connector.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <random>

@@ -10,8 +10,8 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/restore.hpp"
-#include "synod/actors/role/durable_message.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

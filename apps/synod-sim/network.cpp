@@ -1,7 +1,7 @@
 #include "network.hpp"
 
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/message_types.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/message_types.hpp"
 
 #include <algorithm>
 

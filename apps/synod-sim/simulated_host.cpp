@@ -1,7 +1,7 @@
 #include "simulated_host.hpp"
 
 #include "synod/actors/node/transport/actor_directory.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 
 #include <spdlog/sinks/base_sink.h>

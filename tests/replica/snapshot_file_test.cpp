@@ -3,7 +3,7 @@
 #include "platter.hpp"
 
 #include "synod/actors/replica/snapshot_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <doctest/doctest.h>
 

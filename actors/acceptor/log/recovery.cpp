@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/log/recovery.hpp"
 
-#include "synod/actors/role/record_window.hpp"
+#include "synod/actors/role/internal/record_window.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/log/segments.hpp"
 
-#include "synod/actors/role/durable_message.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/node/members/membership.hpp"
 
-#include "synod/actors/role/durable_message.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -2,7 +2,7 @@
 
 #include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/robust.hpp"
 #include "synod/messages/status.hpp"
 

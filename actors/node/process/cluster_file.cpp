@@ -2,7 +2,7 @@
 
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/transport/tcp.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 // Bad input is an error here, never an abort: the library asserts on some of it in builds without NDEBUG.
 #define TOML_ASSERT(expression) static_cast<void>(0)

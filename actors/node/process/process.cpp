@@ -9,7 +9,7 @@
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/node/transport/socket_server.hpp"
 #include "synod/actors/node/transport/tcp.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/status.hpp"
 
 #include <caf/all.hpp>

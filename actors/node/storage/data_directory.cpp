@@ -3,8 +3,8 @@
 #include "synod/actors/node/members/agreement.hpp"
 #include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
-#include "synod/actors/role/durable_message.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/log.capnp.h"
 
 #include <spdlog/fmt/fmt.h>

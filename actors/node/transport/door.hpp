@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/turned_away.hpp"
-#include "synod/actors/role/seldom_told.hpp"
+#include "synod/actors/role/internal/seldom_told.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 #include "synod/actors/node/transport/link_broker.hpp"
 
 #include "synod/actors/node/transport/bounded_reader.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/recent_blocks.hpp"
 #include "synod/messages/roles.hpp"
 

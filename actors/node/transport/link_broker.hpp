@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/transport/basp_link.hpp"
-#include "synod/actors/role/seldom_told.hpp"
+#include "synod/actors/role/internal/seldom_told.hpp"
 
 #include <absl/container/flat_hash_map.h>
 #include <caf/all.hpp>

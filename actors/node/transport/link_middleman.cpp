@@ -2,7 +2,7 @@
 
 #include "synod/actors/node/transport/link_broker.hpp"
 #include "synod/actors/node/transport/loop_scheduler.hpp"
-#include "synod/actors/role/digest.hpp"
+#include "synod/actors/role/internal/digest.hpp"
 
 #include <caf/io/all.hpp>
 

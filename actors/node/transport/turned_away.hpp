@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/seldom_told.hpp"
+#include "synod/actors/role/internal/seldom_told.hpp"
 
 #include <chrono>
 #include <map>

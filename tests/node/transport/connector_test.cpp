@@ -3,7 +3,7 @@
 #include "synod/actors/node/transport/door.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
-#include "synod/actors/role/user_table.hpp"
+#include "synod/actors/role/internal/user_table.hpp"
 
-#include "synod/actors/role/digest.hpp"
+#include "synod/actors/role/internal/digest.hpp"
 #include "synod/actors/role/redis_text.hpp"
 
 #include <caf/all.hpp>

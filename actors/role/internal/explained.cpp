@@ -1,4 +1,4 @@
-#include "synod/actors/role/explained.hpp"
+#include "synod/actors/role/internal/explained.hpp"
 
 #include "synod/messages/operations.hpp"
 

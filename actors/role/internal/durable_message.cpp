@@ -1,4 +1,4 @@
-#include "synod/actors/role/durable_message.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
 
 #include <xxhash.h>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/backoff.hpp"
-#include "synod/actors/role/operation_buffer.hpp"
+#include "synod/actors/role/internal/operation_buffer.hpp"
 
 #include <chrono>
 #include <deque>

@@ -1,4 +1,4 @@
-#include "synod/actors/role/record_window.hpp"
+#include "synod/actors/role/internal/record_window.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -1,4 +1,4 @@
-#include "synod/actors/role/operation_buffer.hpp"
+#include "synod/actors/role/internal/operation_buffer.hpp"
 
 #include <algorithm>
 

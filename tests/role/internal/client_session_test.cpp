@@ -1,4 +1,4 @@
-#include "synod/actors/role/client_session.hpp"
+#include "synod/actors/role/internal/client_session.hpp"
 
 #include "harness.hpp"
 

@@ -1,4 +1,4 @@
-#include "synod/actors/role/recent_slots.hpp"
+#include "synod/actors/role/internal/recent_slots.hpp"
 
 #include <doctest/doctest.h>
 

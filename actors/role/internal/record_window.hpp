@@ -1,7 +1,7 @@
 // Records of a file, one after the other.
 #pragma once
 
-#include "synod/actors/role/record.hpp"
+#include "synod/actors/role/internal/record.hpp"
 
 #include <optional>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "synod/actors/role/message_types.hpp"
+#include "synod/actors/role/internal/message_types.hpp"
 
 #include "synod/messages/roles.hpp"
 

@@ -1,4 +1,4 @@
-#include "synod/actors/role/record.hpp"
+#include "synod/actors/role/internal/record.hpp"
 
 #include "synod/messages/log.capnp.h"
 #include "synod/messages/paxos.capnp.h"
