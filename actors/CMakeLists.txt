@@ -42,18 +42,18 @@ add_library(synod STATIC
   replica/log_clock.cpp
   replica/proposer.cpp
   replica/read_rounds.cpp
-  replica/reads.cpp
+  replica/replica_reads.cpp
   replica/replica.cpp
   replica/replica_role.cpp
   replica/request_table.cpp
-  replica/requests.cpp
+  replica/replica_requests.cpp
   replica/sessions.cpp
   replica/snapshot_copy.cpp
   replica/snapshot_file.cpp
   replica/snapshot_serving.cpp
   replica/snapshots.cpp
-  replica/snapshotting.cpp
-  replica/upkeep.cpp
+  replica/replica_snapshots.cpp
+  replica/replica_peers.cpp
   replica/key_value/entry.cpp
   replica/key_value/information.cpp
   replica/key_value/key_value.cpp
@@ -71,7 +71,7 @@ add_library(synod STATIC
   gateway/gateway_role.cpp
   gateway/gateway_views.cpp
   gateway/local_commands.cpp
-  gateway/replies.cpp
+  gateway/connection_replies.cpp
   gateway/resp.cpp
   gateway/transaction.cpp
   node/process/built_in.cpp
