@@ -126,7 +126,7 @@ add_executable(unit-tests
   role/internal/recent_slots_test.cpp
   role/internal/record_test.cpp
   role/robust_test.cpp
-  role/upheld_test.cpp
+  role/check_invariant_test.cpp
   role/internal/user_table_test.cpp
   simulation/linearizability_test.cpp
   simulation/network_test.cpp

@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/accepted.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 
@@ -10,9 +10,9 @@ void accepted_pvalues::accept(const message<schema::Pvalue>& pvalue, record_numb
   auto slot = pvalue->getSlot();
   auto under = ballot_of(pvalue->getBallot());
   auto& x = entries_[slot];
-  upheld(under >= x.under, "A3", "slot {} was accepted under <{},{}.{}>, and is to be accepted under <{},{}.{}>", slot,
-         x.under.round, x.under.leader, x.under.incarnation, under.round, under.leader,
-         under.incarnation); // Texts would be formed for each slot.
+  check_invariant(under >= x.under, "A3", "slot {} was accepted under <{},{}.{}>, and is to be accepted under <{},{}.{}>", slot,
+                  x.under.round, x.under.leader, x.under.incarnation, under.round, under.leader,
+                  under.incarnation); // Texts would be formed for each slot.
   forget_value(x);
   x = {under, record, where, pvalue};
   cached_bytes_ += pvalue.size_bytes();
@@ -32,8 +32,8 @@ void accepted_pvalues::durable(record_number record) {
     if (found == entries_.end() || found->second.record != each.record)
       continue; // It was replaced meanwhile, or collected.
     auto& x = found->second;
-    upheld(not_durable_bytes_ >= x.pvalue.size_bytes(), "byte counters", "{} bytes of values that are not durable, less {}",
-           not_durable_bytes_, x.pvalue.size_bytes());
+    check_invariant(not_durable_bytes_ >= x.pvalue.size_bytes(), "byte counters",
+                    "{} bytes of values that are not durable, less {}", not_durable_bytes_, x.pvalue.size_bytes());
     not_durable_bytes_ -= x.pvalue.size_bytes();
     cached_.push_back(each);
   }
@@ -44,11 +44,11 @@ void accepted_pvalues::forget_value(entry& x) {
   if (!x.pvalue)
     return;
   auto bytes = x.pvalue.size_bytes();
-  upheld(cached_bytes_ >= bytes, "byte counters", "{} bytes of values in memory, less {}", cached_bytes_, bytes);
+  check_invariant(cached_bytes_ >= bytes, "byte counters", "{} bytes of values in memory, less {}", cached_bytes_, bytes);
   cached_bytes_ -= bytes;
   if (x.record > durable_) {
-    upheld(not_durable_bytes_ >= bytes, "byte counters", "{} bytes of values that are not durable, less {}", not_durable_bytes_,
-           bytes);
+    check_invariant(not_durable_bytes_ >= bytes, "byte counters", "{} bytes of values that are not durable, less {}",
+                    not_durable_bytes_, bytes);
     not_durable_bytes_ -= bytes;
   }
   x.pvalue = {};

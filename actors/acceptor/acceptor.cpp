@@ -1,9 +1,9 @@
 #include "synod/actors/acceptor/acceptor.hpp"
 
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/explained.hpp"
 #include "synod/actors/role/robust.hpp"
-#include "synod/actors/role/upheld.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
@@ -170,7 +170,8 @@ void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
   if (held_back_) // Or it would wait for ever.
     return send_lease(leader_, request->getAsked(), held_back_->asked);
   auto now = environment_->boot_clock();
-  upheld(!lease_.forbids(by, now), "lease", "{} is granted one while {} has it", to_string(by), to_string(lease_.holder()));
+  check_invariant(!lease_.forbids(by, now), "lease", "{} is granted one while {} has it", to_string(by),
+                  to_string(lease_.holder()));
   lease_.grant(by, now);
   send_lease(leader_, request->getAsked(), {});
 }

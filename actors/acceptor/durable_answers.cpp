@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/durable_answers.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@ namespace synod {
 // -- promises -----------------------------------------------------------------
 
 void durable_answers::raise(ballot to, record_number record) {
-  upheld(to > ballot_, "A1", "the ballot is {}, and is to be {}", to_string(ballot_), to_string(to));
+  check_invariant(to > ballot_, "A1", "the ballot is {}, and is to be {}", to_string(ballot_), to_string(to));
   ballot_ = to;
   raised_.push_back({record, to});
 }
@@ -100,7 +100,7 @@ void durable_answers::fill(answer& x, const std::vector<block_ptr>& values) {
   auto next = values.begin();
   for (auto& each : x.content.items)
     if (!each.pvalue) {
-      upheld(next != values.end(), "log", "fewer values were read than slot {} needs", each.slot);
+      check_invariant(next != values.end(), "log", "fewer values were read than slot {} needs", each.slot);
       each.pvalue = message<schema::Pvalue>{*next++};
     }
 }

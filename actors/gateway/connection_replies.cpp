@@ -1,7 +1,7 @@
 // Replies to a connection's commands, in the order of the commands.
 #include "synod/actors/gateway/connection.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -123,8 +123,8 @@ void connection::end_pending(pending_reply& x, std::string bytes) {
   if (x.what == kind::transaction)
     transaction_.end_execution();
   auto& under_way = x.as_read ? reads_under_way_ : decided_under_way_;
-  upheld(under_way > 0, "commands under way", "connection {} gets a reply to command {} and waits for none", client_.id,
-         x.ticket);
+  check_invariant(under_way > 0, "commands under way", "connection {} gets a reply to command {} and waits for none", client_.id,
+                  x.ticket);
   --under_way;
   while (!pending_.empty() && pending_.front().done) {
     held_bytes_ -= pending_.front().bytes.size();

@@ -1,6 +1,6 @@
 #include "synod/actors/gateway/transaction.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <utility>
 
@@ -90,7 +90,7 @@ void transaction::unwatch() {
 // -- EXEC -----------------------------------------------------------------------
 
 void transaction::begin_execution() {
-  upheld(!executing_, "EXEC", "a transaction of {} commands is submitted while one is under way", queue_.size());
+  check_invariant(!executing_, "EXEC", "a transaction of {} commands is submitted while one is under way", queue_.size());
   executing_ = true;
   executed_ = std::move(queue_);
   discard();

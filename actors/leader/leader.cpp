@@ -1,8 +1,8 @@
 #include "synod/actors/leader/leader.hpp"
 
 #include "synod/actors/leader/pvalues.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/robust.hpp"
-#include "synod/actors/role/upheld.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/spdlog.h>
@@ -109,9 +109,10 @@ void leader::on_adopted(adopted& result) {
   auto* mine = std::get_if<candidate>(&state_);
   if (!mine || mine->adoption.number != result.scout)
     return; // It was preempted meanwhile.
-  upheld(result.promised == ballot_, "C1", "leader {} is told that {} is adopted, and asked for {}", options_.node,
-         to_string(result.promised), to_string(ballot_));
-  upheld(led_ < ballot_, "C1", "leader {} would be active under {} for a second time", options_.node, to_string(ballot_));
+  check_invariant(result.promised == ballot_, "C1", "leader {} is told that {} is adopted, and asked for {}", options_.node,
+                  to_string(result.promised), to_string(ballot_));
+  check_invariant(led_ < ballot_, "C1", "leader {} would be active under {} for a second time", options_.node,
+                  to_string(ballot_));
   if (result.configuration != audience_->members.latest().number())
     return stand_again(*mine); // Another one was decided meanwhile.
   // Whose votes count under a later configuration is not known here. A replica tells, when it has performed the slot that decided
@@ -160,8 +161,8 @@ void leader::become_candidate(bool asked, bool planned) {
   step_down();
   auto fresh = scouts_ == 0 && !leadership_.watched();
   ballot next{fresh ? 0 : leadership_.stand(ballot_.round), options_.node, options_.incarnation};
-  upheld(fresh || next > ballot_, "C1", "leader {} would go from ballot {} to {}", options_.node, to_string(ballot_),
-         to_string(next));
+  check_invariant(fresh || next > ballot_, "C1", "leader {} would go from ballot {} to {}", options_.node, to_string(ballot_),
+                  to_string(next));
   ballot_ = next;
   planned_ = planned ? ballot_ : planned_;
   state_ = candidate{start_scout(ballot_, decided_below_, 0), asked};
@@ -183,7 +184,8 @@ void leader::start_commander(active& now, slot_number slot, const message<schema
   auto commander = spawn<synod::commander>(environment_, leader_actor{this}, audience_, pvalue);
   ask_later(now, pvalue);
   auto fresh = now.proposals.insert(slot, std::move(pvalue), std::move(commander), clock().now());
-  upheld(fresh, "C1", "slot {} has a commander under ballot {} of leader {} already", slot, ballot_.round, ballot_.leader);
+  check_invariant(fresh, "C1", "slot {} has a commander under ballot {} of leader {} already", slot, ballot_.round,
+                  ballot_.leader);
 }
 
 void leader::on_p1b(const message<schema::P1b>& answer) {
@@ -225,8 +227,8 @@ void leader::on_decided(const decided& x) {
   if (!now || x.under != ballot_)
     return; // By a commander of an earlier ballot.
   auto* proposed = now->proposals.find(x.slot);
-  upheld(proposed, "C1", "slot {} is decided under ballot {} of leader {}, and has no proposal", x.slot, x.under.round,
-         x.under.leader);
+  check_invariant(proposed, "C1", "slot {} is decided under ballot {} of leader {}, and has no proposal", x.slot, x.under.round,
+                  x.under.leader);
   now->decided_at = clock().now();
   auto took = std::chrono::duration_cast<prompt_acceptors::duration>(now->decided_at - proposed->since);
   now->proposals.erase(x.slot);

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/decisions.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/messages/batch.hpp"
 
 namespace synod {
@@ -11,9 +11,9 @@ bool decisions::take(const message<schema::Pvalue>& pvalue, slot_number slot_out
     return true; // It was performed.
   if (auto known = all_.find(slot); known != all_.end()) {
     if (known->second.content() != pvalue.content())
-      upheld(same_value(known->second->getValue(), pvalue->getValue()), "R1",
-             "slot {} is decided under {}, and differently under {}", slot, to_string(ballot_of(known->second->getBallot())),
-             to_string(ballot_of(pvalue->getBallot())));
+      check_invariant(same_value(known->second->getValue(), pvalue->getValue()), "R1",
+                      "slot {} is decided under {}, and differently under {}", slot,
+                      to_string(ballot_of(known->second->getBallot())), to_string(ballot_of(pvalue->getBallot())));
     return true;
   }
   if (!has_room_for(pvalue, slot_out))
@@ -39,7 +39,7 @@ void decisions::skip_to(slot_number slot_out) {
 }
 
 void decisions::left(const message<schema::Pvalue>& x) {
-  upheld(bytes_ >= x.size_bytes(), "bytes of decisions", "{} are counted, and one of {} leaves", bytes_, x.size_bytes());
+  check_invariant(bytes_ >= x.size_bytes(), "bytes of decisions", "{} are counted, and one of {} leaves", bytes_, x.size_bytes());
   bytes_ -= x.size_bytes();
 }
 

@@ -1,7 +1,7 @@
 #include "synod/actors/replica/execution.hpp"
 
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/redis_text.hpp"
-#include "synod/actors/role/upheld.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -35,18 +35,19 @@ execution::execution(replicated_state initial) : state_{std::move(initial)} {
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
   auto& [machine, sessions, log_time, slot_out, members, window, commands_failed] = state_;
-  upheld(decided->getSlot() == slot_out, "R2", "slot {} is to be performed, and slot_out is {}", decided->getSlot(), slot_out);
+  check_invariant(decided->getSlot() == slot_out, "R2", "slot {} is to be performed, and slot_out is {}", decided->getSlot(),
+                  slot_out);
   auto batch = decided->getValue();
-  upheld(batch.getRules() <= rules_versions.newest, "rules",
-         "slot {} needs version {} of the rules, and this program supports up to {}; upgrade this node", slot_out,
-         batch.getRules(), rules_versions.newest);
+  check_invariant(batch.getRules() <= rules_versions.newest, "rules",
+                  "slot {} needs version {} of the rules, and this program supports up to {}; upgrade this node", slot_out,
+                  batch.getRules(), rules_versions.newest);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
   rules_ = batch.getRules();
   fails_ = batch.getFails();
   auto requests = batch.getRequests();
-  upheld(requests.size() <= most_requests, "batch", "slot {} has {} requests", slot_out, requests.size());
+  check_invariant(requests.size() <= most_requests, "batch", "slot {} has {} requests", slot_out, requests.size());
   std::vector<outcome> outcomes;
   outcomes.reserve(requests.size());
   auto id = slot_out * most_requests;

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/proposer.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <algorithm>
@@ -55,8 +55,8 @@ message<schema::Pvalue> proposer::propose(const situation& present, bool even_em
     return {};
   auto pvalue = form_batch(batch, present);
   proposals_.insert_or_assign(slot_in_, proposal{pvalue, present.now, backoff{first_proposal_pause, last_proposal_pause}, false});
-  upheld(last_proposed() < slot_out + limits_.window, "R5", "slot {} is proposed with slot_out {} and WINDOW {}", last_proposed(),
-         slot_out, limits_.window);
+  check_invariant(last_proposed() < slot_out + limits_.window, "R5", "slot {} is proposed with slot_out {} and WINDOW {}",
+                  last_proposed(), slot_out, limits_.window);
   ++slot_in_;
   proposed_ = present.now;
   return pvalue;

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/read_rounds.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -159,8 +159,8 @@ std::optional<read_rounds::read> read_rounds::take(slot_number slot_out) {
 }
 
 void read_rounds::done(const read& x) {
-  upheld(bytes_ >= x.asked.size_bytes(), "bytes of reads", "{} are counted, and a query of {} leaves", bytes_,
-         x.asked.size_bytes());
+  check_invariant(bytes_ >= x.asked.size_bytes(), "bytes of reads", "{} are counted, and a query of {} leaves", bytes_,
+                  x.asked.size_bytes());
   bytes_ -= x.asked.size_bytes();
 }
 

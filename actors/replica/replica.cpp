@@ -1,7 +1,7 @@
 #include "synod/actors/replica/replica.hpp"
 
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/robust.hpp"
-#include "synod/actors/role/upheld.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/spdlog.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/request_table.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 
@@ -197,7 +197,7 @@ void request_table::on_too_early(uint64_t session, uint64_t cid, slot_number slo
 void request_table::erase(series& of, place x) {
   set_early(x->second);
   auto size = x->second.asked.size_bytes();
-  upheld(bytes_ >= size, "bytes of requests", "{} are counted, and a request of {} leaves", bytes_, size);
+  check_invariant(bytes_ >= size, "bytes of requests", "{} are counted, and a request of {} leaves", bytes_, size);
   bytes_ -= size;
   client_bytes_ -= x->second.is_own ? size : 0;
   of.entries.erase(x);

@@ -1,8 +1,8 @@
 // Replies to a run of commands, in messages of bounded size.
 #pragma once
 
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/state_machine.hpp"
-#include "synod/actors/role/upheld.hpp"
 #include "synod/messages/message.hpp"
 
 #include <algorithm>
@@ -83,7 +83,7 @@ public:
     if (!built_)
       return;
     leave_out_if_too_large();
-    upheld(bytes() + sizeof(capnp::word) <= message_limit_bytes, "reply", "{} replies take {} bytes", used_, bytes());
+    check_invariant(bytes() + sizeof(capnp::word) <= message_limit_bytes, "reply", "{} replies take {} bytes", used_, bytes());
     (*built_)->setAnswered(used_);
     if (Format::no_room && !sink_.has_room())
       refuse(Format::no_room);

@@ -6,7 +6,7 @@
 #include "session_client.hpp"
 #include "steady_client.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <numeric>
 #include <stdexcept>

@@ -1,7 +1,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/acceptor/accepted.hpp"
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <doctest/doctest.h>
 

@@ -7,7 +7,7 @@
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <fuzzer/FuzzedDataProvider.h>
 

@@ -1,7 +1,7 @@
 #include "explained.hpp"
 #include "leader/leader_fixture.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,6 @@
 #include "leader/leader_fixture.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 #include "explained.hpp"
 #include "replica_fixture.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 namespace synod::replica_test {
 

@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/log/log.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -35,7 +35,7 @@ write_ahead_log::write_ahead_log(disk& files, std::shared_ptr<const log_segments
 // -- appending ----------------------------------------------------------------
 
 write_ahead_log::placed write_ahead_log::append(record_kind kind, const block_ptr& content) {
-  upheld(content->size_bytes() <= record_limit_bytes, "record limit", "a record of {} bytes", content->size_bytes());
+  check_invariant(content->size_bytes() <= record_limit_bytes, "record limit", "a record of {} bytes", content->size_bytes());
   if (auto bytes = record_bytes(content); offset_ + bytes + closing_bytes_ > last_.bytes)
     enter_next(bytes);
   return place(kind, content);
@@ -164,7 +164,8 @@ std::optional<disk_work> write_ahead_log::next_release() {
 }
 
 void write_ahead_log::written() {
-  upheld(writing_until_ > durable_, "log", "a write up to record {} is done, and {} is durable", writing_until_, durable_);
+  check_invariant(writing_until_ > durable_, "log", "a write up to record {} is done, and {} is durable", writing_until_,
+                  durable_);
   durable_ = std::exchange(writing_until_, 0);
 }
 

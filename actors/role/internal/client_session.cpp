@@ -1,6 +1,6 @@
 #include "synod/actors/role/internal/client_session.hpp"
 
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 
@@ -59,7 +59,7 @@ void client_session::on_opened(const message<schema::Opened>& opened, time_point
     return fail_unsent(session_failure::refused, opened->getWhy().cStr(), to);
   if (!opened->isSession() || opened->getSession() == 0)
     return;
-  upheld(session_ == 0, "one session", "session {} is opened while {} is in use", opened->getSession(), session_);
+  check_invariant(session_ == 0, "one session", "session {} is opened while {} is in use", opened->getSession(), session_);
   session_ = opened->getSession();
   opening_ = 0;
   used_ = now;
@@ -108,7 +108,7 @@ bool client_session::on_responses(const message<schema::Responses>& responses, t
 void client_session::forget_answered() {
   for (; !sent_.empty() && sent_.front().end_cid <= first_waiting_cid_; sent_.pop_front()) {
     auto bytes = sent_.front().request.size_bytes();
-    upheld(sent_bytes_ >= bytes, "sent bytes", "a request of {} is answered, {} are outstanding", bytes, sent_bytes_);
+    check_invariant(sent_bytes_ >= bytes, "sent bytes", "a request of {} is answered, {} are outstanding", bytes, sent_bytes_);
     sent_bytes_ -= bytes;
     next_sent_ -= next_sent_ > 0;
   }
@@ -190,7 +190,7 @@ void client_session::end_query(query_map::iterator which, session_failure what, 
 
 void client_session::remove_query(query_map::iterator which) {
   auto bytes = which->second.asked.size_bytes();
-  upheld(asked_bytes_ >= bytes, "read bytes", "a query of {} has ended, {} are in flight", bytes, asked_bytes_);
+  check_invariant(asked_bytes_ >= bytes, "read bytes", "a query of {} has ended, {} are in flight", bytes, asked_bytes_);
   asked_bytes_ -= bytes;
   queries_.erase(which);
 }

@@ -22,7 +22,7 @@ broken_handler on_broken(broken_handler handler);
 /// Ends the process when `holds` is false: nobody goes on with a state that cannot be. `invariant` is its name (A1 to R5 are
 /// the paper's, messages/protocol.md), the rest tells what was seen, as fmt::format takes it. Costs a comparison.
 template <class... Ts>
-void upheld(bool holds, std::string_view invariant, fmt::format_string<const Ts&...> seen, const Ts&... xs) {
+void check_invariant(bool holds, std::string_view invariant, fmt::format_string<const Ts&...> seen, const Ts&... xs) {
   if (!holds) [[unlikely]]
     broken(invariant, fmt::format(seen, xs...));
 }

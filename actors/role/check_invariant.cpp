@@ -1,4 +1,4 @@
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <cstdio>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "synod/actors/role/upheld.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace synod::upheld_test {
+namespace synod::check_invariant_test {
 
 namespace {
 
@@ -32,13 +32,13 @@ struct broken_book {
 
 TEST_CASE("what is upheld passes") {
   broken_book book;
-  CHECK_NOTHROW(upheld(true, "R4", "slot_out {}", 7));
+  CHECK_NOTHROW(check_invariant(true, "R4", "slot_out {}", 7));
   CHECK(book.all.empty());
 }
 
 TEST_CASE("what is not upheld is told with the invariant's name and what was seen, and nothing goes on") {
   broken_book book;
-  CHECK_THROWS_AS(upheld(1 + 1 == 3, "R4", "slot_out {} behind {}", 7, "eight"), gives_up);
+  CHECK_THROWS_AS(check_invariant(1 + 1 == 3, "R4", "slot_out {} behind {}", 7, "eight"), gives_up);
   REQUIRE(book.all.size() == 1);
   CHECK(book.all[0].first == "R4");
   CHECK(book.all[0].second == "slot_out 7 behind eight");
@@ -56,4 +56,4 @@ TEST_CASE("a handler of what is broken gives way to another and comes back") {
   CHECK(outer.all.size() == 1);
 }
 
-} // namespace synod::upheld_test
+} // namespace synod::check_invariant_test
