@@ -5,7 +5,7 @@
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/internal/client_session.hpp"
-#include "synod/actors/role/internal/seldom_told.hpp"
+#include "synod/actors/role/internal/log_throttle.hpp"
 #include "synod/actors/role/peers.hpp"
 #include "synod/messages/status.hpp"
 
@@ -177,7 +177,7 @@ private:
   client_session session_;
   marks marks_; // to be returned to replicas
 
-  std::map<std::string_view, seldom_told> told_; // in the log, by what happened
+  std::map<std::string_view, log_throttle> told_; // in the log, by what happened
 
   time_point started_{};
   std::optional<time_point> ends_at_; // at the latest; none: it goes on

@@ -17,7 +17,7 @@
 #include "synod/actors/replica/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/internal/seldom_told.hpp"
+#include "synod/actors/role/internal/log_throttle.hpp"
 #include "synod/actors/role/peers.hpp"
 
 #include <functional>
@@ -210,7 +210,7 @@ private:
   backoff repeat_performed_{tell_interval, tell_interval};
   node_actor node_;
   performed_history history_;
-  seldom_told failed_told_;
+  log_throttle failed_told_;
   time_point wakes_at_{}; // wake_atom comes then
 };
 

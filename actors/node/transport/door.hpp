@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/turned_away.hpp"
-#include "synod/actors/role/internal/seldom_told.hpp"
+#include "synod/actors/role/internal/log_throttle.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -83,7 +83,7 @@ private:
   std::thread thread_;
   waiting_list waiting_;
   bool accepts_ = true; // false: for a moment, as the process has no descriptors left
-  seldom_told told_;    // of that
+  log_throttle told_;   // of that
 };
 
 } // namespace synod

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/transport/basp_link.hpp"
-#include "synod/actors/role/internal/seldom_told.hpp"
+#include "synod/actors/role/internal/log_throttle.hpp"
 
 #include <absl/container/flat_hash_map.h>
 #include <caf/all.hpp>
@@ -81,10 +81,10 @@ private:
   loop_scheduler& loop_;
   int64_t last_handle_ = 0;
   absl::flat_hash_map<int64_t, link_ptr> links_;
-  link* reading_ = nullptr;                 // the connection whose frame is being read
-  caf::error unreachable_;                  // why proxies end
-  std::map<std::string, seldom_told> lost_; // limits the log, for each reason
-  buffer_type no_buffer_;                   // for connections that have ended
+  link* reading_ = nullptr;                  // the connection whose frame is being read
+  caf::error unreachable_;                   // why proxies end
+  std::map<std::string, log_throttle> lost_; // limits the log, for each reason
+  buffer_type no_buffer_;                    // for connections that have ended
 };
 
 } // namespace synod

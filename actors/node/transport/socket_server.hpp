@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/transport/loop_scheduler.hpp"
 #include "synod/actors/node/transport/tls_stream.hpp"
-#include "synod/actors/role/internal/seldom_told.hpp"
+#include "synod/actors/role/internal/log_throttle.hpp"
 #include "synod/actors/role/sockets.hpp"
 
 #include <uv.h>
@@ -99,7 +99,7 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   tls_source tls_;
   bool uses_tls_;
-  seldom_told tls_failures_;
+  log_throttle tls_failures_;
   std::map<uint64_t, std::chrono::steady_clock::time_point> handshake_deadlines_; // by client, so the earliest one is first
   loop_scheduler* loop_ = nullptr;                                                // when it serves
   uv_poll_t listener_;
@@ -107,7 +107,7 @@ private:
   int open_handles_ = 0;  // of these two and the clients'
   int listening_at_ = -1; // a descriptor
   bool accepts_ = false;  // not while there are no descriptors
-  seldom_told told_;      // of that
+  log_throttle told_;     // of that
   bool stopping_ = false;
   bool turn_ends_soon_ = false;
   uint16_t port_ = 0;

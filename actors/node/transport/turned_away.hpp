@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/internal/seldom_told.hpp"
+#include "synod/actors/role/internal/log_throttle.hpp"
 
 #include <chrono>
 #include <map>
@@ -13,7 +13,7 @@
 
 namespace synod {
 
-/// What is told of connections that were refused: in the log, a line every `seldom_told::interval` at most for each node that
+/// What is told of connections that were refused: in the log, a line every `log_throttle::interval` at most for each node that
 /// they say to be, and for all others together; and to whoever asks for a node, for as long as it goes on. Used by several
 /// threads.
 ///
@@ -42,7 +42,7 @@ private:
   std::shared_ptr<const cluster> config_;
   mutable std::mutex mutex_;
   std::map<std::string, refusal> nodes_;
-  std::map<std::string, seldom_told> told_; // by name; empty: all who are no nodes
+  std::map<std::string, log_throttle> told_; // by name; empty: all who are no nodes
 };
 
 } // namespace synod

@@ -10,7 +10,7 @@
 namespace synod {
 
 /// Lets a line of one kind into the log every `interval` at most; that one says how many were left out before it.
-class seldom_told {
+class log_throttle {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
