@@ -13,7 +13,7 @@ add_library(synod STATIC
   role/internal/record.cpp
   role/internal/record_window.cpp
   role/redis_text.cpp
-  role/robust.cpp
+  role/error_handlers.cpp
   role/state_machine.cpp
   role/check_invariant.cpp
   role/internal/user_table.cpp
@@ -123,7 +123,7 @@ synod_unity(synod 13)
 
 # What users include: the contract of roles and state machines, and what main() calls.
 set(api role/backoff.hpp role/internal/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/flow_control.hpp role/internal/operation_buffer.hpp role/options.hpp
-  role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/remote_actors.hpp role/robust.hpp role/sockets.hpp role/state_machine.hpp role/check_invariant.hpp
+  role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/remote_actors.hpp role/error_handlers.hpp role/sockets.hpp role/state_machine.hpp role/check_invariant.hpp
   client/client.hpp node/process/built_in.hpp node/process/run.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/actors/)
 target_sources(synod PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${api})

@@ -125,7 +125,7 @@ add_executable(unit-tests
   role/progress_test.cpp
   role/internal/recent_slots_test.cpp
   role/internal/record_test.cpp
-  role/robust_test.cpp
+  role/error_handlers_test.cpp
   role/check_invariant_test.cpp
   role/internal/user_table_test.cpp
   simulation/linearizability_test.cpp

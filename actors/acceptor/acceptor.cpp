@@ -1,9 +1,9 @@
 #include "synod/actors/acceptor/acceptor.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/explained.hpp"
-#include "synod/actors/role/robust.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
@@ -38,7 +38,7 @@ acceptor::acceptor(caf::actor_config& config, memory before, options opts, envir
     segment_again_{look_interval, longest_segment_pause} {}
 
 acceptor::behavior_type acceptor::make_behavior() {
-  robust(*this, environment_);
+  install_error_handlers(*this, environment_);
   hand_over();
   on_tick();
   return {

@@ -1,6 +1,6 @@
 #include "synod/actors/client/client.hpp"
 
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/status.hpp"
 
@@ -64,7 +64,7 @@ client::client(caf::actor_config& config, environment_ptr environment, options x
     patience_{x.session.patience} {}
 
 client::behavior_type client::make_behavior() {
-  robust_part(*this, environment_);
+  install_child_error_handlers(*this, environment_);
   set_exit_handler([this](caf::exit_msg& x) { quit(x.reason); }); // Also when that ends as it should.
   delayed_send(this, client_tick_interval, tick_atom_v);
   return {

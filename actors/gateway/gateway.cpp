@@ -1,7 +1,7 @@
 #include "synod/actors/gateway/gateway.hpp"
 
 #include "synod/actors/gateway/local_commands.hpp"
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -55,7 +55,7 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
 }
 
 gateway::behavior_type gateway::make_behavior() {
-  robust(*this, environment_);
+  install_error_handlers(*this, environment_);
   set_exit_handler([this](caf::exit_msg& x) { on_exit_message(x); });
   started_ = clock().now();
   delayed_send(this, gateway_tick_interval, tick_atom_v);
@@ -79,7 +79,7 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 }
 
 void gateway::on_exit_message(const caf::exit_msg& x) {
-  if (x.source != address()) // See `robust`.
+  if (x.source != address()) // See `install_error_handlers`.
     return;
   if (x.reason != caf::exit_reason::normal)
     return quit(x.reason);

@@ -1,13 +1,13 @@
 #include "synod/actors/leader/commander.hpp"
 
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 
 namespace synod {
 
 commander::commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, audience_ptr reached,
                      message<schema::Pvalue> pvalue)
   : commander_actor::base{config}, leader_{std::move(leader)}, reached_{std::move(reached)}, pvalue_{std::move(pvalue)} {
-  robust_part(*this, std::move(environment));
+  install_child_error_handlers(*this, std::move(environment));
   send_p2a_but(reached_->later); // Here, in its leader's turn: its own one would be the loop's next.
 }
 

@@ -2,7 +2,7 @@
 
 #include "synod/actors/leader/pvalues.hpp"
 #include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/spdlog.h>
@@ -36,7 +36,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options x
 }
 
 leader::behavior_type leader::make_behavior() {
-  robust(*this, environment_);
+  install_error_handlers(*this, environment_);
   leadership_.begin(options_.first, clock().now());
   delayed_send(this, tick_interval, tick_atom_v);
   return {

@@ -1,7 +1,7 @@
 #include "synod/actors/replica/replica.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/spdlog.h>
@@ -30,7 +30,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, memory 
     serving_{environment_->files(), options_.node, options_.snapshot_chunk_bytes} {}
 
 replica::behavior_type replica::make_behavior() {
-  robust(*this, environment_);
+  install_error_handlers(*this, environment_);
   execution_->on_failed = [this](const std::string& text) {
     if (auto line = failed_told_.line(text, clock().now()))
       environment_->log().error("replica: {}", *line);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <functional>

@@ -1,7 +1,7 @@
 #include "auditor.hpp"
 
+#include <synod/actors/role/error_handlers.hpp>
 #include <synod/actors/role/peers.hpp>
-#include <synod/actors/role/robust.hpp>
 #include <synod/messages/batch.hpp>
 #include <synod/messages/roles.hpp>
 #include <synod/messages/status.hpp>

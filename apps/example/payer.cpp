@@ -1,7 +1,7 @@
 #include "payer.hpp"
 
 #include <synod/actors/client/client.hpp>
-#include <synod/actors/role/robust.hpp>
+#include <synod/actors/role/error_handlers.hpp>
 #include <synod/messages/roles.hpp>
 #include <synod/messages/status.hpp>
 

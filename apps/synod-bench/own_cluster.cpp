@@ -7,7 +7,7 @@
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/replica/replica_role.hpp"
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/status.hpp"
 
 #include <iostream>

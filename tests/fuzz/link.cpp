@@ -40,7 +40,7 @@ public:
   /// Sends frames over a new link, and waits until the process has closed it.
   void run(FuzzedDataProvider& input) {
     auto receiver = system_.spawn([](caf::event_based_actor* self) -> caf::behavior {
-      robust(*self, [](const std::string&) { std::abort(); });
+      install_error_handlers(*self, [](const std::string&) { std::abort(); });
       self->set_default_handler(caf::reflect);
       return {[](tick_atom) {}};
     });

@@ -2,8 +2,8 @@
 
 #include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
-#include "synod/actors/role/robust.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
@@ -33,7 +33,7 @@ node::node(caf::actor_config& config, options opts)
 }
 
 node::behavior_type node::make_behavior() {
-  robust(*this, options_.fatal);
+  install_error_handlers(*this, options_.fatal);
   started_ = clock().now();
   set_down_handler([this](const caf::down_msg& down) {
     for (auto& [other, link] : links_)

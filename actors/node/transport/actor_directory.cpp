@@ -22,7 +22,7 @@ public:
   const char* name() const override { return actor_directory_name; }
 
   caf::behavior make_behavior() override {
-    robust(*this, environment_);
+    install_error_handlers(*this, environment_);
     set_down_handler([this](const caf::down_msg& down) { on_down(down.source); });
     return {
       [this](const peer& x) { on_peer(x); },

@@ -2,9 +2,9 @@
 
 #include "synod/actors/node/transport/basp_codec.hpp"
 #include "synod/actors/node/transport/link_broker.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
-#include "synod/actors/role/robust.hpp"
 #include "synod/messages/roles.hpp"
 
 namespace synod {

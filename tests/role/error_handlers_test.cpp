@@ -1,14 +1,14 @@
 #include "harness.hpp"
 #include "test_environment.hpp"
 
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/status.hpp"
 
 #include <doctest/doctest.h>
 
 #include <stdexcept>
 
-namespace synod::robust_test {
+namespace synod::error_handlers_test {
 
 using namespace synod::test;
 
@@ -81,4 +81,4 @@ TEST_CASE_FIXTURE(fixture, "an exception of its own ends the process, with the r
   CHECK(environment_->ended == "fragile: cannot take it");
 }
 
-} // namespace synod::robust_test
+} // namespace synod::error_handlers_test

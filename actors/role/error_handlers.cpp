@@ -1,4 +1,4 @@
-#include "synod/actors/role/robust.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
@@ -24,15 +24,15 @@ void end_by_exception(caf::scheduled_actor& self, Fatal fatal) {
 
 } // namespace
 
-void robust(caf::scheduled_actor& self, environment_ptr environment) {
-  robust(self, [environment = std::move(environment)](const std::string& why) { environment->fatal(why); });
+void install_error_handlers(caf::scheduled_actor& self, environment_ptr environment) {
+  install_error_handlers(self, [environment = std::move(environment)](const std::string& why) { environment->fatal(why); });
 }
 
-void robust_part(caf::scheduled_actor& self, environment_ptr environment) {
+void install_child_error_handlers(caf::scheduled_actor& self, environment_ptr environment) {
   end_by_exception(self, [environment = std::move(environment)](const std::string& why) { environment->fatal(why); });
 }
 
-void robust(caf::scheduled_actor& self, std::function<void(const std::string& why)> fatal) {
+void install_error_handlers(caf::scheduled_actor& self, std::function<void(const std::string& why)> fatal) {
   // An empty result is no answer; caf::drop would send an error back, which ends a sender that is not prepared for it.
   self.set_default_handler([](caf::scheduled_actor*, caf::message_view&) -> caf::result<caf::message> { return caf::message{}; });
   // The error is the affair of whoever has no handler; nothing of this role depends on that message.

@@ -14,13 +14,13 @@ namespace synod {
 /// Makes a role survive stray messages. Call it in `make_behavior`; `spawn_role` does that for you. The role then ignores
 /// messages without a handler, errors that it did not request, and exit messages of other actors. Only `anon_send_exit` stops it.
 /// An exception from one of its handlers stops the process with the reason, because a node must not run without one of its roles.
-void robust(caf::scheduled_actor& self, environment_ptr environment);
+void install_error_handlers(caf::scheduled_actor& self, environment_ptr environment);
 
 /// For a part of a role that is an actor of its own, as a scout: an exception out of one of its handlers ends the process, too.
-void robust_part(caf::scheduled_actor& self, environment_ptr environment);
+void install_child_error_handlers(caf::scheduled_actor& self, environment_ptr environment);
 
 /// The same for what is no role: `fatal` ends the process.
-void robust(caf::scheduled_actor& self, std::function<void(const std::string& why)> fatal);
+void install_error_handlers(caf::scheduled_actor& self, std::function<void(const std::string& why)> fatal);
 
 /// The part of `hosted_actor` that does not depend on the actor's class.
 class actor_host {
@@ -29,8 +29,8 @@ public:
   static bool is_host_of(const caf::abstract_actor& actor) { return actor.getf(hosted_flag); }
 
 protected:
-  /// An exception from a handler of `self` stops that actor, and its monitors receive the text. For roles, `robust` replaces
-  /// this.
+  /// An exception from a handler of `self` stops that actor, and its monitors receive the text. For roles,
+  /// `install_error_handlers` replaces this.
   actor_host(caf::scheduled_actor& self, environment_ptr environment);
   ~actor_host() = default;
 
@@ -59,14 +59,14 @@ public:
   }
 };
 
-/// A user's role, to which `robust` is applied.
+/// A user's role, to which `install_error_handlers` is applied.
 template <class Role>
 class robust_role : public hosted_actor<Role> {
 public:
   using hosted_actor<Role>::hosted_actor;
 
   typename Role::behavior_type make_behavior() override {
-    robust(*this, this->host_environment_); // First, so that the role can replace these handlers.
+    install_error_handlers(*this, this->host_environment_); // First, so that the role can replace these handlers.
     return Role::make_behavior();
   }
 };
