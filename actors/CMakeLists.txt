@@ -96,7 +96,7 @@ add_library(synod STATIC
   node/transport/loop_scheduler.cpp
   node/transport/socket_server.cpp
   node/transport/tcp.cpp
-  node/transport/turned_away.cpp
+  node/transport/rejected_peers.cpp
   node/transport/basp_codec.cpp
   node/transport/basp_link.cpp
   node/transport/cluster_keys.cpp

@@ -87,7 +87,7 @@ add_executable(unit-tests
   node/process/run_test.cpp
   node/transport/socket_server_test.cpp
   node/transport/tcp_test.cpp
-  node/transport/turned_away_test.cpp
+  node/transport/rejected_peers_test.cpp
   node/storage/verify_test.cpp
   replica/catch_up_test.cpp
   replica/clients_test.cpp

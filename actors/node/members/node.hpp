@@ -5,7 +5,7 @@
 #include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/transport/connector.hpp"
-#include "synod/actors/node/transport/turned_away.hpp"
+#include "synod/actors/node/transport/rejected_peers.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/roles.hpp"
@@ -59,8 +59,8 @@ public:
     uint64_t token = 0;   ///< of this node's data directory
     std::shared_ptr<const cluster_keys> keys;
     std::shared_ptr<known_nodes> known;
-    disk* files = nullptr;                ///< where `known` is kept; outlives the node
-    std::shared_ptr<turned_away> refused; ///< at this node's door; null: it has none
+    disk* files = nullptr;                   ///< where `known` is kept; outlives the node
+    std::shared_ptr<rejected_peers> refused; ///< at this node's door; null: it has none
     std::shared_ptr<spdlog::logger> log;
     std::function<void(const std::string& why)> fatal;            ///< ends the process: a role is gone
     std::function<void(const std::string& why)> refuse_directory; ///< ends the process: its data directory is an older copy

@@ -227,7 +227,7 @@ std::optional<int> process::start(const node_description& self, const std::files
   options.keys = credentials_->keys();
   options.known = started.environment->known;
   options.files = &started.environment->files();
-  options.refused = started.refused = std::make_shared<turned_away>(config_);
+  options.refused = started.refused = std::make_shared<rejected_peers>(config_);
   options.seed = random();
   options.log = started.environment->shared_log();
   options.resident_bytes = resident_bytes;

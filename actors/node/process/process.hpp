@@ -53,7 +53,7 @@ private:
     std::vector<node::local_role> roles;
     caf::actor actor;
     uint64_t record = 0; // the last one of the acceptor's log, when it had started
-    std::shared_ptr<turned_away> refused;
+    std::shared_ptr<rejected_peers> refused;
     std::unique_ptr<synod::door> door{}; // null: other nodes are all in this process
   };
 

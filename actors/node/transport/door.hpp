@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/transport/link_handshake.hpp"
-#include "synod/actors/node/transport/turned_away.hpp"
+#include "synod/actors/node/transport/rejected_peers.hpp"
 #include "synod/actors/role/internal/log_throttle.hpp"
 
 #include <algorithm>
@@ -35,7 +35,7 @@ public:
     std::shared_ptr<const cluster_keys> keys;
     std::string name;    ///< this node's
     std::string process; ///< the random id of this process
-    std::shared_ptr<turned_away> refused;
+    std::shared_ptr<rejected_peers> refused;
     std::shared_ptr<spdlog::logger> log;
     std::function<void(peer_connection)> let_in; ///< called in the door's thread
     size_t most_waiting = room(UINT64_MAX);

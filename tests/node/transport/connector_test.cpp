@@ -48,7 +48,7 @@ struct host : place {
   caf::actor shown;
   std::atomic<int> let_in{0};
   std::shared_ptr<const cluster> config = std::make_shared<const cluster>(named("test"));
-  door at_door{{keys_of("test"), "b", to_string(system.node()), std::make_shared<turned_away>(config),
+  door at_door{{keys_of("test"), "b", to_string(system.node()), std::make_shared<rejected_peers>(config),
                 std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
                 [this](peer_connection with) {
                   ++let_in;

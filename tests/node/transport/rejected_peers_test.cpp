@@ -1,8 +1,8 @@
-#include "synod/actors/node/transport/turned_away.hpp"
+#include "synod/actors/node/transport/rejected_peers.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::turned_away_test {
+namespace synod::rejected_peers_test {
 
 namespace {
 
@@ -11,11 +11,11 @@ struct fixture {
     auto known = std::make_shared<cluster>();
     for (auto* name : {"a", "b"})
       known->nodes.push_back({.name = name, .id = id_of_name(name), .address = {}, .resp = {}, .roles = {}});
-    subject = std::make_unique<turned_away>(known);
+    subject = std::make_unique<rejected_peers>(known);
   }
 
-  std::unique_ptr<turned_away> subject;
-  turned_away::time_point now{};
+  std::unique_ptr<rejected_peers> subject;
+  rejected_peers::time_point now{};
 };
 
 } // namespace
@@ -46,8 +46,8 @@ TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when its node is let in, and 
   subject->refused("x", "b", "no", now);
   subject->let_in("a");
   CHECK(subject->why("a", now).empty());
-  CHECK(!subject->why("b", now + turned_away::remembered_for).empty());
-  CHECK(subject->why("b", now + turned_away::remembered_for + std::chrono::milliseconds{1}).empty());
+  CHECK(!subject->why("b", now + rejected_peers::remembered_for).empty());
+  CHECK(subject->why("b", now + rejected_peers::remembered_for + std::chrono::milliseconds{1}).empty());
 }
 
-} // namespace synod::turned_away_test
+} // namespace synod::rejected_peers_test

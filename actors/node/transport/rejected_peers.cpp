@@ -1,11 +1,11 @@
-#include "synod/actors/node/transport/turned_away.hpp"
+#include "synod/actors/node/transport/rejected_peers.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
 namespace synod {
 
-std::optional<std::string> turned_away::refused(const std::string& from, const std::string& name, const std::string& why,
-                                                time_point now) {
+std::optional<std::string> rejected_peers::refused(const std::string& from, const std::string& name, const std::string& why,
+                                                   time_point now) {
   std::lock_guard guard{mutex_};
   auto known = config_->find(name) != nullptr; // Nobody else's words get into the log.
   auto text = fmt::format("a connection from {}{} is refused: {}", from, known ? " that says it is node " + name : "", why);
@@ -14,12 +14,12 @@ std::optional<std::string> turned_away::refused(const std::string& from, const s
   return told_[known ? name : std::string{}].line(text, now);
 }
 
-void turned_away::let_in(const std::string& name) {
+void rejected_peers::let_in(const std::string& name) {
   std::lock_guard guard{mutex_};
   nodes_.erase(name);
 }
 
-std::string turned_away::why(const std::string& name, time_point now) const {
+std::string rejected_peers::why(const std::string& name, time_point now) const {
   std::lock_guard guard{mutex_};
   auto found = nodes_.find(name);
   return found == nodes_.end() || now - found->second.when > remembered_for ? std::string{} : found->second.text;

@@ -18,13 +18,13 @@ namespace synod {
 /// threads.
 ///
 /// Bound: one entry for each node of the cluster file, and one. A name is what a stranger claims: it is told, not believed.
-class turned_away {
+class rejected_peers {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
   static constexpr std::chrono::seconds remembered_for{10};
 
-  explicit turned_away(std::shared_ptr<const cluster> config) : config_{std::move(config)} {}
+  explicit rejected_peers(std::shared_ptr<const cluster> config) : config_{std::move(config)} {}
 
   /// `from` was refused, which calls itself `name`, or nothing. Gives the line for the log, if there is to be one now.
   std::optional<std::string> refused(const std::string& from, const std::string& name, const std::string& why, time_point now);
