@@ -91,7 +91,7 @@ add_library(synod STATIC
   node/storage/restore.cpp
   node/storage/verify.cpp
   node/transport/connector.cpp
-  node/transport/door.cpp
+  node/transport/peer_listener.cpp
   node/transport/loop_clock.cpp
   node/transport/loop_scheduler.cpp
   node/transport/socket_server.cpp

@@ -71,7 +71,7 @@ add_executable(unit-tests
   node/storage/data_directory_test.cpp
   node/storage/restore_test.cpp
   node/storage/disk_ring_test.cpp
-  node/transport/door_test.cpp
+  node/transport/peer_listener_test.cpp
   node/members/greeting_test.cpp
   node/members/known_nodes_test.cpp
   node/storage/local_disk_test.cpp

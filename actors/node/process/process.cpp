@@ -33,7 +33,7 @@ uint64_t most_open_files() {
 }
 
 /// Where the node is to listen for other nodes.
-endpoint door_of(const node_description& node) {
+endpoint peer_address_of(const node_description& node) {
   return {plain_host(node.address.host), node.address.port};
 }
 
@@ -44,7 +44,7 @@ std::string cannot_listen_for_nodes(const node_description& node, const std::str
 
 /// Why the node cannot listen at its ports now; empty: it can. Port 0 is whatever is free.
 std::string cannot_listen(const node_description& node) {
-  if (auto why = node.address.port == 0 ? "" : listening_problem(door_of(node)); !why.empty())
+  if (auto why = node.address.port == 0 ? "" : listening_problem(peer_address_of(node)); !why.empty())
     return cannot_listen_for_nodes(node, why);
   if (auto why = node.has("gateway") && node.resp->port != 0 ? listening_problem(*node.resp) : ""; !why.empty())
     return fmt::format("node {}: cannot listen at {} for clients: {}", node.name, to_string(*node.resp), why);
@@ -275,10 +275,10 @@ std::optional<int> process::publish() {
     auto let_in = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(each.actor)](peer_connection with) {
       remote_link::accept(system_, std::move(with), actor);
     };
-    each.door = std::make_unique<door>(door::options{credentials_->keys(), each.self->name, to_string(system_.node()),
-                                                     each.refused, each.environment->shared_log(), std::move(let_in),
-                                                     door::room(most_open_files() / nodes_.size())});
-    auto problem = each.door->open(door_of(*each.self));
+    each.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
+      credentials_->keys(), each.self->name, to_string(system_.node()), each.refused, each.environment->shared_log(),
+      std::move(let_in), peer_listener::room(most_open_files() / nodes_.size())});
+    auto problem = each.peer_listener->open(peer_address_of(*each.self));
     if (problem.empty())
       continue;
     std::cerr << "error: " << cannot_listen_for_nodes(*each.self, problem) << std::endl;
@@ -348,7 +348,7 @@ void process::end() {
       each.environment->log().info("ends");
   end_gateways();
   for (auto& each : nodes_)
-    each.door = nullptr;
+    each.peer_listener = nullptr;
   for (auto& each : nodes_)
     caf::anon_send_exit(each.actor, caf::exit_reason::user_shutdown);
   for (auto& each : nodes_)

@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/members/node.hpp"
 #include "synod/actors/node/process/credentials.hpp"
-#include "synod/actors/node/transport/door.hpp"
+#include "synod/actors/node/transport/peer_listener.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/registry.hpp"
 
@@ -54,7 +54,7 @@ private:
     caf::actor actor;
     uint64_t record = 0; // the last one of the acceptor's log, when it had started
     std::shared_ptr<rejected_peers> refused;
-    std::unique_ptr<synod::door> door{}; // null: other nodes are all in this process
+    std::unique_ptr<synod::peer_listener> peer_listener{}; // null: other nodes are all in this process
   };
 
   caf::error start_role(running& of, const std::string& name, const identity& who, const remote_actors& actors);

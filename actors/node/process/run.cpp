@@ -8,7 +8,7 @@
 #include "synod/actors/node/process/service_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/node/transport/door.hpp"
+#include "synod/actors/node/transport/peer_listener.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
 #include <CLI/CLI.hpp>
@@ -143,7 +143,7 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   // Logs, segments, snapshots, links; and who knocks. Clients get none of those.
   constexpr rlim_t least_clients = 2;
   auto own = 24 + 8 * nodes + 2 * config.nodes.size();
-  auto least = own + nodes * door::room(0) + gateways * least_clients;
+  auto least = own + nodes * peer_listener::room(0) + gateways * least_clients;
   if (limit.rlim_cur < least) {
     std::cerr << "error: " << told_as << "too many open files would be needed: this process may have " << limit.rlim_cur
               << " (ulimit -n), expected " << least << " at least" << std::endl;
@@ -152,7 +152,8 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   auto found = config.role_options.find("gateway");
   if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
     return;
-  auto reserved = std::max<rlim_t>(own + nodes * door::room(limit.rlim_cur / nodes), std::min<rlim_t>(256, limit.rlim_cur / 4));
+  auto reserved =
+    std::max<rlim_t>(own + nodes * peer_listener::room(limit.rlim_cur / nodes), std::min<rlim_t>(256, limit.rlim_cur / 4));
   auto for_clients = std::max(least_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / gateways);
   auto wanted = found->second.number("most-clients");
   if (for_clients >= static_cast<rlim_t>(wanted))

@@ -1,6 +1,6 @@
 #include "synod/actors/node/transport/connector.hpp"
 
-#include "synod/actors/node/transport/door.hpp"
+#include "synod/actors/node/transport/peer_listener.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
@@ -36,24 +36,24 @@ struct place {
 /// A process with a door, and an actor behind it that tells its own number.
 struct host : place {
   explicit host(uint64_t number) {
-    REQUIRE(at_door.open({"127.0.0.1", 0}).empty());
+    REQUIRE(at_listener.open({"127.0.0.1", 0}).empty());
     shown =
       system.spawn([number](caf::event_based_actor*) -> caf::behavior { return {[number](caf::get_atom) { return number; }}; });
   }
   ~host() {
-    at_door.close();
+    at_listener.close();
     caf::anon_send_exit(shown, caf::exit_reason::user_shutdown);
   }
 
   caf::actor shown;
   std::atomic<int> let_in{0};
   std::shared_ptr<const cluster> config = std::make_shared<const cluster>(named("test"));
-  door at_door{{keys_of("test"), "b", to_string(system.node()), std::make_shared<rejected_peers>(config),
-                std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
-                [this](peer_connection with) {
-                  ++let_in;
-                  remote_link::accept(system, std::move(with), caf::actor_cast<caf::strong_actor_ptr>(shown));
-                }}};
+  peer_listener at_listener{{keys_of("test"), "b", to_string(system.node()), std::make_shared<rejected_peers>(config),
+                             std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
+                             [this](peer_connection with) {
+                               ++let_in;
+                               remote_link::accept(system, std::move(with), caf::actor_cast<caf::strong_actor_ptr>(shown));
+                             }}};
 };
 
 struct fixture : place {
@@ -80,15 +80,15 @@ struct fixture : place {
 
 TEST_CASE_FIXTURE(fixture, "a connector connects once as long as the link lasts, and again when it has ended") {
   host other{7};
-  auto first = connect(other.at_door.port());
+  auto first = connect(other.at_listener.port());
   REQUIRE(first);
   CHECK(number_of(*first) == 7);
-  CHECK(connect(other.at_door.port()) == first);
+  CHECK(connect(other.at_listener.port()) == first);
   CHECK(other.let_in == 1);
   self->monitor(caf::actor_cast<caf::actor>(*first));
   remote_link::close_of(*first);
   self->receive([](const caf::down_msg&) {});
-  auto second = connect(other.at_door.port());
+  auto second = connect(other.at_listener.port());
   REQUIRE(second);
   CHECK(*second != *first);
   CHECK(number_of(*second) == 7);
@@ -97,10 +97,10 @@ TEST_CASE_FIXTURE(fixture, "a connector connects once as long as the link lasts,
 
 TEST_CASE_FIXTURE(fixture, "a connector that is given another address leaves the first one") {
   host one{1}, other{2};
-  auto first = connect(one.at_door.port());
+  auto first = connect(one.at_listener.port());
   REQUIRE(first);
   self->monitor(caf::actor_cast<caf::actor>(*first));
-  auto second = connect(other.at_door.port());
+  auto second = connect(other.at_listener.port());
   REQUIRE(second);
   CHECK(number_of(*second) == 2);
   auto down = false;
@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "where nobody is, or somebody of another cluster, the
   uint16_t port;
   {
     host gone{1};
-    port = gone.at_door.port();
+    port = gone.at_listener.port();
   }
   auto none = connect(port);
   REQUIRE(!none);

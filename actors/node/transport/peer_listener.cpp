@@ -1,4 +1,4 @@
-#include "synod/actors/node/transport/door.hpp"
+#include "synod/actors/node/transport/peer_listener.hpp"
 
 #include "synod/actors/node/transport/tcp.hpp"
 
@@ -20,17 +20,17 @@ namespace synod {
 
 namespace {
 
-constexpr int door_backlog = 511;
+constexpr int peer_backlog = 511;
 constexpr std::chrono::milliseconds no_descriptors_pause{100};
 
 } // namespace
 
-door::~door() {
+peer_listener::~peer_listener() {
   close();
 }
 
-std::string door::open(const endpoint& where) {
-  auto listening = listen_at(where, door_backlog);
+std::string peer_listener::open(const endpoint& where) {
+  auto listening = listen_at(where, peer_backlog);
   if (!listening.problem.empty())
     return listening.problem;
   listener_ = listening.socket;
@@ -42,7 +42,7 @@ std::string door::open(const endpoint& where) {
   return {};
 }
 
-void door::close() {
+void peer_listener::close() {
   if (thread_.joinable()) {
     static_cast<void>(::eventfd_write(wake_, 1)); // Its counter is 0: it takes 1.
     thread_.join();
@@ -55,7 +55,7 @@ void door::close() {
       ::close(number);
 }
 
-void door::run() {
+void peer_listener::run() {
   std::vector<pollfd> polled;
   for (;;) {
     polled.assign({{wake_, POLLIN, 0}, {accepts_ ? listener_ : -1, POLLIN, 0}});
@@ -76,14 +76,14 @@ void door::run() {
   }
 }
 
-int door::milliseconds_to_wait() const {
+int peer_listener::milliseconds_to_wait() const {
   auto limit = accepts_ ? std::chrono::milliseconds::max() : no_descriptors_pause;
   if (!waiting_.empty())
     limit = std::min(limit, std::chrono::ceil<std::chrono::milliseconds>(waiting_.front().until - clock::now()));
   return limit == std::chrono::milliseconds::max() ? -1 : static_cast<int>(std::max<int64_t>(0, limit.count()));
 }
 
-void door::accept_all() {
+void peer_listener::accept_all() {
   for (size_t i = 0; i < options_.most_waiting; ++i) { // Then the others have a turn.
     auto came = accept_at(listener_);
     if (came.out_of_descriptors)
@@ -98,7 +98,7 @@ void door::accept_all() {
   }
 }
 
-void door::do_without_descriptors() {
+void peer_listener::do_without_descriptors() {
   if (auto line = told_.line("a connection of another node cannot be taken: too many open files (ulimit -n)", clock::now()))
     options_.log->warn("{}", *line);
   if (waiting_.empty())
@@ -107,7 +107,7 @@ void door::do_without_descriptors() {
     make_room();
 }
 
-void door::make_room() {
+void peer_listener::make_room() {
   std::map<std::string, size_t> hosts;
   for (auto& each : waiting_)
     ++hosts[each.host];
@@ -117,7 +117,7 @@ void door::make_room() {
   waiting_.erase(oldest);
 }
 
-void door::drop_late() {
+void peer_listener::drop_late() {
   while (!waiting_.empty() && waiting_.front().until <= clock::now()) {
     end(waiting_.front(), "it did not complete the handshake in time");
     waiting_.pop_front();
@@ -125,7 +125,7 @@ void door::drop_late() {
 }
 
 /// False: it waits no longer.
-bool door::go_on(waiting& x) {
+bool peer_listener::go_on(waiting& x) {
   std::array<char, 4096> piece;
   auto size = ::recv(x.socket, piece.data(), piece.size(), 0);
   if (size < 0 && (errno == EAGAIN || errno == EINTR))
@@ -148,12 +148,12 @@ bool door::go_on(waiting& x) {
 }
 
 /// A few bytes, for which a new connection has room.
-bool door::send(waiting& x) {
+bool peer_listener::send(waiting& x) {
   auto bytes = x.handshake->take_output();
   return bytes.empty() || ::send(x.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
 }
 
-void door::end(waiting& x, const std::string& why) {
+void peer_listener::end(waiting& x, const std::string& why) {
   ::close(x.socket);
   if (auto line = options_.refused->refused(x.from, x.handshake->other_node(), why, clock::now()))
     options_.log->warn("{}", *line);

@@ -1,4 +1,4 @@
-#include "synod/actors/node/transport/door.hpp"
+#include "synod/actors/node/transport/peer_listener.hpp"
 
 #include "synod/actors/node/transport/tcp.hpp"
 
@@ -14,7 +14,7 @@
 #include <condition_variable>
 #include <mutex>
 
-namespace synod::door_test {
+namespace synod::peer_listener_test {
 
 namespace {
 
@@ -62,7 +62,7 @@ private:
 
 struct fixture {
   fixture() {
-    door::options options;
+    peer_listener::options options;
     options.keys = keys;
     options.name = "a";
     options.process = "door";
@@ -73,7 +73,7 @@ struct fixture {
       let_in.push_back(with.socket);
       changed.notify_all();
     };
-    subject = std::make_unique<door>(std::move(options));
+    subject = std::make_unique<peer_listener>(std::move(options));
     REQUIRE(subject->open({"127.0.0.1", 0}) == "");
   }
   ~fixture() {
@@ -102,7 +102,7 @@ struct fixture {
   std::mutex mutex;
   std::condition_variable changed;
   std::vector<int> let_in;
-  std::unique_ptr<door> subject;
+  std::unique_ptr<peer_listener> subject;
 };
 
 } // namespace
@@ -128,7 +128,7 @@ TEST_CASE_FIXTURE(fixture, "who does not know it is sent away, and others are le
 
 TEST_CASE_FIXTURE(fixture, "so many wait and no more: the oldest goes") {
   std::vector<std::unique_ptr<visitor>> waiting;
-  for (size_t i = 0; i < door::room(1 << 20); ++i)
+  for (size_t i = 0; i < peer_listener::room(1 << 20); ++i)
     waiting.push_back(std::make_unique<visitor>(subject->port()));
   visitor right{subject->port()};
   CHECK(right.is_taken(keys));
@@ -137,7 +137,7 @@ TEST_CASE_FIXTURE(fixture, "so many wait and no more: the oldest goes") {
 }
 
 TEST_CASE_FIXTURE(fixture, "who says nothing is sent away after a while") {
-  door impatient{{keys, "b", "door", refused, log, nullptr, door::room(0), std::chrono::milliseconds{20}}};
+  peer_listener impatient{{keys, "b", "door", refused, log, nullptr, peer_listener::room(0), std::chrono::milliseconds{20}}};
   REQUIRE(impatient.open({"127.0.0.1", 0}) == "");
   visitor silent{impatient.port()};
   CHECK(silent.is_sent_away());
@@ -151,8 +151,8 @@ TEST_CASE_FIXTURE(fixture, "a door that is closed ends what waits") {
 }
 
 TEST_CASE_FIXTURE(fixture, "a port that is taken is told") {
-  door second{{keys, "b", "door", refused, log, nullptr}};
+  peer_listener second{{keys, "b", "door", refused, log, nullptr}};
   CHECK(second.open({"127.0.0.1", subject->port()}) == "Address already in use");
 }
 
-} // namespace synod::door_test
+} // namespace synod::peer_listener_test

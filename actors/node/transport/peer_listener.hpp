@@ -26,7 +26,7 @@ namespace synod {
 ///
 /// Bounds: `most_waiting` incomplete handshakes, each for `wait_limit`. One more connection closes the oldest one from the host
 /// that has the most.
-class door {
+class peer_listener {
 public:
   /// Returns how many handshakes may be incomplete if the node may have this many open files.
   static size_t room(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 8, 64); }
@@ -42,10 +42,10 @@ public:
     std::chrono::milliseconds wait_limit{3000};
   };
 
-  explicit door(options opts) : options_{std::move(opts)} {}
-  ~door();
-  door(const door&) = delete;
-  door& operator=(const door&) = delete;
+  explicit peer_listener(options opts) : options_{std::move(opts)} {}
+  ~peer_listener();
+  peer_listener(const peer_listener&) = delete;
+  peer_listener& operator=(const peer_listener&) = delete;
 
   /// Starts to accept connections. Returns an error, or an empty string.
   std::string open(const endpoint& where);
