@@ -106,7 +106,7 @@ add_library(synod STATIC
   node/transport/link_socket.cpp
   node/transport/tls_stream.cpp
   node/transport/actor_directory.cpp
-  node/members/agreement.cpp
+  node/members/shared_settings.cpp
   node/members/change.cpp
   node/members/greeting.cpp
   node/members/join.cpp

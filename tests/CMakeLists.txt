@@ -63,7 +63,7 @@ add_executable(unit-tests
   messages/operations_test.cpp
   messages/recent_blocks_test.cpp
   node/transport/actor_directory_test.cpp
-  node/members/agreement_test.cpp
+  node/members/shared_settings_test.cpp
   node/members/change_test.cpp
   node/process/cluster_file_test.cpp
   node/transport/connector_test.cpp

@@ -4,7 +4,7 @@
 #include "node_connection.hpp"
 
 #include "synod/actors/acceptor/surviving_slots.hpp"
-#include "synod/actors/node/members/agreement.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
@@ -177,7 +177,7 @@ private:
                          data_directory::format_version);
     auto same = file;
     same.origin = origin_in(x.getAgreement().cStr());
-    auto differs = change_since(without_members(x.getAgreement().cStr()), without_members(agreement_of(same)));
+    auto differs = change_since(without_members(x.getAgreement().cStr()), without_members(shared_settings_of(same)));
     return differs ? fmt::format("{}: was begun with \"{}\", and the cluster file says \"{}\"", directory.string(),
                                  differs->first, differs->second)
                    : std::string{};

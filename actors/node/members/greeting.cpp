@@ -1,7 +1,7 @@
 #include "synod/actors/node/members/greeting.hpp"
 
-#include "synod/actors/node/members/agreement.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -12,7 +12,7 @@ greeting::greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t
     self_{self},
     token_{token},
     known_{std::move(known)},
-    agreement_{agreement_of(*config_)},
+    shared_settings_{shared_settings_of(*config_)},
     members_{config_->members()} {}
 
 message<schema::Hello> greeting::asking() const {
@@ -34,7 +34,7 @@ message<schema::Hello> greeting::make(const std::vector<std::string>* roles, con
   built->setCluster(config_->name);
   built->setNode(self().name);
   built->setToken(token_);
-  built->setAgreement(agreement_);
+  built->setAgreement(shared_settings_);
   built->setId(self_);
   built->setHost(self().address.host);
   built->setPort(self().address.port);
@@ -94,7 +94,7 @@ std::string greeting::refusal_of_members(schema::Hello::Reader x) const {
       && (told.empty() || !(configuration_number_of(x) > latest().number() ? follows(told, members_) : follows(members_, told))))
     return fmt::format("what was decided here, configuration {}, and there, configuration {}, is not of one cluster",
                        latest().number(), configuration_number_of(x));
-  std::string here = agreement_, there = x.getAgreement().cStr();
+  std::string here = shared_settings_, there = x.getAgreement().cStr();
   auto differs = same ? disagreement(here, there) : disagreement(without_members(here), without_members(there));
   if (differs)
     return fmt::format("the cluster files differ: here it is \"{}\", there \"{}\"", differs->first, differs->second);

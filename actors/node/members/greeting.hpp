@@ -53,7 +53,7 @@ private:
   node_id self_;
   uint64_t token_;
   std::shared_ptr<const known_nodes> known_;
-  std::string agreement_;
+  std::string shared_settings_;
   configurations members_;
 };
 

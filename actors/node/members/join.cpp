@@ -1,7 +1,7 @@
 #include "synod/actors/node/members/join.hpp"
 
-#include "synod/actors/node/members/agreement.hpp"
 #include "synod/actors/node/members/greeting.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
@@ -26,7 +26,7 @@ std::string refusal(const cluster& file, const node_description& self, schema::H
     return fmt::format("cluster '{}', expected '{}'", x.getCluster().cStr(), file.name);
   auto now = file;
   now.origin = origin_in(x.getAgreement().cStr()); // Which no file says.
-  if (auto differs = disagreement(without_members(agreement_of(now)), without_members(x.getAgreement().cStr())))
+  if (auto differs = disagreement(without_members(shared_settings_of(now)), without_members(x.getAgreement().cStr())))
     return fmt::format("the cluster files differ: here it is \"{}\", there \"{}\"", differs->first, differs->second);
   auto told = configurations_of(x.getConfigurations());
   if (told.empty())

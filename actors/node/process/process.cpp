@@ -1,6 +1,6 @@
 #include "synod/actors/node/process/process.hpp"
 
-#include "synod/actors/node/members/agreement.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
@@ -68,7 +68,7 @@ public:
 
   std::optional<data_directory::failure> open(const std::filesystem::path& path, const node_description& self,
                                               const membership& members) {
-    data_directory::owner whose{process_.config_->name, self.name, self.id, agreement_of(*process_.config_),
+    data_directory::owner whose{process_.config_->name, self.name, self.id, shared_settings_of(*process_.config_),
                                 members.is_beyond_the_file()};
     if (auto wrong = synod::data_directory{}.look(files_, path, whose))
       return wrong;

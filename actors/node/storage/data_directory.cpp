@@ -1,8 +1,8 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 
-#include "synod/actors/node/members/agreement.hpp"
 #include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/log.capnp.h"
@@ -133,7 +133,7 @@ std::optional<failure> data_directory::check_identity(disk& files, const std::ve
   if (known.getId() != owner_.id) // It has voted under that id, and would again under another.
     return wrong_directory("belongs to the node with id " + std::to_string(known.getId()) + ", and '" + owner_.node + "' has id "
                            + std::to_string(owner_.id) + " in the cluster file");
-  std::string begun = known.getAgreement().cStr(), now = owner_.agreement;
+  std::string begun = known.getAgreement().cStr(), now = owner_.shared_settings;
   if (owner_.decided) {
     begun = without_members(begun);
     now = without_members(now);
@@ -143,7 +143,7 @@ std::optional<failure> data_directory::check_identity(disk& files, const std::ve
       "was begun with \"" + differs->first + "\", and the cluster file says \"" + differs->second
       + "\". The file changes neither leases, nor members (synod-ctl does; a node that was away starts with those that "
         "it knew) nor what the state machine comes to");
-  is_written_ = known.getAgreement() == owner_.agreement.c_str() && known.getFormatVersion() == format_version;
+  is_written_ = known.getAgreement() == owner_.shared_settings.c_str() && known.getFormatVersion() == format_version;
   token_ = known.getToken();
   for (auto each : known.getHolds())
     holds_.emplace(each.cStr());
@@ -176,7 +176,7 @@ std::optional<failure> data_directory::write_identity(disk& files) const {
   identity->setNode(owner_.node);
   identity->setId(owner_.id);
   identity->setToken(token_);
-  identity->setAgreement(owner_.agreement);
+  identity->setAgreement(owner_.shared_settings);
   auto list = identity->initHolds(static_cast<unsigned>(holds_.size()));
   unsigned i = 0;
   for (auto& each : holds_)

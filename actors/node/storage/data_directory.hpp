@@ -39,8 +39,8 @@ public:
     std::string cluster;
     std::string node;
     node_id id;
-    std::string agreement; ///< of its cluster file, as it must stay (agreement.hpp)
-    bool decided = false;  ///< members were decided since the directory was begun
+    std::string shared_settings; ///< of its cluster file, as it must stay (agreement.hpp)
+    bool decided = false;        ///< members were decided since the directory was begun
   };
 
   static constexpr uint32_t format_version = 6;

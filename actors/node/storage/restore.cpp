@@ -1,8 +1,8 @@
 #include "synod/actors/node/storage/restore.hpp"
 
-#include "synod/actors/node/members/agreement.hpp"
 #include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -57,7 +57,8 @@ caf::error restore_data_directory(const registry& known, disk& files, const fs::
   if (auto failure = members.is_to_be_kept() ? members.remember(files, directory)() : caf::error{})
     return failure;
   data_directory made;
-  if (auto wrong = made.make(files, directory, {config.name, self.name, self.id, agreement_of(config)}, random(), self.roles))
+  if (auto wrong =
+        made.make(files, directory, {config.name, self.name, self.id, shared_settings_of(config)}, random(), self.roles))
     return caf::make_error(caf::sec::runtime_error, wrong->text);
   return caf::none;
 }

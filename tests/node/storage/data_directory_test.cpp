@@ -19,7 +19,7 @@ struct fixture {
   std::optional<data_directory::failure> open(const char* cluster = "test", const char* node = "a", node_id id = 1) {
     files = on.plug();
     subject = {};
-    return subject.open(*files, "/data", {cluster, node, id, agreement}, token);
+    return subject.open(*files, "/data", {cluster, node, id, shared_settings}, token);
   }
 
   /// Writes over one byte of a file.
@@ -34,7 +34,7 @@ struct fixture {
   std::unique_ptr<disk> files;
   data_directory subject;
   uint64_t token = 5;
-  std::string agreement = "one thing\nanother thing\n";
+  std::string shared_settings = "one thing\nanother thing\n";
 };
 
 using fault = data_directory::fault;
@@ -57,7 +57,7 @@ TEST_CASE_FIXTURE(fixture, "no number of a start that succeeded is used again, w
     on.behaviour().torn = random.below(2) == 0;
     if (random.below(2) == 0)
       on.unplug_after(random.below(8));
-    auto wrong = subject.open(*files, "/data", {"test", "a", 1, agreement}, token);
+    auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
     if (on.plugged()) {
       REQUIRE_MESSAGE(!wrong, wrong->text);
       CHECK(subject.incarnation() > last);
@@ -133,7 +133,7 @@ TEST_CASE_FIXTURE(fixture, "a start that came to nothing before its roles had st
 
 TEST_CASE_FIXTURE(fixture, "what must not change is what it was when the directory was begun") {
   REQUIRE(!open());
-  agreement = "another thing\none thing more\n";
+  shared_settings = "another thing\none thing more\n";
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
@@ -217,13 +217,13 @@ TEST_CASE_FIXTURE(fixture, "starts are not counted from 1 again where something 
 
 TEST_CASE_FIXTURE(fixture, "looking at a directory writes nothing there") {
   files = on.plug();
-  CHECK(!subject.look(*files, "/data", {"test", "a", 1, agreement}));
+  CHECK(!subject.look(*files, "/data", {"test", "a", 1, shared_settings}));
   CHECK(files->list("/data")->empty());
   REQUIRE(!open());
-  auto wrong = data_directory{}.look(*files, "/data", {"test", "b", 1, agreement});
+  auto wrong = data_directory{}.look(*files, "/data", {"test", "b", 1, shared_settings});
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(!data_directory{}.look(*files, "/data", {"test", "a", 1, agreement}));
+  CHECK(!data_directory{}.look(*files, "/data", {"test", "a", 1, shared_settings}));
   CHECK(files->list("/data")->size() == 2);
 }
 
@@ -231,7 +231,7 @@ TEST_CASE_FIXTURE(fixture, "a disk that fails is no wrong directory") {
   REQUIRE(!open());
   files = on.plug();
   on.behaviour().error_per_million = 1'000'000;
-  auto wrong = subject.open(*files, "/data", {"test", "a", 1, agreement}, token);
+  auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::unusable);
 }

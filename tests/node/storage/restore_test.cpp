@@ -3,7 +3,7 @@
 #include "harness.hpp"
 #include "platter.hpp"
 #include "replica/fresh_state.hpp"
-#include "synod/actors/node/members/agreement.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
@@ -65,7 +65,7 @@ struct fixture {
 
   data_directory::owner owner() const {
     auto& self = config.nodes.front();
-    return {config.name, self.name, self.id, agreement_of(config)};
+    return {config.name, self.name, self.id, shared_settings_of(config)};
   }
 
   bool has_identity() {
@@ -130,12 +130,12 @@ TEST_CASE_FIXTURE(fixture, "a node that was not restored, or from another backup
   CHECK(data_directory::origin_of(*files, "/none") == "");
   auto other = config;
   other.origin.clear();
-  REQUIRE(disagreement(agreement_of(config), agreement_of(other)));
-  CHECK(without_members(agreement_of(config)) != without_members(agreement_of(other)));
+  REQUIRE(disagreement(shared_settings_of(config), shared_settings_of(other)));
+  CHECK(without_members(shared_settings_of(config)) != without_members(shared_settings_of(other)));
   what.what.token = 100;
   other.origin = origin_of(what);
-  CHECK(disagreement(agreement_of(config), agreement_of(other)));
-  auto wrong = data_directory{}.look(*files, "/data", {"new", owner().node, owner().id, agreement_of(other)});
+  CHECK(disagreement(shared_settings_of(config), shared_settings_of(other)));
+  auto wrong = data_directory{}.look(*files, "/data", {"new", owner().node, owner().id, shared_settings_of(other)});
   REQUIRE(wrong);
   CHECK(wrong->kind == data_directory::fault::wrong_directory);
 }

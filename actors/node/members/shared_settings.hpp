@@ -14,16 +14,16 @@ namespace synod {
 /// long sessions live, leases where there are any, the state machine and its options; what the cluster was restored from. The
 /// same whatever the order in a file. (Addresses may differ: a node may be reached at one by its neighbour, and at another from
 /// afar.)
-std::string agreement_of(const cluster& config);
+std::string shared_settings_of(const cluster& config);
 
 /// All but the members. It must stay as it was when a data directory was begun, and so must the members, until others are
 /// decided: what was decided is performed again at each start, so with other options of the state machine, or another lifetime of
 /// sessions, it would not come to the state that clients were told of; a configuration rules from WINDOW slots on; an acceptor
 /// that starts again keeps to the leases that it may have granted. Other acceptors would be other majorities.
-std::string without_members(const std::string& agreement);
+std::string without_members(const std::string& shared_settings);
 
 /// What the cluster was restored from, as that says; empty: nothing.
-std::string origin_in(const std::string& agreement);
+std::string origin_in(const std::string& shared_settings);
 
 /// The first line of each that the other has not: here, there. None: they are the same.
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there);

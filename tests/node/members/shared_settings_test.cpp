@@ -1,5 +1,5 @@
 #include "config_directory.hpp"
-#include "synod/actors/node/members/agreement.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-namespace synod::agreement_test {
+namespace synod::shared_settings_test {
 
 namespace {
 
@@ -19,7 +19,7 @@ cluster three() {
   return *read;
 }
 
-std::string difference_by(void (*change)(cluster&), std::string (*of)(const cluster&) = agreement_of) {
+std::string difference_by(void (*change)(cluster&), std::string (*of)(const cluster&) = shared_settings_of) {
   auto other = three();
   change(other);
   auto differs = disagreement(of(three()), of(other));
@@ -49,9 +49,9 @@ TEST_CASE("leases are for good what they were when the cluster began; without an
     auto x = three();
     x.role_options["leader"].set("lease", int64_t{500});
     x.role_options["leader"].set(option, value);
-    return without_members(agreement_of(x));
+    return without_members(shared_settings_of(x));
   };
-  auto none = without_members(agreement_of(three()));
+  auto none = without_members(shared_settings_of(three()));
   CHECK(none.find("lease ") == std::string::npos);
   CHECK(with("lease-clock-drift", 10'000).find("lease 500 ms, clocks 10000 millionths wrong") != std::string::npos);
   CHECK(change_since(none, with("lease", 500)));
@@ -67,7 +67,7 @@ TEST_CASE("options that concern a node alone may differ") {
 }
 
 TEST_CASE("what is decided beside the file is compared apart from it") {
-  auto common = [](const cluster& x) { return without_members(agreement_of(x)); };
+  auto common = [](const cluster& x) { return without_members(shared_settings_of(x)); };
   CHECK(difference_by([](cluster& x) { x.nodes.pop_back(); }, common).empty());
   CHECK_FALSE(difference_by([](cluster& x) { x.role_options["replica"].set("window", int64_t{7}); }, common).empty());
   CHECK_FALSE(difference_by([](cluster& x) { x.machine_options.set("value-limit", int64_t{7}); }, common).empty());
@@ -100,4 +100,4 @@ TEST_CASE("an option that a later version of the state machine brings is no chan
   CHECK(change_since(before, before + "node 7 is 'z' with acceptor\n"));
 }
 
-} // namespace synod::agreement_test
+} // namespace synod::shared_settings_test

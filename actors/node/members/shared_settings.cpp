@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/agreement.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -70,18 +70,18 @@ std::string joined(const std::set<std::string>& lines) {
 
 } // namespace
 
-std::string agreement_of(const cluster& config) {
+std::string shared_settings_of(const cluster& config) {
   return joined(all_lines(config));
 }
 
-std::string without_members(const std::string& agreement) {
-  auto lines = lines_of(agreement);
+std::string without_members(const std::string& shared_settings) {
+  auto lines = lines_of(shared_settings);
   std::erase_if(lines, [](auto& x) { return x.starts_with(member_line_begin); });
   return joined(lines);
 }
 
-std::string origin_in(const std::string& agreement) {
-  for (auto& each : lines_of(agreement))
+std::string origin_in(const std::string& shared_settings) {
+  for (auto& each : lines_of(shared_settings))
     if (each.starts_with(origin_line_begin))
       return each.substr(origin_line_begin.size());
   return {};
