@@ -110,7 +110,7 @@ add_library(synod STATIC
   node/members/change.cpp
   node/members/greeting.cpp
   node/members/join.cpp
-  node/members/known_nodes.cpp
+  node/members/peer_identities.cpp
   node/members/membership.cpp
   node/members/node.cpp
   node/members/node_changes.cpp

@@ -152,7 +152,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
 void simulated_host::start_roles() {
   auto& files = environment_->files();
   directory_ = {};
-  known_ = std::make_shared<known_nodes>();
+  known_ = std::make_shared<peer_identities>();
   greeting_.reset();
   if (auto problem = find_members(); ends_by(problem))
     return;

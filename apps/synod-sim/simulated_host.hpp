@@ -8,8 +8,8 @@
 #include "tcp.hpp"
 
 #include "synod/actors/node/members/greeting.hpp"
-#include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 
 #include <spdlog/logger.h>
@@ -147,7 +147,7 @@ private:
   random_stream random_;
   std::shared_ptr<spdlog::logger> log_;
   data_directory directory_; // of the present process
-  std::shared_ptr<known_nodes> known_;
+  std::shared_ptr<peer_identities> known_;
   std::optional<greeting> greeting_;
   membership members_;
   std::shared_ptr<const cluster> config_; // as the process knows it

@@ -7,7 +7,8 @@
 
 namespace synod {
 
-greeting::greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t token, std::shared_ptr<const known_nodes> known)
+greeting::greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
+                   std::shared_ptr<const peer_identities> known)
   : config_{std::move(config)},
     self_{self},
     token_{token},
@@ -128,14 +129,14 @@ bool greeting::has_seen_later_start(schema::Hello::Reader x) const {
   return false;
 }
 
-known_nodes::tokens greeting::told_by(schema::Hello::Reader x) const {
+peer_identities::tokens greeting::told_by(schema::Hello::Reader x) const {
   auto told = tokens_of(x.getKnown());
   std::erase_if(told, [this](auto& each) {
     auto* node = config_->find(each.first);
     return !node || node->id == self_ || !is_remembered(*node);
   });
   if (auto* sender = sender_of(x); sender && is_remembered(*sender))
-    told.insert_or_assign(sender->name, known_nodes::directory{x.getToken(), start_of(x)});
+    told.insert_or_assign(sender->name, peer_identities::directory{x.getToken(), start_of(x)});
   return told;
 }
 

@@ -1,7 +1,7 @@
 // What two nodes show each other before they take each other.
 #pragma once
 
-#include "synod/actors/node/members/known_nodes.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"
@@ -21,7 +21,7 @@ namespace synod {
 class greeting {
 public:
   /// `config`: as the node knows the cluster now. `token`: of this node's data directory.
-  greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t token, std::shared_ptr<const known_nodes> known);
+  greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t token, std::shared_ptr<const peer_identities> known);
 
   /// To see the other's.
   message<schema::Hello> asking() const;
@@ -37,7 +37,7 @@ public:
   /// copy.
   bool has_seen_later_start(schema::Hello::Reader x) const;
   /// The data directories of other nodes that it shows, its sender's among them: one for each node of the cluster file at most.
-  known_nodes::tokens told_by(schema::Hello::Reader x) const;
+  peer_identities::tokens told_by(schema::Hello::Reader x) const;
 
 private:
   message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal) const;
@@ -52,7 +52,7 @@ private:
   std::shared_ptr<const cluster> config_;
   node_id self_;
   uint64_t token_;
-  std::shared_ptr<const known_nodes> known_;
+  std::shared_ptr<const peer_identities> known_;
   std::string shared_settings_;
   configurations members_;
 };

@@ -305,7 +305,7 @@ bool node::ends_as_older_copy(const schema::Hello::Reader& shown) {
 }
 
 /// Goes on when these data directories are known, durably.
-void node::meet(const known_nodes::tokens& shown, std::function<void()> then) {
+void node::meet(const peer_identities::tokens& shown, std::function<void()> then) {
   if (options_.known->has(shown))
     return then();
   options_.files->submit(disk::lane::background, options_.known->remember(*options_.files, shown),

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/node/members/greeting.hpp"
-#include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/node/transport/rejected_peers.hpp"
 #include "synod/actors/role/backoff.hpp"
@@ -58,7 +58,7 @@ public:
     uint64_t seed = 1;    ///< for jitter
     uint64_t token = 0;   ///< of this node's data directory
     std::shared_ptr<const cluster_keys> keys;
-    std::shared_ptr<known_nodes> known;
+    std::shared_ptr<peer_identities> known;
     disk* files = nullptr;                   ///< where `known` is kept; outlives the node
     std::shared_ptr<rejected_peers> refused; ///< at this node's door; null: it has none
     std::shared_ptr<spdlog::logger> log;
@@ -104,7 +104,7 @@ private:
   message<schema::Hello> taking() const;
   handles role_handles() const;
   void tell_of_stranger(const std::string& name, const std::string& why);
-  void meet(const known_nodes::tokens& shown, std::function<void()> then);
+  void meet(const peer_identities::tokens& shown, std::function<void()> then);
   disk::completion when_stored(std::function<void()> then, std::function<void()> when_full = {});
   void greet_all();
   void refuse(node_id other, const std::string& why);

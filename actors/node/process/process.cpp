@@ -144,7 +144,7 @@ public:
     ::_exit(status);
   }
 
-  const std::shared_ptr<known_nodes> known = std::make_shared<known_nodes>();
+  const std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
   std::optional<endpoint> clients_at;
 
 private:
@@ -308,7 +308,7 @@ std::optional<int> process::meet(running& one, const running& other) {
   if (!is_remembered(*other.self))
     return std::nullopt;
   auto& history = other.environment->known->own;
-  known_nodes::tokens told{{other.self->name, {other.environment->token(), history.starts.back().number}}};
+  peer_identities::tokens told{{other.self->name, {other.environment->token(), history.starts.back().number}}};
   auto differs = known.differs(told);
   if (differs || known.is_older_copy(other.self->name, history)) {
     std::cerr << "error: " << (differs ? another_directory(*differs) : older_copy(other.self->name)) << std::endl;

@@ -1,7 +1,7 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 
-#include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
@@ -49,7 +49,7 @@ bool is_foreign(const std::string& name) {
 
 /// The rest are folders.
 bool is_file(const std::string& name) {
-  return name == data_directory::incarnation_file || name == known_nodes::file_name || name == membership::file_name;
+  return name == data_directory::incarnation_file || name == peer_identities::file_name || name == membership::file_name;
 }
 
 caf::expected<bool> holds_something(disk& files, const fs::path& directory) {
@@ -223,7 +223,7 @@ std::optional<failure> data_directory::write_incarnation(disk& files) const {
 
 std::optional<failure> data_directory::seal(disk& files, const std::vector<std::string>& roles) {
   auto before = holds_.size(); // With those of a role that the node does not have any more: it may have it again.
-  holds_.insert({incarnation_file, known_nodes::file_name});
+  holds_.insert({incarnation_file, peer_identities::file_name});
   auto names = files.list(path_);
   if (!names)
     return failure_of(names.error());

@@ -1,7 +1,7 @@
 // A node's data directory: whose it is, which one it is, who uses it, how often it was started.
 #pragma once
 
-#include "synod/actors/node/members/known_nodes.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/messages/ballot.hpp"
 
@@ -16,7 +16,7 @@ namespace synod {
 
 /// A directory that belongs to one node of one cluster, and holds what that node promised and accepted.
 ///
-/// Files: `identity` (schema::Identity), `incarnation` (schema::Incarnation), `nodes` (known_nodes), `configurations`
+/// Files: `identity` (schema::Identity), `incarnation` (schema::Incarnation), `nodes` (peer_identities), `configurations`
 /// (membership), each a durable message that is written in place: a start needs no room; a folder for each role that stores, by
 /// the role's name. A file `lock` is one of an earlier version, and means nothing.
 ///

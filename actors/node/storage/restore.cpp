@@ -1,7 +1,7 @@
 #include "synod/actors/node/storage/restore.hpp"
 
-#include "synod/actors/node/members/known_nodes.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 
@@ -50,7 +50,7 @@ caf::error restore_data_directory(const registry& known, disk& files, const fs::
       if (auto failure =
             role->restore({files, directory, config, self.name, from.snapshot, from.slot_out, random, writing, from.decided}))
         return failure;
-  if (auto failure = known_nodes{}.open(files, directory))
+  if (auto failure = peer_identities{}.open(files, directory))
     return failure;
   membership members;
   members.begin(config);

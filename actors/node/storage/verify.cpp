@@ -1,6 +1,6 @@
 #include "synod/actors/node/storage/verify.hpp"
 
-#include "synod/actors/node/members/known_nodes.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
@@ -45,10 +45,10 @@ void verify_rest(disk& files, const fs::path& directory, const std::function<voi
     tell(found ? finding{incarnation, fmt::format("started {} times", (*found)->getNumber())}
                : finding{incarnation, text_of(found.error()), true});
   }
-  if (has(known_nodes::file_name)) {
-    auto found = read_message<schema::KnownNodes>(files, directory / known_nodes::file_name);
-    tell(found ? finding{known_nodes::file_name, fmt::format("{} other nodes are known", (*found)->getNodes().size())}
-               : finding{known_nodes::file_name, text_of(found.error()), true});
+  if (has(peer_identities::file_name)) {
+    auto found = read_message<schema::KnownNodes>(files, directory / peer_identities::file_name);
+    tell(found ? finding{peer_identities::file_name, fmt::format("{} other nodes are known", (*found)->getNodes().size())}
+               : finding{peer_identities::file_name, text_of(found.error()), true});
   }
 }
 

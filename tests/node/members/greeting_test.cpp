@@ -31,11 +31,11 @@ struct side {
     subject = std::make_unique<greeting>(config, config->find(name)->id, token, known);
   }
 
-  void met(const known_nodes::tokens& told) { REQUIRE(!known->remember_now(*files_, told)); }
+  void met(const peer_identities::tokens& told) { REQUIRE(!known->remember_now(*files_, told)); }
   /// Why it does not take the other one.
   std::string judge(const side& other) const { return subject->refusal_of(*other.subject->asking()); }
 
-  std::shared_ptr<known_nodes> known = std::make_shared<known_nodes>();
+  std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
   std::unique_ptr<greeting> subject;
 
 private:
@@ -55,7 +55,7 @@ TEST_CASE("nodes that have never met take each other, and tell their data direct
   CHECK(a.judge(b).empty());
   CHECK(b.judge(a).empty());
   b.met({{"c", 9}});
-  CHECK(a.subject->told_by(*b.subject->asking()) == known_nodes::tokens{{"b", 7}, {"c", 9}});
+  CHECK(a.subject->told_by(*b.subject->asking()) == peer_identities::tokens{{"b", 7}, {"c", 9}});
 }
 
 TEST_CASE("what brings roles says so") {
@@ -109,7 +109,7 @@ TEST_CASE("who is refused tells it on") {
 TEST_CASE("what a greeting tells of nodes that are not in the file is left out") {
   side a{"a", 5}, b{"b", 7};
   b.met({{"nobody", 9}, {"a", 5}, {"g", 3}});
-  CHECK(a.subject->told_by(*b.subject->asking()) == known_nodes::tokens{{"b", 7}});
+  CHECK(a.subject->told_by(*b.subject->asking()) == peer_identities::tokens{{"b", 7}});
 }
 
 TEST_CASE("who knows of later configurations is taken, and so is one that joins, or was removed; a stranger is not") {

@@ -57,7 +57,7 @@ struct fixture {
 
   /// What another node shows.
   struct other {
-    other(const fixture& of, const char* name, uint64_t token, const known_nodes::tokens& met = {}) : files{on.plug()} {
+    other(const fixture& of, const char* name, uint64_t token, const peer_identities::tokens& met = {}) : files{on.plug()} {
       REQUIRE(!tokens->open(*files, "/data"));
       REQUIRE(!tokens->remember_now(*files, met));
       greet = std::make_unique<greeting>(of.config, of.config->find(name)->id, token, tokens);
@@ -65,7 +65,7 @@ struct fixture {
 
     simulation::platter on{1, 0};
     std::unique_ptr<disk> files;
-    std::shared_ptr<known_nodes> tokens = std::make_shared<known_nodes>();
+    std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
     std::unique_ptr<greeting> greet;
   };
 
@@ -104,7 +104,7 @@ struct fixture {
   std::unique_ptr<disk> files;
   std::vector<std::function<void()>> works;
   std::shared_ptr<const cluster> config;
-  std::shared_ptr<known_nodes> tokens = std::make_shared<known_nodes>();
+  std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
   std::ostringstream logged;
   std::string ended;
   actor_world in;
@@ -178,7 +178,7 @@ TEST_CASE_FIXTURE(fixture, "what one node has shown those that are connected get
   in.run();
   do_works();
   auto [asked, none] = b->take<message<schema::Hello>, handles>();
-  CHECK(tokens_of(asked->getKnown()) == known_nodes::tokens{{"a", 5}, {"b", 7}});
+  CHECK(tokens_of(asked->getKnown()) == peer_identities::tokens{{"a", 5}, {"b", 7}});
   CHECK(none.empty());
   // It knows the same by now, or something else.
   say(b, other{*this, "b", 7, {{"a", 5}}}.greet->asking());

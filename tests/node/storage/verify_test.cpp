@@ -1,7 +1,7 @@
 #include "synod/actors/node/storage/verify.hpp"
 
 #include "acceptor/logs.hpp"
-#include "synod/actors/node/members/known_nodes.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
@@ -23,7 +23,7 @@ struct fixture {
     data_directory directory;
     REQUIRE(!directory.open(files, path, {"test", "a", 1, "agreed"}, 5));
     write_log();
-    known_nodes known;
+    peer_identities known;
     REQUIRE(!known.open(files, path));
     REQUIRE(!directory.seal(files, {"acceptor"}));
   }

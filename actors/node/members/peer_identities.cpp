@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/known_nodes.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 
 #include "synod/actors/role/internal/durable_message.hpp"
 
@@ -16,7 +16,7 @@ bool directory_history::contains(start seen) const {
   return seen.record <= (found + 1 == starts.end() ? record : found[1].record);
 }
 
-caf::error known_nodes::open(disk& files, const std::filesystem::path& directory) {
+caf::error peer_identities::open(disk& files, const std::filesystem::path& directory) {
   path_ = directory / file_name;
   auto names = files.list(directory);
   if (!names)
@@ -34,14 +34,14 @@ caf::error known_nodes::open(disk& files, const std::filesystem::path& directory
   return write_in_place(files, path_, content()); // An earlier process may have been killed before it had synced it.
 }
 
-std::optional<known_nodes::difference> known_nodes::differs(const tokens& told) const {
+std::optional<peer_identities::difference> peer_identities::differs(const tokens& told) const {
   for (auto& [node, x] : told)
     if (auto found = met_.find(node); found != met_.end() && found->second.token != x.token)
       return difference{node, found->second.token, x.token};
   return std::nullopt;
 }
 
-bool known_nodes::is_older_copy(const std::string& node, const directory_history& history) const {
+bool peer_identities::is_older_copy(const std::string& node, const directory_history& history) const {
   auto found = met_.find(node);
   if (found == met_.end() || found->second.latest.number == 0)
     return false;
@@ -49,14 +49,14 @@ bool known_nodes::is_older_copy(const std::string& node, const directory_history
   return !is_present && !history.contains(found->second.latest);
 }
 
-bool known_nodes::has(const tokens& told) const {
+bool peer_identities::has(const tokens& told) const {
   return std::all_of(told.begin(), told.end(), [&](auto& x) {
     auto found = met_.find(x.first);
     return found != met_.end() && found->second.durably && x.second.start <= found->second.latest.number;
   });
 }
 
-std::function<caf::error()> known_nodes::remember(disk& files, const tokens& told) {
+std::function<caf::error()> peer_identities::remember(disk& files, const tokens& told) {
   for (auto& [node, x] : told) {
     auto& known = met_.try_emplace(node, meeting{x.token, {}, false}).first->second;
     if (x.start > known.latest.number)
@@ -65,13 +65,13 @@ std::function<caf::error()> known_nodes::remember(disk& files, const tokens& tol
   return [&files, path = path_, content = content()] { return write_in_place(files, path, content); };
 }
 
-void known_nodes::remembered(const tokens& told) {
+void peer_identities::remembered(const tokens& told) {
   for (auto& [node, x] : told)
     if (auto& known = met_.at(node); x.start == known.latest.number)
       known.durably = true;
 }
 
-caf::error known_nodes::remember_now(disk& files, const tokens& told) {
+caf::error peer_identities::remember_now(disk& files, const tokens& told) {
   if (has(told))
     return caf::none;
   if (auto failure = remember(files, told)())
@@ -80,7 +80,7 @@ caf::error known_nodes::remember_now(disk& files, const tokens& told) {
   return caf::none;
 }
 
-void known_nodes::note_record(const std::string& node, directory_history::start latest) {
+void peer_identities::note_record(const std::string& node, directory_history::start latest) {
   auto found = met_.find(node);
   if (found == met_.end() || found->second.latest.number != latest.number || latest.record <= found->second.latest.record)
     return;
@@ -88,18 +88,18 @@ void known_nodes::note_record(const std::string& node, directory_history::start 
   has_new_records_ = true;
 }
 
-std::function<caf::error()> known_nodes::remember_records(disk& files) {
+std::function<caf::error()> peer_identities::remember_records(disk& files) {
   return std::exchange(has_new_records_, false) ? remember(files, {}) : nullptr;
 }
 
-known_nodes::tokens known_nodes::all() const {
+peer_identities::tokens peer_identities::all() const {
   tokens told;
   for (auto& [node, x] : met_)
     told.emplace(node, x.token);
   return told;
 }
 
-void known_nodes::write(schema::KnownNodes::Builder to) const {
+void peer_identities::write(schema::KnownNodes::Builder to) const {
   auto list = to.initNodes(static_cast<unsigned>(met_.size()));
   unsigned i = 0;
   for (auto& [node, x] : met_) {
@@ -110,16 +110,16 @@ void known_nodes::write(schema::KnownNodes::Builder to) const {
   }
 }
 
-block_ptr known_nodes::content() const {
+block_ptr peer_identities::content() const {
   builder<schema::KnownNodes> all;
   write(*all);
   return all.finish().content();
 }
 
-known_nodes::tokens tokens_of(schema::KnownNodes::Reader x) {
-  known_nodes::tokens all;
+peer_identities::tokens tokens_of(schema::KnownNodes::Reader x) {
+  peer_identities::tokens all;
   for (auto each : x.getNodes())
-    all.emplace(each.getNode().cStr(), known_nodes::directory{each.getToken(), each.getStart()});
+    all.emplace(each.getNode().cStr(), peer_identities::directory{each.getToken(), each.getStart()});
   return all;
 }
 
@@ -143,7 +143,7 @@ bool is_remembered(const node_description& x) {
   return x.has("acceptor") || x.has("leader");
 }
 
-std::string another_directory(const known_nodes::difference& x) {
+std::string another_directory(const peer_identities::difference& x) {
   return fmt::format(
     "the data directory of node '{}' is another one ({:016x}) than before ({:016x}). What that node had promised and "
     "accepted is lost with the old one, and writes that were acknowledged could be lost if it took part: bring "

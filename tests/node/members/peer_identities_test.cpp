@@ -1,15 +1,15 @@
 #include "harness.hpp"
 
 #include "platter.hpp"
-#include "synod/actors/node/members/known_nodes.hpp"
+#include "synod/actors/node/members/peer_identities.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::known_nodes_test {
+namespace synod::peer_identities_test {
 
 namespace {
 
-using tokens = known_nodes::tokens;
+using tokens = peer_identities::tokens;
 
 struct fixture {
   fixture() { start(); }
@@ -24,7 +24,7 @@ struct fixture {
 
   simulation::platter on{1, 0};
   std::unique_ptr<disk> files;
-  known_nodes subject;
+  peer_identities subject;
 };
 
 } // namespace
@@ -108,4 +108,4 @@ TEST_CASE_FIXTURE(fixture, "the latest start that was met is remembered, and how
   CHECK(subject.is_older_copy("b", {{{5, 0}}, 30}));
 }
 
-} // namespace synod::known_nodes_test
+} // namespace synod::peer_identities_test

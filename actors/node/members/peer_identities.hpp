@@ -46,7 +46,7 @@ struct directory_history {
 ///
 /// File `nodes` of the data directory: schema::KnownNodes, a durable message, written in place. One entry for each node of the
 /// cluster file.
-class known_nodes {
+class peer_identities {
 public:
   static constexpr const char* file_name = "nodes";
 
@@ -108,13 +108,13 @@ private:
 /// It has something to forget.
 bool is_remembered(const node_description& x);
 
-known_nodes::tokens tokens_of(schema::KnownNodes::Reader x);
+peer_identities::tokens tokens_of(schema::KnownNodes::Reader x);
 
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record);
 void write(const directory_history& x, capnp::List<schema::Start>::Builder to);
 
 /// What is told of a node with another data directory, and what to do.
-std::string another_directory(const known_nodes::difference& x);
+std::string another_directory(const peer_identities::difference& x);
 /// The error text for a node with an older copy of its data directory.
 std::string older_copy(const std::string& node);
 
