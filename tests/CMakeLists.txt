@@ -20,7 +20,7 @@ add_executable(unit-tests
   acceptor/learners_test.cpp
   acceptor/log_test.cpp
   acceptor/recovery_test.cpp
-  acceptor/room_test.cpp
+  acceptor/disk_space_test.cpp
   acceptor/segments_test.cpp
   acceptor/surviving_slots_test.cpp
   bench/command_source_test.cpp

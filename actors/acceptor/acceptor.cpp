@@ -34,7 +34,7 @@ acceptor::acceptor(caf::actor_config& config, memory before, options opts, envir
     collection_{opts.members},
     options_{std::move(opts)},
     environment_{std::move(environment)},
-    room_{options_.reserve_bytes},
+    disk_space_{options_.reserve_bytes},
     segment_again_{look_interval, longest_segment_pause} {}
 
 acceptor::behavior_type acceptor::make_behavior() {
@@ -97,7 +97,7 @@ void acceptor::on_p1a(const message<schema::P1a>& request, const caf::strong_act
 }
 
 bool acceptor::may_promise() const {
-  return log_->has_room(record_kind::promise, small_bytes, room_.full());
+  return log_->has_room(record_kind::promise, small_bytes, disk_space_.full());
 }
 
 void acceptor::promise(ballot to) {
@@ -137,7 +137,7 @@ void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t mark) {
   } else if (known && known->under == asked) {
     // Asked once more, since the answer is late or lost. It is not logged again: a slow disk gets no work by being slow.
     answers_.accept_again(current_sender(), asked, slot, mark, known->record);
-  } else if (!log_->has_room(record_kind::pvalue, pvalue.size_bytes(), room_.full())) {
+  } else if (!log_->has_room(record_kind::pvalue, pvalue.size_bytes(), disk_space_.full())) {
     answers_.decline(current_sender(), mark);
   } else {
     log_->carry({asked, accepted_.first_kept()});
@@ -250,7 +250,7 @@ void acceptor::on_durable(const message<schema::Durable>& told) {
   reconfigure(told->getConfigurations());
   collection_.told(told->getNode(), told->getBelow(), told->getKeepFrom(), clock().now());
   auto first_kept = first_to_keep();
-  if (first_kept <= accepted_.first_kept() || !log_->has_room(record_kind::collected, small_bytes, room_.full()))
+  if (first_kept <= accepted_.first_kept() || !log_->has_room(record_kind::collected, small_bytes, disk_space_.full()))
     return; // It is told again.
   accepted_.collect(first_kept);
   log_->carry({ballot_, first_kept});
@@ -372,7 +372,7 @@ void acceptor::on_tick() {
     log_->try_segment_again();
     hand_over();
   }
-  if (room_.full())
+  if (disk_space_.full())
     tell_leader();
 }
 
@@ -389,20 +389,20 @@ void acceptor::look_at_room() {
   };
   submit({disk::lane::background, std::move(measure)}, [this, free_bytes] {
     measures_room_ = false;
-    room_.seen(*free_bytes);
+    disk_space_.seen(*free_bytes);
   });
 }
 
 /// Told once when it begins to be full, and once when that ends.
 void acceptor::note_room() {
-  room_.lacks_segment(log_->lacks_segment());
+  disk_space_.lacks_segment(log_->lacks_segment());
   if (!log_->lacks_segment())
     segment_again_.reset();
-  auto full = room_.take_change();
+  auto full = disk_space_.take_change();
   if (!full)
     return;
   log_->be_sparing(*full);
-  auto left_bytes = room_.free_bytes().value_or(0);
+  auto left_bytes = disk_space_.free_bytes().value_or(0);
   if (*full)
     environment_->log().warn(
       "acceptor: the disk is full: {} bytes are free, and {} should be; nothing new is begun until there is room", left_bytes,
@@ -437,7 +437,7 @@ void acceptor::send_p2b(const durable_answers::vote& x) {
     slots.set(i, x.slots[i]);
     history_.durable(x.slots[i], x.under, now_ms);
   }
-  answer->setFull(room_.full());
+  answer->setFull(disk_space_.full());
   answer->setWallClock(now_ms);
   send(caf::actor_cast<leader_actor>(x.leader), answer.finish());
 }
@@ -452,7 +452,7 @@ void acceptor::send_p1b(durable_answers::answer& x) {
   answer->setWallClock(environment_->wall_clock_ms());
   answer->setDecidedBelow(x.decided_below);
   answer->setFirstKept(accepted_.first_kept());
-  answer->setFull(room_.full());
+  answer->setFull(disk_space_.full());
   auto list = answer->initPvalues(static_cast<unsigned>(x.content.items.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     list.set(i, x.content.items[i].pvalue.as_data());
@@ -536,8 +536,8 @@ message<schema::RoleStatus> acceptor::status() const {
                                   {"highest slot", static_cast<int64_t>(accepted_.highest_durable())},
                                   {"first kept slot", static_cast<int64_t>(accepted_.first_kept())},
                                   {"log bytes", static_cast<int64_t>(log_->kept_bytes())},
-                                  {"disk free bytes", static_cast<int64_t>(room_.free_bytes().value_or(0))},
-                                  {"full", std::string{room_.full() ? "yes" : "no"}},
+                                  {"disk free bytes", static_cast<int64_t>(disk_space_.free_bytes().value_or(0))},
+                                  {"full", std::string{disk_space_.full() ? "yes" : "no"}},
                                   {"lease", waits_for_lease({}) ? to_string(lease_.holder()) : std::string{"-"}},
                                   {"decided below", static_cast<int64_t>(accepted_.decided_below())},
                                   {"accepts", static_cast<int64_t>(accepts_)},

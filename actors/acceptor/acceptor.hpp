@@ -4,11 +4,11 @@
 #include "synod/actors/acceptor/accepted.hpp"
 #include "synod/actors/acceptor/accepted_history.hpp"
 #include "synod/actors/acceptor/collection.hpp"
+#include "synod/actors/acceptor/disk_space.hpp"
 #include "synod/actors/acceptor/durable_answers.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
 #include "synod/actors/acceptor/learners.hpp"
 #include "synod/actors/acceptor/log/log.hpp"
-#include "synod/actors/acceptor/room.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/messages/roles.hpp"
@@ -66,7 +66,7 @@ public:
   uint64_t most_owed_bytes() const { return learners_.most_owed_bytes(); }
   bool was_cut() const { return !log_->cut().empty(); }
   const options& limits() const { return options_; }
-  bool full() const { return room_.full(); }
+  bool full() const { return disk_space_.full(); }
 
 private:
   struct held_back {
@@ -126,7 +126,7 @@ private:
   record_number collected_in_ = 0; // the record that says which slots were collected last, until it is durable; 0: it is
   options options_;
   environment_ptr environment_;
-  room room_;
+  disk_space disk_space_;
   bool measures_room_ = false;   // the disk is being asked for its free space
   backoff segment_again_;        // when one could not be made
   caf::strong_actor_ptr leader_; // the last one that asked under a ballot that was not too low

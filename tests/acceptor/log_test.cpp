@@ -349,7 +349,7 @@ TEST_CASE_FIXTURE(fixture,
 TEST_CASE_FIXTURE(fixture, "while a segment is missing, pvalues leave half of the last one, and promises a quarter") {
   auto x = open();
   auto& log = *x.log;
-  auto room = [&](record_kind kind) { return log.has_room(kind, 100, false); };
+  auto disk_space = [&](record_kind kind) { return log.has_room(kind, 100, false); };
   on.fill(0);
   CHECK(is_want_of_room(log.next_segment()->run()));
   log.segment_failed();
@@ -357,13 +357,13 @@ TEST_CASE_FIXTURE(fixture, "while a segment is missing, pvalues leave half of th
     while (log.kept_bytes() < bytes)
       log.append(record_kind::pvalue, numbered(1));
   };
-  CHECK(room(record_kind::pvalue));
+  CHECK(disk_space(record_kind::pvalue));
   write_until(33 << 10);
-  CHECK_FALSE(room(record_kind::pvalue));
-  CHECK(room(record_kind::promise));
+  CHECK_FALSE(disk_space(record_kind::pvalue));
+  CHECK(disk_space(record_kind::promise));
   write_until(49 << 10);
-  CHECK_FALSE(room(record_kind::promise));
-  CHECK(room(record_kind::collected));
+  CHECK_FALSE(disk_space(record_kind::promise));
+  CHECK(disk_space(record_kind::collected));
   CHECK_FALSE(log.has_room(record_kind::collected, 16 << 10, false));
 }
 

@@ -1,11 +1,11 @@
-#include "synod/actors/acceptor/room.hpp"
+#include "synod/actors/acceptor/disk_space.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::room_test {
+namespace synod::disk_space_test {
 
 TEST_CASE("a disk is full with less room than the reserve, and has room again with an eighth more") {
-  room subject{800};
+  disk_space subject{800};
   CHECK_FALSE(subject.full());
   CHECK_FALSE(subject.free_bytes());
   subject.seen(800);
@@ -20,7 +20,7 @@ TEST_CASE("a disk is full with less room than the reserve, and has room again wi
 }
 
 TEST_CASE("without a reserve a disk is full only while a segment cannot be made") {
-  room subject{0};
+  disk_space subject{0};
   subject.seen(0);
   CHECK_FALSE(subject.full());
   subject.lacks_segment(true);
@@ -32,7 +32,7 @@ TEST_CASE("without a reserve a disk is full only while a segment cannot be made"
 }
 
 TEST_CASE("that a disk is full is told once, and once that it is not any more") {
-  room subject{100};
+  disk_space subject{100};
   subject.seen(1000);
   CHECK_FALSE(subject.take_change());
   subject.seen(10);
@@ -46,4 +46,4 @@ TEST_CASE("that a disk is full is told once, and once that it is not any more") 
   CHECK_FALSE(subject.take_change());
 }
 
-} // namespace synod::room_test
+} // namespace synod::disk_space_test

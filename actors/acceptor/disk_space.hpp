@@ -9,9 +9,9 @@ namespace synod {
 
 /// Whether the disk is full: it has less room than the reserve, or a segment of the log could not be made for want of it. It is
 /// not any more when there is an eighth more than the reserve, and the segment: so that it does not come and go with every file.
-class room {
+class disk_space {
 public:
-  explicit room(uint64_t reserve_bytes) : reserve_bytes_{reserve_bytes} {}
+  explicit disk_space(uint64_t reserve_bytes) : reserve_bytes_{reserve_bytes} {}
 
   /// What a look at the disk has found.
   void seen(uint64_t free_bytes) {
