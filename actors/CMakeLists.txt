@@ -20,7 +20,7 @@ add_library(synod STATIC
   acceptor/accepted.cpp
   acceptor/acceptor.cpp
   acceptor/acceptor_role.cpp
-  acceptor/durable_answers.cpp
+  acceptor/pending_replies.cpp
   acceptor/log/log.cpp
   acceptor/log/recovery.cpp
   acceptor/log/segments.cpp

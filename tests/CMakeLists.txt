@@ -15,7 +15,7 @@ add_executable(unit-tests
   acceptor/acceptor_lease_test.cpp
   acceptor/acceptor_test.cpp
   acceptor/collection_test.cpp
-  acceptor/durable_answers_test.cpp
+  acceptor/pending_replies_test.cpp
   acceptor/granted_lease_test.cpp
   acceptor/learners_test.cpp
   acceptor/log_test.cpp

@@ -68,7 +68,7 @@ void acceptor::on_p1a(const message<schema::P1a>& request, const caf::strong_act
   auto asked = ballot_of(request->getBallot());
   if (asked.round > most_round)
     return;
-  durable_answers::answer x;
+  pending_replies::answer x;
   x.to = from;
   x.asked = {false, request->getScout(), request->getFirstSlot(), request->getEndSlot(), true};
   if (answers_.waits(x.to, x.asked))
@@ -228,7 +228,7 @@ void acceptor::on_ask_highest(const message<schema::AskHighest>& request) {
 
 // A replica that is behind: tell what is accepted; it compares what a majority says.
 void acceptor::on_learn(const message<schema::Learn>& request) {
-  durable_answers::answer x;
+  pending_replies::answer x;
   x.to = current_sender();
   x.asked = {true, 0, request->getFirstSlot(), 0, request->getWithValues()};
   learners_.asks(caf::actor_cast<caf::actor_addr>(x.to), request->getMark());
@@ -289,9 +289,9 @@ void acceptor::release_segments() {
 // -- what is durable ----------------------------------------------------------
 
 /// Gives a piece as soon as this record is durable and its values are in memory.
-void acceptor::answer(durable_answers::answer x, record_number record) {
+void acceptor::answer(pending_replies::answer x, record_number record) {
   x.decided_below = accepted_.decided_below();
-  std::optional<durable_answers::read> begins;
+  std::optional<pending_replies::read> begins;
   if (!answers_.hold(std::move(x), record, begins))
     return; // It asks again.
   if (begins)
@@ -426,7 +426,7 @@ void acceptor::tell_what_is_due() {
     each.asked.learns ? send_learned(each) : send_p1b(each);
 }
 
-void acceptor::send_p2b(const durable_answers::vote& x) {
+void acceptor::send_p2b(const pending_replies::vote& x) {
   builder<schema::P2b> answer{128 + 8 * x.slots.size()};
   answer->setAcceptor(options_.node);
   write(x.under, answer->initBallot());
@@ -442,7 +442,7 @@ void acceptor::send_p2b(const durable_answers::vote& x) {
   send(caf::actor_cast<leader_actor>(x.leader), answer.finish());
 }
 
-void acceptor::send_p1b(durable_answers::answer& x) {
+void acceptor::send_p1b(pending_replies::answer& x) {
   builder<schema::P1b> answer{answer_bytes + x.content.bytes};
   answer->setAcceptor(options_.node);
   write(x.promised, answer->initBallot());
@@ -459,7 +459,7 @@ void acceptor::send_p1b(durable_answers::answer& x) {
   send(caf::actor_cast<leader_actor>(x.to), answer.finish());
 }
 
-void acceptor::send_learned(durable_answers::answer& x) {
+void acceptor::send_learned(pending_replies::answer& x) {
   builder<schema::Learned> answer{answer_bytes + x.content.bytes};
   answer->setAcceptor(options_.node);
   answer->setFirstSlot(x.asked.first);

@@ -5,10 +5,10 @@
 #include "synod/actors/acceptor/accepted_history.hpp"
 #include "synod/actors/acceptor/collection.hpp"
 #include "synod/actors/acceptor/disk_space.hpp"
-#include "synod/actors/acceptor/durable_answers.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
 #include "synod/actors/acceptor/learners.hpp"
 #include "synod/actors/acceptor/log/log.hpp"
+#include "synod/actors/acceptor/pending_replies.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/messages/roles.hpp"
@@ -84,10 +84,10 @@ private:
   void on_sync();
   void on_tick();
 
-  void answer(durable_answers::answer x, record_number record);
-  void send_p1b(durable_answers::answer& x);
-  void send_learned(durable_answers::answer& x);
-  void send_p2b(const durable_answers::vote& x);
+  void answer(pending_replies::answer x, record_number record);
+  void send_p1b(pending_replies::answer& x);
+  void send_learned(pending_replies::answer& x);
+  void send_p2b(const pending_replies::vote& x);
   bool may_promise() const;
   bool waits_for_lease(ballot asked) const;
   void hold_back(held_back x);
@@ -117,7 +117,7 @@ private:
   accepted_pvalues accepted_;
 
   std::unique_ptr<write_ahead_log> log_;
-  durable_answers answers_;
+  pending_replies answers_;
   granted_lease lease_;
   std::optional<held_back> held_back_; // until the lease is over
   bool looks_at_lease_ = false;        // a lease_atom is on its way

@@ -1,13 +1,13 @@
 #include "harness.hpp"
 
-#include "synod/actors/acceptor/durable_answers.hpp"
+#include "synod/actors/acceptor/pending_replies.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 
 #include <doctest/doctest.h>
 
 #include <stdexcept>
 
-namespace synod::durable_answers_test {
+namespace synod::pending_replies_test {
 
 using namespace synod::test;
 
@@ -16,28 +16,28 @@ namespace {
 constexpr ballot low{1, 0, 1}, high{2, 1, 1}, higher{3, 0, 1};
 
 struct fixture : actor_world {
-  durable_answers::answer p1b(const probe& to, uint64_t scout = 1) {
-    durable_answers::answer x;
+  pending_replies::answer p1b(const probe& to, uint64_t scout = 1) {
+    pending_replies::answer x;
     x.to = to.ptr();
     x.asked.scout = scout;
     return x;
   }
 
   /// One whose only value is not in memory.
-  durable_answers::answer with_value(const probe& to) {
+  pending_replies::answer with_value(const probe& to) {
     auto x = p1b(to);
     x.content.items.push_back({5, low, {1, 64, 128}, {}});
     return x;
   }
 
-  bool hold(durable_answers::answer x, record_number record) {
+  bool hold(pending_replies::answer x, record_number record) {
     begins.reset();
     return subject.hold(std::move(x), record, begins);
   }
 
   probe one{*this}, other{*this};
-  durable_answers subject{low};
-  std::optional<durable_answers::read> begins;
+  pending_replies subject{low};
+  std::optional<pending_replies::read> begins;
 };
 
 } // namespace
@@ -185,24 +185,24 @@ TEST_CASE_FIXTURE(fixture, "one read for each asker, and few in all; a question 
   auto first = begins->number;
   CHECK_FALSE(hold(p1b(one, 2), 0));
   std::deque<probe> many;
-  for (size_t i = 1; i < durable_answers::most_reads; ++i)
+  for (size_t i = 1; i < pending_replies::most_reads; ++i)
     CHECK(hold(with_value(many.emplace_back(*this)), 0));
   CHECK_FALSE(hold(with_value(other), 0));
   CHECK(hold(p1b(other), 0)); // Nothing is read for it.
   begins.reset();
   CHECK(subject.release(0).answers.size() == 1);
-  CHECK(subject.reads() == durable_answers::most_reads);
+  CHECK(subject.reads() == pending_replies::most_reads);
   subject.values_read(first + 100); // Not one of these.
-  CHECK(subject.reads() == durable_answers::most_reads);
+  CHECK(subject.reads() == pending_replies::most_reads);
 }
 
 TEST_CASE_FIXTURE(fixture, "so many pieces wait and no more") {
   std::deque<probe> many;
-  for (size_t i = 0; i < durable_answers::most_pieces; ++i)
+  for (size_t i = 0; i < pending_replies::most_pieces; ++i)
     CHECK(hold(p1b(many.emplace_back(*this)), 4));
   CHECK_FALSE(hold(p1b(one), 4));
   CHECK(hold(p1b(many.front(), 2), 4)); // In place of its first.
-  CHECK(subject.release(4).answers.size() == durable_answers::most_pieces);
+  CHECK(subject.release(4).answers.size() == pending_replies::most_pieces);
 }
 
-} // namespace synod::durable_answers_test
+} // namespace synod::pending_replies_test

@@ -21,7 +21,7 @@ namespace synod {
 ///
 /// Bounds: one piece for each asker, `most_pieces` in all, of which `most_reads` read values. A question beyond that is not
 /// answered; it is asked again. Votes: what leaders may have on the way.
-class durable_answers {
+class pending_replies {
 public:
   static constexpr size_t most_pieces = 64;
   static constexpr size_t most_reads = 4;
@@ -57,7 +57,7 @@ public:
     accepted_pvalues::piece content;
   };
 
-  explicit durable_answers(ballot promised) : durable_ballot_{promised}, ballot_{promised} {}
+  explicit pending_replies(ballot promised) : durable_ballot_{promised}, ballot_{promised} {}
 
   // -- promises
 

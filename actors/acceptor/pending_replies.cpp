@@ -1,4 +1,4 @@
-#include "synod/actors/acceptor/durable_answers.hpp"
+#include "synod/actors/acceptor/pending_replies.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
 
@@ -8,7 +8,7 @@ namespace synod {
 
 // -- promises -----------------------------------------------------------------
 
-void durable_answers::raise(ballot to, record_number record) {
+void pending_replies::raise(ballot to, record_number record) {
   check_invariant(to > ballot_, "A1", "the ballot is {}, and is to be {}", to_string(ballot_), to_string(to));
   ballot_ = to;
   raised_.push_back({record, to});
@@ -16,13 +16,13 @@ void durable_answers::raise(ballot to, record_number record) {
 
 // -- votes --------------------------------------------------------------------
 
-void durable_answers::accept(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record) {
+void pending_replies::accept(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record) {
   auto& x = vote_for(leader, under, record);
   x.slots.push_back(slot);
   x.mark = std::max(x.mark, mark);
 }
 
-void durable_answers::accept_again(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record) {
+void pending_replies::accept_again(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record) {
   if (record <= durable_)
     return accept(leader, under, slot, mark, 0);
   for (auto& each : votes_)
@@ -34,19 +34,19 @@ void durable_answers::accept_again(const asker& leader, ballot under, slot_numbe
   accept(leader, under, slot, mark, record);
 }
 
-void durable_answers::refuse(const asker& leader, ballot asked, uint64_t mark) {
+void pending_replies::refuse(const asker& leader, ballot asked, uint64_t mark) {
   auto known = asked < durable_ballot_;
   auto& x = vote_for(leader, known ? durable_ballot_ : ballot_, known ? 0 : ballot_waits_for());
   x.mark = std::max(x.mark, mark);
 }
 
-void durable_answers::decline(const asker& leader, uint64_t mark) {
+void pending_replies::decline(const asker& leader, uint64_t mark) {
   auto& x = vote_for(leader, durable_ballot_, 0);
   x.mark = std::max(x.mark, mark);
 }
 
 /// The vote to add to: one that goes at once, or one for a write that has not begun.
-durable_answers::vote& durable_answers::vote_for(const asker& leader, ballot under, record_number record) {
+pending_replies::vote& pending_replies::vote_for(const asker& leader, ballot under, record_number record) {
   for (auto i = record == 0 ? 0 : write_begins_at_; i < votes_.size(); ++i)
     if (auto& each = votes_[i]; each.what.leader == leader && each.what.under == under && (each.record == 0) == (record == 0)) {
       each.record = std::max(each.record, record);
@@ -58,11 +58,11 @@ durable_answers::vote& durable_answers::vote_for(const asker& leader, ballot und
 
 // -- pieces -------------------------------------------------------------------
 
-bool durable_answers::waits(const asker& from, const question& asked) const {
+bool pending_replies::waits(const asker& from, const question& asked) const {
   return std::any_of(pieces_.begin(), pieces_.end(), [&](auto& x) { return x.what.to == from && x.what.asked == asked; });
 }
 
-bool durable_answers::hold(answer x, record_number record, std::optional<read>& begins) {
+bool pending_replies::hold(answer x, record_number record, std::optional<read>& begins) {
   auto earlier = std::find_if(pieces_.begin(), pieces_.end(), [&](auto& each) { return each.what.to == x.to; });
   if (earlier == pieces_.end() ? pieces_.size() >= most_pieces : earlier->read > 0)
     return false;
@@ -83,7 +83,7 @@ bool durable_answers::hold(answer x, record_number record, std::optional<read>& 
   return true;
 }
 
-void durable_answers::values_read(uint64_t number) {
+void pending_replies::values_read(uint64_t number) {
   auto done = std::find_if(reads_.begin(), reads_.end(), [&](auto& x) { return x.number == number; });
   if (done == reads_.end())
     return;
@@ -96,7 +96,7 @@ void durable_answers::values_read(uint64_t number) {
     }
 }
 
-void durable_answers::fill(answer& x, const std::vector<block_ptr>& values) {
+void pending_replies::fill(answer& x, const std::vector<block_ptr>& values) {
   auto next = values.begin();
   for (auto& each : x.content.items)
     if (!each.pvalue) {
@@ -107,7 +107,7 @@ void durable_answers::fill(answer& x, const std::vector<block_ptr>& values) {
 
 // -- what may go --------------------------------------------------------------
 
-durable_answers::due durable_answers::release(record_number durable) {
+pending_replies::due pending_replies::release(record_number durable) {
   durable_ = durable;
   for (; !raised_.empty() && raised_.front().record <= durable; raised_.pop_front())
     durable_ballot_ = raised_.front().to;
@@ -135,7 +135,7 @@ durable_answers::due durable_answers::release(record_number durable) {
   return found;
 }
 
-void durable_answers::clear() {
+void pending_replies::clear() {
   votes_.clear();
   pieces_.clear();
   votes_due_ = write_begins_at_ = 0;
