@@ -14,7 +14,7 @@ add_executable(unit-tests
   acceptor/acceptor_explain_test.cpp
   acceptor/acceptor_lease_test.cpp
   acceptor/acceptor_test.cpp
-  acceptor/collection_test.cpp
+  acceptor/log_truncation_test.cpp
   acceptor/pending_replies_test.cpp
   acceptor/granted_lease_test.cpp
   acceptor/learners_test.cpp

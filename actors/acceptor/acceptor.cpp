@@ -31,7 +31,7 @@ acceptor::acceptor(caf::actor_config& config, memory before, options opts, envir
     answers_{ballot_},
     lease_{opts.lease, ballot_, opts.lease.count() > 0 ? environment->boot_clock() : granted_lease::time{0}},
     learners_{opts.peer_limit_bytes},
-    collection_{opts.members},
+    truncation_{opts.members},
     options_{std::move(opts)},
     environment_{std::move(environment)},
     disk_space_{options_.reserve_bytes},
@@ -248,7 +248,7 @@ void acceptor::on_learn(const message<schema::Learn>& request) {
 // A replica holds durably what slots led to: with f+1 of them the slots are not needed any more (section 4.2).
 void acceptor::on_durable(const message<schema::Durable>& told) {
   reconfigure(told->getConfigurations());
-  collection_.told(told->getNode(), told->getBelow(), told->getKeepFrom(), clock().now());
+  truncation_.told(told->getNode(), told->getBelow(), told->getKeepFrom(), clock().now());
   auto first_kept = first_to_keep();
   if (first_kept <= accepted_.first_kept() || !log_->has_room(record_kind::collected, small_bytes, disk_space_.full()))
     return; // It is told again.
@@ -263,16 +263,16 @@ void acceptor::on_durable(const message<schema::Durable>& told) {
 /// Whoever tells that a later configuration's replicas have not got, knows of that configuration.
 void acceptor::reconfigure(schema::Configurations::Reader told) {
   auto list = told.getList();
-  if (list.size() == 0 || list[list.size() - 1].getConfiguration().getNumber() <= collection_.members().number())
+  if (list.size() == 0 || list[list.size() - 1].getConfiguration().getNumber() <= truncation_.members().number())
     return;
   if (auto known = configurations_of(told); !known.empty())
-    collection_.reconfigure(known.latest());
+    truncation_.reconfigure(known.latest());
 }
 
 /// With what replicas are about to need, if that takes no more than it may beside what is kept in any case.
 slot_number acceptor::first_to_keep() const {
   auto now = clock().now();
-  auto spared = collection_.first_kept(true, now), needed = collection_.first_kept(false, now);
+  auto spared = truncation_.first_kept(true, now), needed = truncation_.first_kept(false, now);
   auto segment_of = [this](slot_number slot) { return accepted_.first_segment(slot).value_or(log_->last_segment()); };
   auto bytes = (segment_of(needed) - segment_of(spared)) * log_->segment_bytes();
   return bytes <= options_.spare_limit_bytes ? spared : needed;

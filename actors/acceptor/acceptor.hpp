@@ -3,11 +3,11 @@
 
 #include "synod/actors/acceptor/accepted.hpp"
 #include "synod/actors/acceptor/accepted_history.hpp"
-#include "synod/actors/acceptor/collection.hpp"
 #include "synod/actors/acceptor/disk_space.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
 #include "synod/actors/acceptor/learners.hpp"
 #include "synod/actors/acceptor/log/log.hpp"
+#include "synod/actors/acceptor/log_truncation.hpp"
 #include "synod/actors/acceptor/pending_replies.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
@@ -122,7 +122,7 @@ private:
   std::optional<held_back> held_back_; // until the lease is over
   bool looks_at_lease_ = false;        // a lease_atom is on its way
   learners learners_;
-  collection collection_;
+  log_truncation truncation_;
   record_number collected_in_ = 0; // the record that says which slots were collected last, until it is durable; 0: it is
   options options_;
   environment_ptr environment_;

@@ -17,14 +17,14 @@ namespace synod {
 /// 4.2): every slot below is held by f+1 of them, so one is left that knows.
 ///
 /// A replica that fetches a snapshot needs what comes behind it: it says so, and those slots are kept a while longer.
-class collection {
+class log_truncation {
 public:
   using time_point = caf::actor_clock::time_point;
 
   /// What a replica is about to need is kept for so long since it said so.
   static constexpr std::chrono::seconds keeping_time{10};
 
-  explicit collection(configuration members) : members_{std::move(members)} {}
+  explicit log_truncation(configuration members) : members_{std::move(members)} {}
 
   /// A replica tells: what it holds, and what it is about to need (0: nothing in particular). A later word of it counts, also a
   /// lower one: it may have lost a file. Others than members are not heard.

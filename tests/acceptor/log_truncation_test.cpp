@@ -1,8 +1,8 @@
-#include "synod/actors/acceptor/collection.hpp"
+#include "synod/actors/acceptor/log_truncation.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::collection_test {
+namespace synod::log_truncation_test {
 
 namespace {
 
@@ -12,8 +12,8 @@ struct fixture {
   void told(node_id replica, slot_number below, slot_number keep_from = 0) { subject.told(replica, below, keep_from, now); }
   slot_number first_kept(bool spares = true) const { return subject.first_kept(spares, now); }
 
-  collection subject;
-  collection::time_point now{std::chrono::hours{1}};
+  log_truncation subject;
+  log_truncation::time_point now{std::chrono::hours{1}};
 };
 
 struct two_replicas : fixture {
@@ -57,7 +57,7 @@ TEST_CASE_FIXTURE(fixture, "what a replica is about to need is kept, as long as 
   told(2, 1, 30);
   CHECK(first_kept() == 30);
   CHECK(first_kept(false) == 50);
-  now += collection::keeping_time - std::chrono::milliseconds{1};
+  now += log_truncation::keeping_time - std::chrono::milliseconds{1};
   CHECK(first_kept() == 30);
   now += std::chrono::milliseconds{1};
   CHECK(first_kept() == 50);
@@ -67,4 +67,4 @@ TEST_CASE_FIXTURE(fixture, "what a replica is about to need is kept, as long as 
   CHECK(first_kept() == 50);
 }
 
-} // namespace synod::collection_test
+} // namespace synod::log_truncation_test
