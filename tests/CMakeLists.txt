@@ -53,7 +53,7 @@ add_executable(unit-tests
   leader/lease_test.cpp
   leader/pvalues_test.cpp
   leader/prompt_acceptors_test.cpp
-  leader/readiness_test.cpp
+  leader/leader_transfer_test.cpp
   leader/recovery_test.cpp
   leader/scout_test.cpp
   leader/undecided_test.cpp

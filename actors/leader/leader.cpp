@@ -28,7 +28,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options x
     audience_{nobody(options_)},
     leaders_{options_.peer_limit_bytes},
     leadership_{options_.node, options_.leading, environment_->random()},
-    readiness_{options_.window, options_.leading.ping_interval},
+    transfer_{options_.window, options_.leading.ping_interval},
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
   // The next one is decided when the latest one rules.
   configured_below_ = options_.members.latest_from() + options_.window;
@@ -98,7 +98,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t mark) 
     return; // The replica knows of another one: it tells, and proposes again.
   if (slot >= now->decided.below() + options_.window || now->proposals.size() + recovery::most_slots >= options_.most_proposals())
     return;
-  readiness_.proposes(clock().now());
+  transfer_.proposes(clock().now());
   start_commander(*now, slot, proposal);
 }
 
@@ -135,7 +135,7 @@ void leader::on_adopted(adopted& result) {
                     told != result.pvalues.end() ? told->second : no_op(ballot_, slot, now.first_slot, configuration_of(slot)));
   }
   environment_->log().info("leader is active under ballot {} from slot {}", to_string(ballot_), now.first_slot);
-  readiness_.proposes(clock().now());
+  transfer_.proposes(clock().now());
   lead(now);
   ask_for_lease(now);
   look_at_room(now);
@@ -326,7 +326,7 @@ bool leader::may_propose(const active& now, slot_number slot) const {
 void leader::on_performed(const message<schema::Performed>& told) {
   auto below = told->getBelow();
   if (told->getNode() == options_.node)
-    readiness_.told(below);
+    transfer_.told(below);
   auto list = told->getConfigurations().getList();
   if (list.size() == 0)
     return;
@@ -371,7 +371,7 @@ void leader::reconfigure(const configurations& members) {
 void leader::hand_over(slot_number decided_below, time_point now) {
   auto reached = leaders_.nodes();
   if (may_lead()) {
-    if (auto better = readiness_.better(decided_below, reached, now))
+    if (auto better = transfer_.better(decided_below, reached, now))
       send_ping(leaders_.handle_of(*better), true);
     return;
   }

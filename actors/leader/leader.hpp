@@ -4,11 +4,11 @@
 #include "synod/actors/leader/cluster_clock.hpp"
 #include "synod/actors/leader/commander.hpp"
 #include "synod/actors/leader/full_acceptors.hpp"
+#include "synod/actors/leader/leader_transfer.hpp"
 #include "synod/actors/leader/leadership.hpp"
 #include "synod/actors/leader/lease.hpp"
 #include "synod/actors/leader/prompt_acceptors.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
-#include "synod/actors/leader/readiness.hpp"
 #include "synod/actors/leader/recovery.hpp"
 #include "synod/actors/leader/scout.hpp"
 #include "synod/actors/leader/undecided.hpp"
@@ -26,9 +26,9 @@ namespace synod {
 /// one that is to lead, and does not stand (section 2.1: leaders serve a configuration).
 ///
 /// Beside the paper: a passive leader becomes a candidate only when the one it watches is silent (`leadership`); it hands on what
-/// replicas send it. One whose replica cannot propose hands over (`readiness`). A candidate proposes no slot below the first that
-/// the acceptors do not know to be decided, and fills holes with no-ops when adopted. One timer serves all scouts and commanders.
-/// What a replica cannot learn is decided again
+/// replicas send it. One whose replica cannot propose hands over (`leader_transfer`). A candidate proposes no slot below the
+/// first that the acceptors do not know to be decided, and fills holes with no-ops when adopted. One timer serves all scouts and
+/// commanders. What a replica cannot learn is decided again
 /// (`recovery`). While too many acceptors have no room it begins nothing new, and tells replicas (`full_acceptors`). While it
 /// holds a `lease` it tells the replica beside it up to where reads have to wait, before it proposes anything behind, and
 /// acceptors need not be asked.
@@ -191,7 +191,7 @@ private:
   slot_number configured_below_ = 1; // the configurations that rule slots below are known
   peers<leader_actor> leaders_;      // the others
   leadership leadership_;
-  readiness readiness_;
+  leader_transfer transfer_;
   cluster_clock clock_; // wall clocks
   full_acceptors full_;
   time_point last_tick_{};

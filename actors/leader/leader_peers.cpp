@@ -78,7 +78,7 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   pong->setHears(!now && hears);
   pong->setWallClock(environment_->wall_clock_ms());
   pong->setDecidedBelow(now ? now->decided.below() : decided_below_);
-  pong->setPerformedBelow(readiness_.own());
+  pong->setPerformedBelow(transfer_.own());
   if (now)
     write(cluster_time(), pong->initClusterTime());
   send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
@@ -88,7 +88,7 @@ void leader::on_pong(const message<schema::Pong>& pong) {
   note_clock(pong->getNode(), pong->getWallClock());
   note_time(pong->getClusterTime());
   if (leaders_.find(pong->getNode()))
-    readiness_.told_by(pong->getNode(), pong->getPerformedBelow(), clock().now());
+    transfer_.told_by(pong->getNode(), pong->getPerformedBelow(), clock().now());
   if (leads())
     return;
   auto decided_below = pong->getDecidedBelow();
@@ -270,7 +270,7 @@ void leader::on_peer(const peer& x) {
     if (x.node == options_.node)
       return;
     leaders_.renew(x);
-    readiness_.lost(x.node);
+    transfer_.lost(x.node);
     if (x.handle) {
       leadership_.on_found(x.node, clock().now());
       if (!leads())

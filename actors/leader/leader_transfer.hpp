@@ -14,14 +14,14 @@ namespace synod {
 /// Who leads can propose: a replica proposes no slot that is WINDOW or more ahead of its slot_out (R5), so beside one that is as
 /// far behind the decided slots nothing is proposed until it has caught up. Its leader then hands over to one that is level.
 /// Slots are counted as "performed below".
-class readiness {
+class leader_transfer {
 public:
   using time_point = caf::actor_clock::time_point;
 
   /// For so long a replica may be behind, and propose nothing: it may be about to catch up.
   static constexpr std::chrono::milliseconds patience{500};
 
-  readiness(uint64_t window, std::chrono::milliseconds ping_interval) : window_{window}, fresh_{5 * ping_interval} {}
+  leader_transfer(uint64_t window, std::chrono::milliseconds ping_interval) : window_{window}, fresh_{5 * ping_interval} {}
 
   /// The replica beside this leader tells.
   void told(slot_number below) { own_ = below; }
