@@ -4,7 +4,7 @@
 
 namespace synod {
 
-commander::commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, audience_ptr reached,
+commander::commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr reached,
                      message<schema::Pvalue> pvalue)
   : commander_actor::base{config}, leader_{std::move(leader)}, reached_{std::move(reached)}, pvalue_{std::move(pvalue)} {
   install_child_error_handlers(*this, std::move(environment));
@@ -15,7 +15,7 @@ commander::behavior_type commander::make_behavior() {
   return {
     [this](const vote& x) { on_p2b(x); },
     [this](const credit& x) { on_credit(x); },
-    [this](const audience_ptr& reached) { reached_ = reached; },
+    [this](const peer_view_ptr& reached) { reached_ = reached; },
     [this](tick_atom) { send_p2a_but({}); },
   };
 }

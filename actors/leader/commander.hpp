@@ -1,7 +1,7 @@
 // The commander: gets one pvalue decided.
 #pragma once
 
-#include "synod/actors/leader/audience.hpp"
+#include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/environment.hpp"
 
 namespace synod {
@@ -16,7 +16,7 @@ namespace synod {
 /// replica whose flow control does not admit the decision learns it later, from acceptors.
 class commander : public commander_actor::base {
 public:
-  commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, audience_ptr reached,
+  commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr reached,
             message<schema::Pvalue> pvalue);
 
   behavior_type make_behavior() override;
@@ -32,7 +32,7 @@ private:
   const configuration& members() const { return reached_->members.ruling(pvalue_->getSlot()); }
 
   leader_actor leader_;
-  audience_ptr reached_;
+  peer_view_ptr reached_;
   message<schema::Pvalue> pvalue_;
   node_set answered_; // the paper's waitfor, turned around
 };

@@ -13,9 +13,9 @@ namespace synod {
 
 namespace {
 
-audience_ptr nobody(const leader::options& x) {
-  return std::make_shared<audience>(
-    audience{peers<acceptor_actor>{x.peer_limit_bytes}, peers<replica_actor>{x.peer_limit_bytes}, x.members});
+peer_view_ptr nobody(const leader::options& x) {
+  return std::make_shared<peer_view>(
+    peer_view{peers<acceptor_actor>{x.peer_limit_bytes}, peers<replica_actor>{x.peer_limit_bytes}, x.members});
 }
 
 } // namespace
@@ -25,7 +25,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options x
     environment_{std::move(environment)},
     options_{std::move(x)},
     ballot_{0, options_.node, options_.incarnation},
-    audience_{nobody(options_)},
+    peers_{nobody(options_)},
     leaders_{options_.peer_limit_bytes},
     leadership_{options_.node, options_.leading, environment_->random()},
     transfer_{options_.window, options_.leading.ping_interval},
@@ -68,7 +68,7 @@ leader::behavior_type leader::make_behavior() {
 // Handles that roles hold of each other would keep all of them alive.
 void leader::on_exit() {
   step_down();
-  audience_ = nobody(options_);
+  peers_ = nobody(options_);
   leaders_.clear();
   marks_.take();
 }
@@ -113,17 +113,17 @@ void leader::on_adopted(adopted& result) {
                   to_string(result.promised), to_string(ballot_));
   check_invariant(led_ < ballot_, "C1", "leader {} would be active under {} for a second time", options_.node,
                   to_string(ballot_));
-  if (result.configuration != audience_->members.latest().number())
+  if (result.configuration != peers_->members.latest().number())
     return stand_again(*mine); // Another one was decided meanwhile.
   // Whose votes count under a later configuration is not known here. A replica tells, when it has performed the slot that decided
   // it; and that slot may have to be decided again first, by this leader, since nobody else would.
   std::erase_if(result.pvalues, [&](auto& each) { return each.second->getConfiguration() > result.configuration; });
   led_ = ballot_;
   ++adoptions_;
-  if (!audience_->later.empty()) { // Of an earlier time.
-    auto renewed = std::make_shared<audience>(*audience_);
+  if (!peers_->later.empty()) { // Of an earlier time.
+    auto renewed = std::make_shared<peer_view>(*peers_);
     renewed->later.clear();
-    audience_ = std::move(renewed);
+    peers_ = std::move(renewed);
   }
   auto& now =
     state_.emplace<active>(std::max(decided_below_, result.decided_below), result.configuration, options_.leasing, clock().now());
@@ -171,7 +171,7 @@ void leader::become_candidate(bool asked, bool planned) {
 leader::scouting leader::start_scout(ballot under, slot_number first, slot_number end) {
   scouting x;
   x.number = ++scouts_;
-  x.scout = spawn<scout>(environment_, leader_actor{this}, audience_, scout::task{x.number, under, first, end});
+  x.scout = spawn<scout>(environment_, leader_actor{this}, peers_, scout::task{x.number, under, first, end});
   x.again.tried(clock().now());
   return x;
 }
@@ -181,7 +181,7 @@ void leader::start_commander(active& now, slot_number slot, const message<schema
   auto pvalue = under_ballot(ballot_, proposal, now.decided.below());
   history_.proposed(slot, ballot_, pvalue->getProposer(), environment_->wall_clock_ms());
   lend_below(now, slot + 1);
-  auto commander = spawn<synod::commander>(environment_, leader_actor{this}, audience_, pvalue);
+  auto commander = spawn<synod::commander>(environment_, leader_actor{this}, peers_, pvalue);
   ask_later(now, pvalue);
   auto fresh = now.proposals.insert(slot, std::move(pvalue), std::move(commander), clock().now());
   check_invariant(fresh, "C1", "slot {} has a commander under ballot {} of leader {} already", slot, ballot_.round,
@@ -205,7 +205,7 @@ void leader::on_p1b(const message<schema::P1b>& answer) {
 void leader::on_p2b(const message<schema::P2b>& answer) {
   note_clock(answer->getAcceptor(), answer->getWallClock());
   note_room(answer->getAcceptor(), answer->getFull());
-  audience_->acceptors.received(answer->getAcceptor(), answer->getMark());
+  peers_->acceptors.received(answer->getAcceptor(), answer->getMark());
   auto under = ballot_of(answer->getBallot());
   if (under > ballot_)
     return on_preempted(under);
@@ -215,7 +215,7 @@ void leader::on_p2b(const message<schema::P2b>& answer) {
   if (under == ballot_)
     for (auto slot : answer->getSlots())
       if (auto* voted = now->proposals.find(slot)) {
-        if (audience_->acceptors.find(answer->getAcceptor())) // Whom it cannot ask it need not know.
+        if (peers_->acceptors.find(answer->getAcceptor())) // Whom it cannot ask it need not know.
           now->prompt.voted(answer->getAcceptor());
         send(voted->commander, vote{answer->getAcceptor(), under});
       }
@@ -249,7 +249,7 @@ void leader::on_held_back(const held_back& x) {
 
 /// As much as there is credit for goes on its way at once, the oldest slot first.
 void leader::send_waiting(active& now, node_id acceptor) {
-  auto* to = now.waiting.empty() ? nullptr : audience_->acceptors.find(acceptor);
+  auto* to = now.waiting.empty() ? nullptr : peers_->acceptors.find(acceptor);
   if (!to)
     return;
   auto credit_bytes = options_.peer_limit_bytes - std::min(options_.peer_limit_bytes, to->flow->owed_bytes());
@@ -294,10 +294,10 @@ void leader::on_decide_again(const message<schema::DecideAgain>& asked) {
   if (!now) {
     if (auto* to = to_hand_on())
       send(to->handle, asked);
-  } else if (asked->getFirstSlot() >= audience_->members.first_slot()) { // Otherwise a snapshot tells.
+  } else if (asked->getFirstSlot() >= peers_->members.first_slot()) { // Otherwise a snapshot tells.
     auto limit = std::min(now->decided.below() + options_.window, configured_below_);
-    auto range = now->recovering.begin(asked->getFirstSlot(), asked->getEndSlot(), limit, audience_->members,
-                                       audience_->acceptors.nodes(), clock().now());
+    auto range = now->recovering.begin(asked->getFirstSlot(), asked->getEndSlot(), limit, peers_->members,
+                                       peers_->acceptors.nodes(), clock().now());
     if (!range)
       return;
     if (now->recovery_scout.scout) // Abandons the one before.
@@ -335,7 +335,7 @@ void leader::on_performed(const message<schema::Performed>& told) {
     now->decided.insert_below(below); // R2
   else
     skip_decided(below);
-  if (list[list.size() - 1].getConfiguration().getNumber() > audience_->members.latest().number())
+  if (list[list.size() - 1].getConfiguration().getNumber() > peers_->members.latest().number())
     if (auto members = configurations_of(told->getConfigurations()); !members.empty())
       reconfigure(members);
 }
@@ -350,7 +350,7 @@ void leader::skip_decided(slot_number below) {
 
 void leader::reconfigure(const configurations& members) {
   environment_->log().info("leader: configuration {} rules from slot {}", members.latest().number(), members.latest_from());
-  auto renewed = std::make_shared<audience>(*audience_);
+  auto renewed = std::make_shared<peer_view>(*peers_);
   renewed->members = members;
   decided_below_ = std::max(decided_below_, members.first_slot());
   clock_.reconfigure(members.latest());
@@ -376,7 +376,7 @@ void leader::hand_over(slot_number decided_below, time_point now) {
     return;
   }
   std::vector<node_id> able;
-  for (auto each : audience_->members.latest().leaders())
+  for (auto each : peers_->members.latest().leaders())
     if (reached.contains(each))
       able.push_back(each);
   if (!able.empty()) // One after the other: what keeps one from leading may not keep the next.
@@ -395,7 +395,7 @@ void leader::lead(active& now) {
   for (auto each : now.blocking)
     full.set(i++, each);
   auto told = leading.finish();
-  for (auto& to : audience_->replicas)
+  for (auto& to : peers_->replicas)
     send(to.handle, told);
 }
 
@@ -419,7 +419,7 @@ void leader::on_received(const message<schema::Received>& received) {
   if (leaders_.has(current_sender()))
     leaders_.received(received->getNode(), received->getMark());
   else
-    audience_->replicas.received(received->getNode(), received->getMark());
+    peers_->replicas.received(received->getNode(), received->getMark());
 }
 
 /// An idle leader asks no acceptor, which would preempt it.

@@ -146,10 +146,10 @@ private:
   void send_again(scouting& x, time_point now);
   void send_waiting(active& now, node_id acceptor);
   bool may_propose(const active& now, slot_number slot) const;
-  uint64_t configuration_of(slot_number slot) const { return audience_->members.ruling(slot).number(); }
-  bool may_lead() const { return audience_->members.latest().leaders().contains(options_.node); }
+  uint64_t configuration_of(slot_number slot) const { return peers_->members.ruling(slot).number(); }
+  bool may_lead() const { return peers_->members.latest().leaders().contains(options_.node); }
   void reconfigure(const configurations& members);
-  void address(std::shared_ptr<const audience> renewed, bool ask_again);
+  void address(std::shared_ptr<const peer_view> renewed, bool ask_again);
   void skip_decided(slot_number below);
   void hand_over(slot_number decided_below, time_point now);
   void step_down();
@@ -187,7 +187,7 @@ private:
   slot_number decided_below_ = 1; // while it does not lead: every slot below is decided
   ballot led_;                    // it was last active under
   ballot planned_;                // the last one with which an operator, or the active leader, had it stand
-  audience_ptr audience_;
+  peer_view_ptr peers_;
   slot_number configured_below_ = 1; // the configurations that rule slots below are known
   peers<leader_actor> leaders_;      // the others
   leadership leadership_;

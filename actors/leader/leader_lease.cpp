@@ -10,7 +10,7 @@ void leader::ask_for_lease(active& now) {
   if (!now.lease.on())
     return;
   auto time = environment_->boot_clock();
-  if (!now.lease.due(time) || now.configuration != audience_->members.latest().number())
+  if (!now.lease.due(time) || now.configuration != peers_->members.latest().number())
     return;
   now.lease.asked(time);
   send_ask_lease(time.count(), false);
@@ -30,7 +30,7 @@ void leader::send_ask_lease(int64_t asked, bool gives_up) {
   request->setAsked(asked);
   request->setGivesUp(gives_up);
   auto built = request.finish();
-  for (auto& to : audience_->acceptors)
+  for (auto& to : peers_->acceptors)
     send(to.handle, built);
 }
 
@@ -53,7 +53,7 @@ void leader::on_lease(const message<schema::Lease>& answer) {
 /// has not heard of, one may be as soon as all before is decided; what decides them this leader has proposed then, and a replica
 /// that has performed it asks again.)
 lease::time leader::holds_lease_until(const active& now) const {
-  auto& members = audience_->members;
+  auto& members = peers_->members;
   if (!now.lease.on() || now.configuration != members.latest().number())
     return lease::time{0};
   return now.lease.held_until(
@@ -78,7 +78,7 @@ void leader::lend_below(active& now, slot_number slot) {
 
 /// If that is news. `until`: 0 for a lease that is not held, and then the free slot does not matter.
 void leader::tell_leased(active& now, lease::time until, slot_number free_slot) {
-  auto* to = audience_->replicas.find(options_.node);
+  auto* to = peers_->replicas.find(options_.node);
   auto told_until = now.lent ? now.lent->getUntil() : 0;
   if (!to || (until.count() == told_until && (told_until == 0 || free_slot == now.lent->getFreeSlot())))
     return;

@@ -22,7 +22,7 @@ bool leader::stalled(const active& now) const {
 
 /// Enough acceptors are reached, and decide what is proposed.
 bool leader::has_majority(const active& now) const {
-  return !stalled(now) && audience_->members.quorum(phase::accept, now.free_slot()).satisfied_by(audience_->acceptors.nodes());
+  return !stalled(now) && peers_->members.quorum(phase::accept, now.free_slot()).satisfied_by(peers_->acceptors.nodes());
 }
 
 void leader::tell_of_majority(active& now) {
@@ -128,14 +128,14 @@ void leader::note_room(node_id acceptor, bool full) {
 }
 
 void leader::look_at_room(active& now) {
-  auto accept = audience_->members.quorum(phase::accept, now.free_slot());
-  auto found = full_.look(audience_->acceptors.nodes(), accept, stalled(now), clock().now());
-  if (found.spared != audience_->spared) {
-    auto changed = std::make_shared<audience>(*audience_);
+  auto accept = peers_->members.quorum(phase::accept, now.free_slot());
+  auto found = full_.look(peers_->acceptors.nodes(), accept, stalled(now), clock().now());
+  if (found.spared != peers_->spared) {
+    auto changed = std::make_shared<peer_view>(*peers_);
     changed->spared = found.spared;
-    audience_ = std::move(changed);
+    peers_ = std::move(changed);
     for (auto& [slot, each] : now.proposals)
-      send(each.commander, audience_);
+      send(each.commander, peers_);
   }
   if (found.blocking == now.blocking)
     return;
@@ -149,21 +149,21 @@ void leader::look_at_room(active& now) {
 /// Those that are slow, or of no use for a quorum, are asked later.
 void leader::look_who_is_prompt(active& now) {
   auto time = clock().now();
-  auto& ruling = audience_->members.ruling(now.free_slot());
+  auto& ruling = peers_->members.ruling(now.free_slot());
   auto waits = now.proposals.empty() ? time_point::duration{0} : time - now.proposals.begin()->second.since;
-  if (!audience_->spared.empty() || ruling.number() != audience_->members.latest().number())
+  if (!peers_->spared.empty() || ruling.number() != peers_->members.latest().number())
     now.prompt.forget(time);
-  auto& later = now.prompt.look(ruling.acceptors(), audience_->acceptors.nodes(), ruling.quorum(phase::accept), waits, time);
-  if (later == audience_->later)
+  auto& later = now.prompt.look(ruling.acceptors(), peers_->acceptors.nodes(), ruling.quorum(phase::accept), waits, time);
+  if (later == peers_->later)
     return;
   send_later(); // So whatever is under way has been sent to all that were to be asked later, and need not be sent again.
-  auto renewed = std::make_shared<audience>(*audience_);
+  auto renewed = std::make_shared<peer_view>(*peers_);
   renewed->later = later;
   address(std::move(renewed), false);
 }
 
 void leader::ask_later(active& now, const message<schema::Pvalue>& pvalue) {
-  if (audience_->later.empty())
+  if (peers_->later.empty())
     return;
   if (!std::exchange(later_is_due_, true))
     delayed_send(this, prompt_acceptors::later_by, later_atom_v);
@@ -181,9 +181,9 @@ void leader::send_later() {
   now->later_bytes = 0;
   for (auto& pvalue : std::exchange(now->later, {})) {
     auto slot = pvalue->getSlot();
-    for (auto node : audience_->later) {
-      auto* to = audience_->acceptors.find(node);
-      if (!to || !audience_->asks(node, slot))
+    for (auto node : peers_->later) {
+      auto* to = peers_->acceptors.find(node);
+      if (!to || !peers_->asks(node, slot))
         continue;
       uint64_t mark = 0;
       if (to->flow->admit(pvalue.size_bytes(), clock().now(), mark))
@@ -199,7 +199,7 @@ void leader::ask_for_room(active& now) {
   auto time = clock().now();
   auto slot = now.free_slot();
   if (now.blocking.empty() || leaders_.empty() || !now.hand_over.due(time)
-      || !full_.others_may_have_room(options_.members.ruling(slot).acceptors(), audience_->members.quorum(phase::accept, slot)))
+      || !full_.others_may_have_room(options_.members.ruling(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
     return;
   now.hand_over.tried(time);
   auto next = std::find_if(leaders_.begin(), leaders_.end(), [this](auto& x) { return x.node > options_.node; });
@@ -249,7 +249,7 @@ void leader::on_tick() {
     ping(!leadership_.hears(time));
   if (auto* mine = std::get_if<candidate>(&state_)) {
     send_again(mine->adoption, time); // One that nobody preempts and no quorum answers keeps asking; it takes no harm.
-  } else if (may_lead() && leadership_.silent(time) && audience_->reaches_promises(decided_below_)) {
+  } else if (may_lead() && leadership_.silent(time) && peers_->reaches_promises(decided_below_)) {
     if (auto relay = leadership_.take_relay(leaders_.nodes()))
       return send_ping(leaders_.handle_of(*relay), true);
     if (auto& watched = leadership_.watched(); watched && watched->leader != options_.node)
@@ -280,7 +280,7 @@ void leader::on_peer(const peer& x) {
     }
     return;
   }
-  auto renewed = std::make_shared<audience>(*audience_);
+  auto renewed = std::make_shared<peer_view>(*peers_);
   if (x.role == "acceptor")
     renewed->acceptors.renew(x);
   else if (x.role == "replica")
@@ -299,10 +299,10 @@ void leader::on_peer(const peer& x) {
 }
 
 /// From now on scouts and commanders talk to those. `ask_again`: what was on its way may be lost.
-void leader::address(std::shared_ptr<const audience> renewed, bool ask_again) {
-  audience_ = std::move(renewed);
+void leader::address(std::shared_ptr<const peer_view> renewed, bool ask_again) {
+  peers_ = std::move(renewed);
   auto tell = [&](auto& actor) {
-    send(actor, audience_);
+    send(actor, peers_);
     if (ask_again)
       send(actor, tick_atom_v);
   };
@@ -319,7 +319,7 @@ void leader::address(std::shared_ptr<const audience> renewed, bool ask_again) {
 
 /// To the one role of another node with the most on the way.
 uint64_t leader::most_owed_bytes() const {
-  return std::max({audience_->acceptors.most_owed_bytes(), audience_->replicas.most_owed_bytes(), leaders_.most_owed_bytes()});
+  return std::max({peers_->acceptors.most_owed_bytes(), peers_->replicas.most_owed_bytes(), leaders_.most_owed_bytes()});
 }
 
 message<schema::RoleStatus> leader::status() const {
@@ -332,7 +332,7 @@ message<schema::RoleStatus> leader::status() const {
                                 {"majority", std::string{!now                 ? "-"
                                                          : has_majority(*now) ? "answers"
                                                                               : "does not answer"}},
-                                {"configuration", number(audience_->members.latest().number())},
+                                {"configuration", number(peers_->members.latest().number())},
                                 {"lease", std::string{options_.leasing.length.count() == 0 ? "off"
                                                       : now && holds_lease(*now)           ? "held"
                                                                                            : "not held"}},
@@ -341,7 +341,7 @@ message<schema::RoleStatus> leader::status() const {
                                 {"proposals", number(proposals())},
                                 {"decisions", number(decisions_)},
                                 {"acceptors without room", number(now ? now->blocking.size() : 0)},
-                                {"acceptors asked later", number(now ? audience_->later.size() : 0)},
+                                {"acceptors asked later", number(now ? peers_->later.size() : 0)},
                                 {"adopted", number(adoptions_)},
                                 {"preempted", number(preemptions_)},
                                 {"timeout ms", number(leadership_.timeout().count())},

@@ -6,7 +6,7 @@
 
 namespace synod {
 
-scout::scout(caf::actor_config& config, environment_ptr environment, leader_actor leader, audience_ptr reached, task what)
+scout::scout(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr reached, task what)
   : scout_actor::base{config}, leader_{std::move(leader)}, reached_{std::move(reached)}, task_{what} {
   install_child_error_handlers(*this, std::move(environment));
   result_.scout = task_.number;
@@ -19,7 +19,7 @@ scout::behavior_type scout::make_behavior() {
   send_p1a();
   return {
     [this](const message<schema::P1b>& answer) { on_p1b(answer); },
-    [this](const audience_ptr& reached) { reached_ = reached; },
+    [this](const peer_view_ptr& reached) { reached_ = reached; },
     [this](tick_atom) { send_p1a(); },
   };
 }

@@ -1,7 +1,7 @@
 // The scout: gets one ballot adopted.
 #pragma once
 
-#include "synod/actors/leader/audience.hpp"
+#include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/environment.hpp"
 
 #include <map>
@@ -22,7 +22,7 @@ public:
     slot_number end_slot = 0; ///< 0: no end
   };
 
-  scout(caf::actor_config& config, environment_ptr environment, leader_actor leader, audience_ptr reached, task what);
+  scout(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr reached, task what);
 
   behavior_type make_behavior() override;
   void on_exit() override;
@@ -37,7 +37,7 @@ private:
   slot_number end() const { return task_.end_slot != 0 ? task_.end_slot : configurations::no_end; }
 
   leader_actor leader_;
-  audience_ptr reached_;
+  peer_view_ptr reached_;
   task task_;
   std::map<node_id, slot_number> next_slot_; // per acceptor: how far it has told; 0: all
   adopted result_;

@@ -9,7 +9,7 @@ namespace synod {
 
 /// The acceptors and replicas as they are reached now, and whose votes count. Never changed: when a host comes or goes, or a
 /// configuration is decided, the leader makes a new one and gives it to its scout and commanders.
-struct audience {
+struct peer_view {
   peers<acceptor_actor> acceptors;
   peers<replica_actor> replicas;
   configurations members; ///< reached or not; for all slots that are proposed for
@@ -24,7 +24,7 @@ struct audience {
   bool reaches_promises(slot_number first) const { return members.promised(first, configurations::no_end, acceptors.nodes()); }
 };
 
-using audience_ptr = std::shared_ptr<const audience>;
+using peer_view_ptr = std::shared_ptr<const peer_view>;
 
 /// An acceptor's p2b, as far as it concerns one slot. Stays in the process.
 struct vote {
@@ -39,17 +39,17 @@ struct credit {
 
 /// Gets one ballot adopted; ends with it.
 using scout_actor = caf::typed_actor<caf::reacts_to<message<schema::P1b>>, // from its leader
-                                     caf::reacts_to<audience_ptr>,         // from its leader: hosts came or went
+                                     caf::reacts_to<peer_view_ptr>,        // from its leader: hosts came or went
                                      caf::reacts_to<tick_atom>>;           // from its leader: it is time to ask again
 
 /// Gets one pvalue decided; ends with it.
-using commander_actor = caf::typed_actor<caf::reacts_to<vote>,         // a p2b for its slot, from its leader
-                                         caf::reacts_to<credit>,       // from its leader
-                                         caf::reacts_to<audience_ptr>, // from its leader: hosts came or went
-                                         caf::reacts_to<tick_atom>>;   // from its leader: it is time to send again
+using commander_actor = caf::typed_actor<caf::reacts_to<vote>,          // a p2b for its slot, from its leader
+                                         caf::reacts_to<credit>,        // from its leader
+                                         caf::reacts_to<peer_view_ptr>, // from its leader: hosts came or went
+                                         caf::reacts_to<tick_atom>>;    // from its leader: it is time to send again
 
 } // namespace synod
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::audience_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::peer_view_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::vote)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::credit)
