@@ -52,7 +52,7 @@ add_executable(unit-tests
   leader/leadership_test.cpp
   leader/lease_test.cpp
   leader/pvalues_test.cpp
-  leader/prompt_acceptors_test.cpp
+  leader/thrifty_quorum_test.cpp
   leader/leader_transfer_test.cpp
   leader/recovery_test.cpp
   leader/scout_test.cpp

@@ -230,7 +230,7 @@ void leader::on_decided(const decided& x) {
   check_invariant(proposed, "C1", "slot {} is decided under ballot {} of leader {}, and has no proposal", x.slot, x.under.round,
                   x.under.leader);
   now->decided_at = clock().now();
-  auto took = std::chrono::duration_cast<prompt_acceptors::duration>(now->decided_at - proposed->since);
+  auto took = std::chrono::duration_cast<thrifty_quorum::duration>(now->decided_at - proposed->since);
   now->proposals.erase(x.slot);
   if (!now->waiting.empty())
     now->waiting.erase(x.slot);

@@ -7,10 +7,10 @@
 #include "synod/actors/leader/leader_transfer.hpp"
 #include "synod/actors/leader/leadership.hpp"
 #include "synod/actors/leader/lease.hpp"
-#include "synod/actors/leader/prompt_acceptors.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
 #include "synod/actors/leader/recovery.hpp"
 #include "synod/actors/leader/scout.hpp"
+#include "synod/actors/leader/thrifty_quorum.hpp"
 #include "synod/actors/leader/undecided.hpp"
 #include "synod/actors/leader/waiting_for_credit.hpp"
 #include "synod/actors/role/environment.hpp"
@@ -104,7 +104,7 @@ private:
     time_point announced{};       // to replicas, that it leads
     time_point decided_at{};      // when a slot was last decided
     bool had_majority = true;     // as the log was told
-    prompt_acceptors prompt;
+    thrifty_quorum prompt;
     std::vector<message<schema::Pvalue>> later; // that acceptors which are asked later have not been sent
     size_t later_bytes = 0;
     node_set blocking; // acceptors without whose full disks nothing new can be accepted

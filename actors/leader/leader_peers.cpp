@@ -166,10 +166,10 @@ void leader::ask_later(active& now, const message<schema::Pvalue>& pvalue) {
   if (peers_->later.empty())
     return;
   if (!std::exchange(later_is_due_, true))
-    delayed_send(this, prompt_acceptors::later_by, later_atom_v);
+    delayed_send(this, thrifty_quorum::later_by, later_atom_v);
   now.later.push_back(pvalue);
   now.later_bytes += pvalue.size_bytes();
-  if (now.later_bytes >= prompt_acceptors::later_bytes)
+  if (now.later_bytes >= thrifty_quorum::later_bytes)
     send_later();
 }
 

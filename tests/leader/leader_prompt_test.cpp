@@ -52,7 +52,7 @@ TEST_CASE_FIXTURE(fixture, "a slow acceptor is asked later, for many slots at a 
 }
 
 TEST_CASE_FIXTURE(fixture, "a slow acceptor is asked at once for what many bytes wait beside") {
-  propose(pvalue_of(mine, 65, {request_of(1, 1, {{"SET", "k", std::string(prompt_acceptors::later_bytes, 'x')}})}));
+  propose(pvalue_of(mine, 65, {request_of(1, 1, {{"SET", "k", std::string(thrifty_quorum::later_bytes, 'x')}})}));
   CHECK(asked_third() == slots{65});
   decide(66);
   CHECK(asked_third().empty());

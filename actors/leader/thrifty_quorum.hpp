@@ -23,7 +23,7 @@ namespace synod {
 /// Who is quick is counted for a while with everybody asked at once, and again every `trusted_for`. When a slot waits for `late`,
 /// or slots take much longer than while it was counted, look after look, one of the quick ones may be so no more: everybody is
 /// asked at once again, and counted for twice as long as before, a minute at most.
-class prompt_acceptors {
+class thrifty_quorum {
 public:
   using time_point = caf::actor_clock::time_point;
   using duration = std::chrono::microseconds;
@@ -41,7 +41,7 @@ public:
   static constexpr int slow_looks = 5; // one after the other: what waits for a disk for a moment says nothing
 
   /// `now`: everybody is asked at once, and counted.
-  explicit prompt_acceptors(time_point now) : since_{now} {}
+  explicit thrifty_quorum(time_point now) : since_{now} {}
 
   /// Its p2b came before the slot was decided.
   void voted(node_id acceptor) {

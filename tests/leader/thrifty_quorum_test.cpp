@@ -1,8 +1,8 @@
-#include "synod/actors/leader/prompt_acceptors.hpp"
+#include "synod/actors/leader/thrifty_quorum.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::prompt_acceptors_test {
+namespace synod::thrifty_quorum_test {
 
 using namespace std::chrono_literals;
 
@@ -13,15 +13,15 @@ struct fixture {
     for (int i = 0; i < times; ++i)
       subject.voted(acceptor);
   }
-  node_set look(prompt_acceptors::time_point::duration waits = 0ms) {
+  node_set look(thrifty_quorum::time_point::duration waits = 0ms) {
     return subject.look(all, reached, quorum{all, 2}, waits, now);
   }
-  void decide(prompt_acceptors::duration took, int times) {
+  void decide(thrifty_quorum::duration took, int times) {
     for (int i = 0; i < times; ++i)
       subject.decided(took);
   }
   /// Until everybody is asked at once again.
-  int looks_while_slots_take(prompt_acceptors::duration took) {
+  int looks_while_slots_take(thrifty_quorum::duration took) {
     int looks = 1;
     for (decide(took, 10); look() == node_set{2} && looks < most_looks; ++looks)
       decide(took, 10);
@@ -38,8 +38,8 @@ struct fixture {
 
   static constexpr int most_looks = 30;
   node_set all{1, 2, 3}, reached{1, 2, 3};
-  prompt_acceptors::time_point now{1h};
-  prompt_acceptors subject{now};
+  thrifty_quorum::time_point now{1h};
+  thrifty_quorum subject{now};
 };
 
 } // namespace
@@ -82,14 +82,14 @@ TEST_CASE_FIXTURE(fixture, "when slots take much longer than they did everybody 
   decide(1ms, 1000);
   choose();
   CHECK(looks_while_slots_take(6ms) == most_looks); // There is more to do.
-  CHECK(looks_while_slots_take(7ms) == prompt_acceptors::slow_looks);
+  CHECK(looks_while_slots_take(7ms) == thrifty_quorum::slow_looks);
 }
 
 TEST_CASE_FIXTURE(fixture, "where slots take long the help of those that are asked later is seen, too") {
   decide(30ms, 1000);
   choose();
   CHECK(looks_while_slots_take(39ms) == most_looks);
-  CHECK(looks_while_slots_take(50ms) == prompt_acceptors::slow_looks);
+  CHECK(looks_while_slots_take(50ms) == thrifty_quorum::slow_looks);
 }
 
 TEST_CASE_FIXTURE(fixture, "a disk that stops for a moment now and then makes none slow") {
@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "what slots took before it was counted is not usual")
   subject.forget(now);
   decide(1ms, 1000);
   choose();
-  CHECK(looks_while_slots_take(7ms) == prompt_acceptors::slow_looks);
+  CHECK(looks_while_slots_take(7ms) == thrifty_quorum::slow_looks);
 }
 
 TEST_CASE_FIXTURE(fixture, "slots that wait while everybody is asked do not prolong the count") {
@@ -151,4 +151,4 @@ TEST_CASE_FIXTURE(fixture, "where all are needed all are asked") {
   CHECK(subject.look(all, reached, quorum{all, 3}, 0ms, now).empty());
 }
 
-} // namespace synod::prompt_acceptors_test
+} // namespace synod::thrifty_quorum_test
