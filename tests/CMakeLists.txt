@@ -56,7 +56,7 @@ add_executable(unit-tests
   leader/leader_transfer_test.cpp
   leader/recovery_test.cpp
   leader/scout_test.cpp
-  leader/undecided_test.cpp
+  leader/in_flight_proposals_test.cpp
   leader/waiting_for_credit_test.cpp
   messages/configuration_test.cpp
   messages/message_test.cpp

@@ -4,6 +4,7 @@
 #include "synod/actors/leader/cluster_clock.hpp"
 #include "synod/actors/leader/commander.hpp"
 #include "synod/actors/leader/full_acceptors.hpp"
+#include "synod/actors/leader/in_flight_proposals.hpp"
 #include "synod/actors/leader/leader_transfer.hpp"
 #include "synod/actors/leader/leadership.hpp"
 #include "synod/actors/leader/lease.hpp"
@@ -11,7 +12,6 @@
 #include "synod/actors/leader/recovery.hpp"
 #include "synod/actors/leader/scout.hpp"
 #include "synod/actors/leader/thrifty_quorum.hpp"
-#include "synod/actors/leader/undecided.hpp"
 #include "synod/actors/leader/waiting_for_credit.hpp"
 #include "synod/actors/role/environment.hpp"
 
@@ -93,7 +93,7 @@ private:
 
     slot_number first_slot; // adopted from here on; everything below was decided then
     uint64_t configuration; // the number of the latest one whose acceptors have promised: slots that later ones rule are not its
-    undecided<commander_actor> proposals;
+    in_flight_proposals<commander_actor> proposals;
     decided_slots decided;
     waiting_for_credit waiting; // of the proposals' p2a's
     recovery recovering;

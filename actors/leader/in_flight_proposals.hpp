@@ -18,7 +18,7 @@ constexpr size_t retry_bytes_per_ms = 4096;
 /// Figure 7's `proposals`, each with its commander: one for each slot (C1). Decided ones leave; they are the acceptors' and the
 /// replicas' to keep. It also knows when each commander has to send again, so that one timer serves them all.
 template <class Commander>
-class undecided {
+class in_flight_proposals {
 public:
   using time_point = backoff::time_point;
 

@@ -1,10 +1,10 @@
 #include "harness.hpp"
 
-#include "synod/actors/leader/undecided.hpp"
+#include "synod/actors/leader/in_flight_proposals.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::undecided_test {
+namespace synod::in_flight_proposals_test {
 
 using namespace synod::test;
 using std::chrono::milliseconds;
@@ -12,8 +12,8 @@ using std::chrono::milliseconds;
 namespace {
 
 struct fixture {
-  undecided<int> subject; // commanders are numbers
-  undecided<int>::time_point begin = undecided<int>::time_point{} + std::chrono::hours{1};
+  in_flight_proposals<int> subject; // commanders are numbers
+  in_flight_proposals<int>::time_point begin = in_flight_proposals<int>::time_point{} + std::chrono::hours{1};
 
   bool add(slot_number slot, int commander, milliseconds at) {
     return subject.insert(slot, value_of({}, slot, 1), commander, begin + at);
@@ -67,4 +67,4 @@ TEST_CASE_FIXTURE(fixture, "pauses grow up to the last one") {
                        milliseconds{2000}});
 }
 
-} // namespace synod::undecided_test
+} // namespace synod::in_flight_proposals_test
