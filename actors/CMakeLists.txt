@@ -33,7 +33,7 @@ add_library(synod STATIC
   leader/leader_role.cpp
   leader/leadership.cpp
   leader/pvalues.cpp
-  leader/recovery.cpp
+  leader/slot_recovery.cpp
   leader/scout.cpp
   replica/catch_up.cpp
   replica/decisions.cpp

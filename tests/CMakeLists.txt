@@ -54,7 +54,7 @@ add_executable(unit-tests
   leader/pvalues_test.cpp
   leader/thrifty_quorum_test.cpp
   leader/leader_transfer_test.cpp
-  leader/recovery_test.cpp
+  leader/slot_recovery_test.cpp
   leader/scout_test.cpp
   leader/in_flight_proposals_test.cpp
   leader/waiting_for_credit_test.cpp

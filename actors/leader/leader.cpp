@@ -96,7 +96,8 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t mark) 
     return;
   if (!may_propose(*now, slot) || proposal->getConfiguration() != configuration_of(slot))
     return; // The replica knows of another one: it tells, and proposes again.
-  if (slot >= now->decided.below() + options_.window || now->proposals.size() + recovery::most_slots >= options_.most_proposals())
+  if (slot >= now->decided.below() + options_.window
+      || now->proposals.size() + slot_recovery::most_slots >= options_.most_proposals())
     return;
   transfer_.proposes(clock().now());
   start_commander(*now, slot, proposal);

@@ -9,8 +9,8 @@
 #include "synod/actors/leader/leadership.hpp"
 #include "synod/actors/leader/lease.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
-#include "synod/actors/leader/recovery.hpp"
 #include "synod/actors/leader/scout.hpp"
+#include "synod/actors/leader/slot_recovery.hpp"
 #include "synod/actors/leader/thrifty_quorum.hpp"
 #include "synod/actors/leader/waiting_for_credit.hpp"
 #include "synod/actors/role/environment.hpp"
@@ -29,8 +29,8 @@ namespace synod {
 /// replicas send it. One whose replica cannot propose hands over (`leader_transfer`). A candidate proposes no slot below the
 /// first that the acceptors do not know to be decided, and fills holes with no-ops when adopted. One timer serves all scouts and
 /// commanders. What a replica cannot learn is decided again
-/// (`recovery`). While too many acceptors have no room it begins nothing new, and tells replicas (`full_acceptors`). While it
-/// holds a `lease` it tells the replica beside it up to where reads have to wait, before it proposes anything behind, and
+/// (`slot_recovery`). While too many acceptors have no room it begins nothing new, and tells replicas (`full_acceptors`). While
+/// it holds a `lease` it tells the replica beside it up to where reads have to wait, before it proposes anything behind, and
 /// acceptors need not be asked.
 ///
 /// Bounds: `most_proposals` at a time, none for a slot that is `window` or more behind the decided ones (R5): what comes beyond
@@ -51,7 +51,7 @@ public:
     synod::lease::terms leasing{};
 
     /// What is adopted and what replicas propose, a window each; beside it as much as is decided again at a time.
-    size_t most_proposals() const { return 2 * window + 2 * recovery::most_slots; }
+    size_t most_proposals() const { return 2 * window + 2 * slot_recovery::most_slots; }
   };
 
   leader(caf::actor_config& config, environment_ptr environment, options x);
@@ -96,7 +96,7 @@ private:
     in_flight_proposals<commander_actor> proposals;
     decided_slots decided;
     waiting_for_credit waiting; // of the proposals' p2a's
-    recovery recovering;
+    slot_recovery recovering;
     scouting recovery_scout;
     synod::lease lease;
     bool told_of_lease = false;   // in the log

@@ -1,11 +1,11 @@
-#include "synod/actors/leader/recovery.hpp"
+#include "synod/actors/leader/slot_recovery.hpp"
 
 #include <algorithm>
 
 namespace synod {
 
-std::optional<recovery::range> recovery::begin(slot_number first, slot_number end, slot_number limit,
-                                               const configurations& members, const node_set& reached, time_point now) {
+std::optional<slot_recovery::range> slot_recovery::begin(slot_number first, slot_number end, slot_number limit,
+                                                         const configurations& members, const node_set& reached, time_point now) {
   end = std::min(end, limit);
   if ((under_way_ && now < answered_ + patience) || end <= first || first == 0)
     return std::nullopt;
@@ -18,8 +18,8 @@ std::optional<recovery::range> recovery::begin(slot_number first, slot_number en
   return range{first, end_};
 }
 
-std::vector<std::pair<slot_number, message<schema::Pvalue>>> recovery::end(adopted told, slot_number adopted_from,
-                                                                           const decided_slots& decided) {
+std::vector<std::pair<slot_number, message<schema::Pvalue>>> slot_recovery::end(adopted told, slot_number adopted_from,
+                                                                                const decided_slots& decided) {
   under_way_ = false;
   std::vector<std::pair<slot_number, message<schema::Pvalue>>> again;
   // What was collected is decided: that nobody tells of it does not mean that nothing was accepted (section 4.2).

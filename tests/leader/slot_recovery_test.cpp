@@ -1,10 +1,10 @@
 #include "harness.hpp"
 
-#include "synod/actors/leader/recovery.hpp"
+#include "synod/actors/leader/slot_recovery.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::leader_recovery_test {
+namespace synod::leader_slot_recovery_test {
 
 using namespace synod::test;
 
@@ -32,49 +32,49 @@ std::vector<int64_t> slots_of(const std::vector<std::pair<slot_number, message<s
 }
 
 /// Two of three acceptors are reached.
-std::optional<recovery::range> begin(recovery& subject, slot_number first, slot_number end, slot_number limit,
-                                     recovery::time_point now = {}) {
+std::optional<slot_recovery::range> begin(slot_recovery& subject, slot_number first, slot_number end, slot_number limit,
+                                          slot_recovery::time_point now = {}) {
   return subject.begin(first, end, limit, three_members(), {0, 2}, now);
 }
 
 } // namespace
 
 TEST_CASE("one recovery at a time, of so many slots at most, and none behind the limit") {
-  recovery subject;
+  slot_recovery subject;
   CHECK_FALSE(begin(subject, 5, 5, 1000));
   CHECK_FALSE(begin(subject, 0, 5, 1000));
   CHECK_FALSE(begin(subject, 1000, 1001, 1000));
   CHECK_FALSE(subject.under_way());
-  CHECK(begin(subject, 5, 8, 1000) == recovery::range{5, 8});
+  CHECK(begin(subject, 5, 8, 1000) == slot_recovery::range{5, 8});
   CHECK(subject.under_way());
   CHECK_FALSE(begin(subject, 5, 8, 1000));
   subject.end(told_of(5, {}), 1, decided_slots{1});
   CHECK_FALSE(subject.under_way());
-  CHECK(begin(subject, 5, UINT64_MAX, UINT64_MAX) == recovery::range{5, 5 + recovery::most_slots});
+  CHECK(begin(subject, 5, UINT64_MAX, UINT64_MAX) == slot_recovery::range{5, 5 + slot_recovery::most_slots});
   subject.end(told_of(5, {}), 1, decided_slots{1});
-  CHECK(begin(subject, 5, UINT64_MAX, 50) == recovery::range{5, 50});
+  CHECK(begin(subject, 5, UINT64_MAX, 50) == slot_recovery::range{5, 50});
 }
 
 TEST_CASE("a recovery without an answer gives way to the next request") {
-  recovery subject;
-  recovery::time_point start{};
+  slot_recovery subject;
+  slot_recovery::time_point start{};
   REQUIRE(begin(subject, 5, 8, 1000, start));
-  subject.answered(start + recovery::patience / 2);
-  CHECK_FALSE(begin(subject, 5, 8, 1000, start + recovery::patience));
-  CHECK(begin(subject, 7, 9, 1000, start + 2 * recovery::patience) == recovery::range{7, 9});
+  subject.answered(start + slot_recovery::patience / 2);
+  CHECK_FALSE(begin(subject, 5, 8, 1000, start + slot_recovery::patience));
+  CHECK(begin(subject, 7, 9, 1000, start + 2 * slot_recovery::patience) == slot_recovery::range{7, 9});
 }
 
 TEST_CASE("no recovery begins for slots whose quorum is not reached") {
-  recovery subject;
+  slot_recovery subject;
   auto members = three_members();
   members.add(configuration{{2, 3, 4}, {2, 3, 4}, {2, 3, 4}, 1}, 100);
   CHECK_FALSE(subject.begin(90, 95, 1000, members, {2, 3}, {}));
   CHECK_FALSE(subject.begin(90, 101, 1000, members, {2, 3}, {}));
-  CHECK(subject.begin(100, 101, 1000, members, {2, 3}, {}) == recovery::range{100, 101});
+  CHECK(subject.begin(100, 101, 1000, members, {2, 3}, {}) == slot_recovery::range{100, 101});
 }
 
 TEST_CASE("C2: what a quorum tells is decided again, and nothing else below what the leader was adopted for") {
-  recovery subject;
+  slot_recovery subject;
   REQUIRE(begin(subject, 3, 9, 100));
   auto again = subject.end(told_of(3, {value_of(earlier, 3, 33), value_of(earlier, 5, 55)}), 10, decided_slots{10});
   CHECK(slots_of(again) == std::vector<int64_t>{3, 5});
@@ -82,7 +82,7 @@ TEST_CASE("C2: what a quorum tells is decided again, and nothing else below what
 }
 
 TEST_CASE("holes behind what the leader was adopted for are filled, all that were asked for") {
-  recovery subject;
+  slot_recovery subject;
   REQUIRE(begin(subject, 3, 9, 100));
   auto again = subject.end(told_of(3, {value_of(earlier, 6, 66)}), 4, decided_slots{4});
   CHECK(slots_of(again) == std::vector<int64_t>{-4, -5, 6, -7, -8});
@@ -91,7 +91,7 @@ TEST_CASE("holes behind what the leader was adopted for are filled, all that wer
 }
 
 TEST_CASE("A4: of a slot that was decided under the leader's own ballot only that ballot's pvalue is proposed") {
-  recovery subject;
+  slot_recovery subject;
   REQUIRE(begin(subject, 4, 7, 100));
   decided_slots decided{4};
   decided.insert(4);
@@ -100,4 +100,4 @@ TEST_CASE("A4: of a slot that was decided under the leader's own ballot only tha
   CHECK(slots_of(again) == std::vector<int64_t>{4, 5});
 }
 
-} // namespace synod::leader_recovery_test
+} // namespace synod::leader_slot_recovery_test

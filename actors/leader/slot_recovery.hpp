@@ -17,7 +17,7 @@ namespace synod {
 /// One recovery at a time, of `most_slots`: requests that arrive meanwhile are dropped, because replicas repeat them. A recovery
 /// that no acceptor answers for `patience` gives way to the next request. Its partial result is dropped: only a
 /// quorum shows that nothing was accepted (C2). No recovery begins without a reachable quorum: the replica then needs a snapshot.
-class recovery {
+class slot_recovery {
 public:
   static constexpr slot_number most_slots = 256;
   static constexpr std::chrono::milliseconds patience{1000};
