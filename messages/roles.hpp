@@ -56,7 +56,7 @@ struct decided {
 
 /// From a commander to its leader: so much is on the way to that acceptor that the p2a for the slot waits until some of it has
 /// arrived. Stays in the process.
-struct held_back {
+struct send_blocked {
   node_id acceptor = 0;
   slot_number slot = 0;
 };
@@ -74,7 +74,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::peer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::adopted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::preempted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::decided)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::held_back)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::send_blocked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::io_completed)
 
 CAF_BEGIN_TYPE_ID_BLOCK(synod, first_custom_type_id)
@@ -159,7 +159,7 @@ using leader_actor =
                      caf::reacts_to<message<schema::P2b>>,                            // from an acceptor, to commanders
                      caf::reacts_to<message<schema::Lease>>,                          // from an acceptor
                      caf::reacts_to<adopted>, caf::reacts_to<preempted>,              // from its scout or a commander
-                     caf::reacts_to<decided>, caf::reacts_to<held_back>,              // from a commander
+                     caf::reacts_to<decided>, caf::reacts_to<send_blocked>,           // from a commander
                      caf::reacts_to<message<schema::DecideAgain>>,                    // from a replica that cannot learn slots
                      caf::reacts_to<message<schema::Performed>>,                      // from the replica beside it, and others
                      caf::reacts_to<message<schema::Received>>,     // from a replica that decisions went to; from another leader

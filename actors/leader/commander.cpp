@@ -38,7 +38,7 @@ void commander::send_p2a(const peers<acceptor_actor>::entry& to) {
   if (to.flow->admit(pvalue_.size_bytes(), clock().now(), mark))
     caf::send_as(leader_, to.handle, p2a_atom_v, pvalue_, mark);
   else
-    send(leader_, held_back{to.node, pvalue_->getSlot()});
+    send(leader_, send_blocked{to.node, pvalue_->getSlot()});
 }
 
 // p2b for its own ballot: one more of the quorum. For another: somebody promised more.

@@ -49,7 +49,7 @@ leader::behavior_type leader::make_behavior() {
     [this](adopted& result) { on_adopted(result); },
     [this](const preempted& x) { on_preempted(x.by); },
     [this](const decided& x) { on_decided(x); },
-    [this](const held_back& x) { on_held_back(x); },
+    [this](const send_blocked& x) { on_send_blocked(x); },
     [this](const message<schema::Lease>& answer) { on_lease(answer); },
     [this](const message<schema::DecideAgain>& asked) { on_decide_again(asked); },
     [this](const message<schema::Performed>& told) { on_performed(told); },
@@ -243,7 +243,7 @@ void leader::on_decided(const decided& x) {
   }
 }
 
-void leader::on_held_back(const held_back& x) {
+void leader::on_send_blocked(const send_blocked& x) {
   if (auto* now = std::get_if<active>(&state_); now && now->proposals.contains(x.slot))
     now->waiting.insert(x.acceptor, x.slot);
 }

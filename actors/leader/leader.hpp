@@ -122,7 +122,7 @@ private:
   void on_p1b(const message<schema::P1b>& answer);
   void on_p2b(const message<schema::P2b>& answer);
   void on_decided(const decided& x);
-  void on_held_back(const held_back& x);
+  void on_send_blocked(const send_blocked& x);
   void on_lease(const message<schema::Lease>& answer);
   // of replicas
   void on_decide_again(const message<schema::DecideAgain>& asked);

@@ -189,7 +189,7 @@ void leader::send_later() {
       if (to->flow->admit(pvalue.size_bytes(), clock().now(), mark))
         send(to->handle, p2a_atom_v, pvalue, mark);
       else
-        on_held_back({node, slot});
+        on_send_blocked({node, slot});
     }
   }
 }
