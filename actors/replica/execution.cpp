@@ -131,15 +131,15 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
     from.next(ahead_.front());
   for (auto more = true; more;) {
     size_t count = 0;
-    foreseen_.clear();
+    prefetched_.clear();
     for (auto texts = size_t{0}; texts < many_texts && count < ahead_.size() && (more = from.next(ahead_[count])); ++count) {
       auto& each = ahead_[count];
       texts += each.texts().size();
       if (each.what() == operation::kind::command)
-        foreseen_.push_back(each.texts());
+        prefetched_.push_back(each.texts());
     }
-    if (!foreseen_.empty() && !fails_)
-      state_.machine->foresee(foreseen_);
+    if (!prefetched_.empty() && !fails_)
+      state_.machine->prefetch(prefetched_);
     for (size_t i = 0; i < count; ++i) {
       if (!use(ahead_[i]))
         return;

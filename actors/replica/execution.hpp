@@ -122,8 +122,8 @@ private:
   std::unordered_map<std::string, command_spec, text_hash, std::equal_to<>> commands_; // of the state machine
   uint16_t rules_ = 0;                                                                 // of the batch that is performed
   bool fails_ = false;                                                                 // its commands do
-  std::array<operation, state_machine::most_foreseen> ahead_;                          // read, and not performed yet
-  std::vector<arguments> foreseen_;
+  std::array<operation, state_machine::max_prefetched> ahead_;                         // read, and not performed yet
+  std::vector<arguments> prefetched_;
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;
   uint64_t reads_ = 0;

@@ -165,11 +165,11 @@ public:
     (void) sequence;
   }
 
-  /// These commands are likely to be performed or answered soon, in this order, `most_foreseen` of them at most; not those within
-  /// transactions. Whatever they need can be brought near together, where one after the other each would wait for memory. Changes
-  /// nothing and does not throw, whatever they are: one may have no arguments, or never be performed.
-  virtual void foresee(std::span<const arguments> commands) const { (void) commands; }
-  static constexpr size_t most_foreseen = 16;
+  /// These commands are likely to be performed or answered soon, in this order, `max_prefetched` of them at most; not those
+  /// within transactions. Whatever they need can be brought near together, where one after the other each would wait for memory.
+  /// Changes nothing and does not throw, whatever they are: one may have no arguments, or never be performed.
+  virtual void prefetch(std::span<const arguments> commands) const { (void) commands; }
+  static constexpr size_t max_prefetched = 16;
 
   /// Performs one decided command, which is one of `commands` with as many arguments as that takes, and answers it. What it
   /// throws (a std::exception but for bad_alloc and system_error, which end the process) is the command's result: the client gets

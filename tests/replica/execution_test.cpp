@@ -346,7 +346,7 @@ namespace {
 class foreseeing : public key_value::machine {
 public:
   foreseeing() : machine{limits{}, 1} {}
-  void foresee(std::span<const arguments> commands) const override {
+  void prefetch(std::span<const arguments> commands) const override {
     most = std::max(most, commands.size());
     for (auto& each : commands)
       foreseen.emplace_back(each[0]);
@@ -381,7 +381,7 @@ TEST_CASE("a state machine foresees each command that it performs, some at a tim
   CHECK(machine.performed == 40);
   CHECK(machine.foreseen.empty());
   CHECK(machine.most > 1);
-  CHECK(machine.most <= state_machine::most_foreseen);
+  CHECK(machine.most <= state_machine::max_prefetched);
 }
 
 } // namespace synod::execution_test

@@ -376,8 +376,8 @@ TEST_CASE("what is foreseen changes nothing, whether its keys are there or not")
     names.push_back("k" + std::to_string(i));
   std::vector<std::string_view> keys{names.begin(), names.end()};
   auto version = subject.last_version();
-  subject.foresee(keys);
-  subject.foresee({});
+  subject.prefetch(keys);
+  subject.prefetch({});
   CHECK(subject.last_version() == version);
   CHECK(subject.size() == 1000);
   CHECK(subject.find("k995"));

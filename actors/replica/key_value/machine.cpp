@@ -60,14 +60,14 @@ void machine::begin_batch(int64_t now, uint64_t sequence) {
 }
 
 /// The first key is all that most commands have, and where it is none, looking for it does no harm.
-void machine::foresee(std::span<const arguments> commands) const {
-  static_assert(state_machine::most_foreseen <= store::most_foreseen);
-  std::array<std::string_view, state_machine::most_foreseen> keys;
+void machine::prefetch(std::span<const arguments> commands) const {
+  static_assert(state_machine::max_prefetched <= store::max_prefetched);
+  std::array<std::string_view, state_machine::max_prefetched> keys;
   size_t count = 0;
   for (auto& each : commands)
     if (each.size() > 1 && count < keys.size())
       keys[count++] = each[1];
-  data_.foresee({keys.data(), count});
+  data_.prefetch({keys.data(), count});
 }
 
 void machine::apply(arguments args, reply answer) {
