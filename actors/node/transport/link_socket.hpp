@@ -33,7 +33,7 @@ namespace synod {
 /// arrive.
 ///
 /// All functions are for the loop's thread, except `is_open`.
-class link_socket : public loop_resident, public std::enable_shared_from_this<link_socket> {
+class link_socket : public loop_handler, public std::enable_shared_from_this<link_socket> {
 public:
   static constexpr size_t max_unsent_bytes = 256u << 20;
   static constexpr size_t turn_bytes = 1u << 20;

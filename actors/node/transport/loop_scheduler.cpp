@@ -134,12 +134,12 @@ void loop_scheduler::run() {
   make_ring();
   while (!ended_) {
     uv_run(&loop_, ready_.empty() ? UV_RUN_ONCE : UV_RUN_NOWAIT);
-    for (auto& each : residents_)
+    for (auto& each : handlers_)
       each->on_polled();
     int turns = 0;
     do {
       resume_actors();
-      for (auto& each : residents_)
+      for (auto& each : handlers_)
         each->on_turn_end();
     } while (++turns < most_turns && is_short());
   }
@@ -152,7 +152,7 @@ void loop_scheduler::end() {
   if (ring_->problem().empty())
     uv_unref(reinterpret_cast<uv_handle_t*>(&written_));
   do { // Lets the residents' handles close; one may enter yet.
-    for (auto& each : std::vector{residents_})
+    for (auto& each : std::vector{handlers_})
       each->on_loop_end();
     uv_run(&loop_, UV_RUN_ONCE);
   } while (uv_loop_alive(&loop_) != 0);
@@ -173,8 +173,8 @@ caf::execution_unit& loop_scheduler::unit() {
   return *unit_;
 }
 
-void loop_scheduler::leave(const loop_resident& x) {
-  std::erase_if(residents_, [&](auto& each) { return each.get() == &x; });
+void loop_scheduler::leave(const loop_handler& x) {
+  std::erase_if(handlers_, [&](auto& each) { return each.get() == &x; });
 }
 
 /// Each that is ready has a turn.

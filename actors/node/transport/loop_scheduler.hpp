@@ -20,9 +20,9 @@
 namespace synod {
 
 /// Has sockets in the loop, which keeps it until it leaves. All of it in the loop's thread.
-class loop_resident {
+class loop_handler {
 public:
-  virtual ~loop_resident() = default;
+  virtual ~loop_handler() = default;
   /// What happened at the sockets was told; actors have their turn now.
   virtual void on_polled() {}
   /// Each actor that had messages has had its turn.
@@ -69,9 +69,9 @@ public:
   /// Some had more messages than they could take in their last turn.
   bool is_behind() const { return is_behind_; }
   /// Both of these not in `on_polled` and `on_turn_end`.
-  void enter(std::shared_ptr<loop_resident> x) { residents_.push_back(std::move(x)); }
+  void enter(std::shared_ptr<loop_handler> x) { handlers_.push_back(std::move(x)); }
   /// Its handles are closed; in the last one's callback.
-  void leave(const loop_resident& x);
+  void leave(const loop_handler& x);
   /// What nobody else hears goes to `tell`; to nobody before that is said.
   void on_warning(std::function<void(const std::string& what)> tell) { tell_ = std::move(tell); }
   void warn(const std::string& what) const {
@@ -113,7 +113,7 @@ private:
   std::unique_ptr<disk_ring> ring_;
   std::vector<caf::resumable*> ready_;
   std::vector<caf::resumable*> running_;
-  std::vector<std::shared_ptr<loop_resident>> residents_;
+  std::vector<std::shared_ptr<loop_handler>> handlers_;
   std::function<void(const std::string& what)> tell_;
   bool is_behind_ = false;
   bool ended_ = false;

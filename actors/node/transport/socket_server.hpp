@@ -30,7 +30,7 @@ namespace synod {
 /// next one, in which those that have found no room come first. So clients keep nobody waiting for long, nor each other.
 /// A step of a TLS handshake counts as `handshake_cost_bytes`, because its signature may take a millisecond.
 /// A client that does not complete its handshake within `handshake_timeout` is disconnected.
-class socket_server : public sockets, public loop_resident, public std::enable_shared_from_this<socket_server> {
+class socket_server : public sockets, public loop_handler, public std::enable_shared_from_this<socket_server> {
 public:
   static constexpr size_t turn_bytes = 256u << 10;
   static constexpr size_t read_bytes = 64u << 10;
