@@ -30,7 +30,7 @@ replica::options replica_options(const role_context& context) {
 caf::expected<restored_snapshots> restored_state(const role_context& context, const replica::options& options) {
   auto& here = *context.environment;
   auto restored = restore_latest(here.files(), options.snapshots.directory, options.snapshots.whose, options.fresh_state,
-                                 told_in_log(here, "replica: restores its snapshot"));
+                                 log_progress(here, "replica: restores its snapshot"));
   if (!restored)
     return restored;
   for (auto& each : restored->problems)

@@ -67,6 +67,6 @@ public:
 using environment_ptr = std::shared_ptr<environment>;
 
 /// Says in the log, once a second, how far something is that takes long at a start.
-progress told_in_log(environment& here, std::string what);
+progress log_progress(environment& here, std::string what);
 
 } // namespace synod

@@ -18,7 +18,7 @@ void progress_teller::operator()(uint64_t bytes, uint64_t of_bytes) {
   tell_(fmt::format("{}: {} %, {} of {} MiB", what_, of_bytes == 0 ? 100 : bytes * 100 / of_bytes, bytes / mib, of_bytes / mib));
 }
 
-progress told_in_log(environment& here, std::string what) {
+progress log_progress(environment& here, std::string what) {
   return progress_teller{std::move(what), [&here] { return here.wall_clock_us(); },
                          [&here](const std::string& text) { here.log().info("{}", text); }};
 }
