@@ -322,7 +322,7 @@ void acceptor::on_sync() {
 /// A failure of the disk ends the process. Only a full disk does not, where `when_full` handles it.
 disk::completion acceptor::when_done(std::function<void()> then, std::function<void()> when_full) {
   return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
-            auto is_full = when_full && is_want_of_room(failure);
+            auto is_full = when_full && is_disk_full(failure);
             if (failure && !is_full)
               return fail(failure);
             is_full ? when_full() : then();

@@ -101,7 +101,7 @@ snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point
   if (failure) {
     problem_ = text_of(failure);
     next_source();
-    if (is_first && is_want_of_room(failure)) // Little was fetched in vain, and there may be room soon.
+    if (is_first && is_disk_full(failure)) // Little was fetched in vain, and there may be room soon.
       after_failure_.reset();
     after_failure_.tried(now);
     return outcome::failed;

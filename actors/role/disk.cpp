@@ -13,7 +13,7 @@ caf::error want_of_room(std::string text) {
   return caf::make_error(caf::sec::runtime_error, std::move(text), static_cast<int32_t>(ENOSPC));
 }
 
-bool is_want_of_room(const caf::error& x) {
+bool is_disk_full(const caf::error& x) {
   if (!x)
     return false; // It has no context to be asked.
   auto context = x.context();

@@ -112,7 +112,7 @@ public:
 /// The error of a disk that has no room left, or on which its user may have no more. Nothing is wrong with the disk: what could
 /// not be made may be tried again when there is room.
 caf::error want_of_room(std::string text);
-bool is_want_of_room(const caf::error& x);
+bool is_disk_full(const caf::error& x);
 
 /// Work that a role submits to its disk (disk::submit).
 struct disk_work {

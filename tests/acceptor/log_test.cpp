@@ -276,7 +276,7 @@ TEST_CASE_FIXTURE(releasing_fixture, "a segment that could not be made is not co
     x.log->release_before(kept_from);
     CHECK_FALSE(x.log->next_release()); // It would have to know whether that is made.
     other.fill(0);
-    CHECK(is_want_of_room(segment->run()));
+    CHECK(is_disk_full(segment->run()));
     x.log->segment_failed();
     auto release = x.log->next_release();
     REQUIRE(release);
@@ -325,7 +325,7 @@ TEST_CASE_FIXTURE(fixture,
   on.fill(0);
   auto segment = log.next_segment();
   REQUIRE(segment);
-  CHECK(is_want_of_room(segment->run()));
+  CHECK(is_disk_full(segment->run()));
   log.segment_failed();
   CHECK(log.lacks_segment());
   CHECK_FALSE(log.next_segment());
@@ -351,7 +351,7 @@ TEST_CASE_FIXTURE(fixture, "while a segment is missing, pvalues leave half of th
   auto& log = *x.log;
   auto disk_space = [&](record_kind kind) { return log.has_room(kind, 100, false); };
   on.fill(0);
-  CHECK(is_want_of_room(log.next_segment()->run()));
+  CHECK(is_disk_full(log.next_segment()->run()));
   log.segment_failed();
   auto write_until = [&](size_t bytes) {
     while (log.kept_bytes() < bytes)

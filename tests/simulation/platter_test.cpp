@@ -298,7 +298,7 @@ TEST_CASE("on a disk that is full nothing grows, and what is there is still writ
   CHECK(*files->free_bytes("/d") == 1500);
   REQUIRE(!write_whole(*files, "/d/two", part));
   auto failure = write_whole(*files, "/d/three", part);
-  CHECK(is_want_of_room(failure));
+  CHECK(is_disk_full(failure));
   CHECK(caf::to_string(failure).find("No space left on device (simulated)") != std::string::npos);
   CHECK(*files->free_bytes("/d") == 500); // What there was of it was removed.
   auto file = files->open("/d/two");
@@ -308,7 +308,7 @@ TEST_CASE("on a disk that is full nothing grows, and what is there is still writ
   REQUIRE(!files->remove("/d/one"));
   CHECK(!write_whole(*files, "/d/three", part));
   on.fill(0);
-  CHECK(is_want_of_room(files->create("/d/four").error()));
+  CHECK(is_disk_full(files->create("/d/four").error()));
   on.fill(std::nullopt);
   CHECK(!write_whole(*files, "/d/four", part));
 }

@@ -319,7 +319,7 @@ void node::meet(const peer_identities::tokens& shown, std::function<void()> then
 /// Ends the process if the disk has failed. `when_full` handles a full disk, where that is no such failure.
 disk::completion node::when_stored(std::function<void()> then, std::function<void()> when_full) {
   return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
-            if (when_full && is_want_of_room(failure))
+            if (when_full && is_disk_full(failure))
               when_full();
             else if (failure)
               options_.fatal("node: " + text_of(failure));

@@ -308,7 +308,7 @@ TEST_CASE("a disk tells how much room it has; a disk that is full is told from o
   CHECK(*free > 0);
   auto none = files.free_bytes(directory.path() / "none");
   REQUIRE(!none);
-  CHECK_FALSE(is_want_of_room(none.error()));
+  CHECK_FALSE(is_disk_full(none.error()));
   if (!fs::exists("/dev/full"))
     return;
   auto full = files.open("/dev/full");
@@ -316,7 +316,7 @@ TEST_CASE("a disk tells how much room it has; a disk that is full is told from o
   auto bytes = bytes_of("text");
   std::span<const std::byte> part{bytes};
   auto failure = (*full)->write(0, {&part, 1});
-  CHECK(is_want_of_room(failure));
+  CHECK(is_disk_full(failure));
   CHECK(caf::to_string(failure).find("No space left on device") != std::string::npos);
 }
 

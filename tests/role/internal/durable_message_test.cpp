@@ -44,7 +44,7 @@ TEST_CASE_FIXTURE(fixture, "what is written in place is read back, and needs no 
   REQUIRE(!write(1));
   CHECK(read() == 1);
   on.fill(0);
-  CHECK(is_want_of_room(write_message(*files, "/data/other", numbered(1))));
+  CHECK(is_disk_full(write_message(*files, "/data/other", numbered(1))));
   REQUIRE(!write(2));
   CHECK(read() == 2);
 }
