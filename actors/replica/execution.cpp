@@ -156,7 +156,7 @@ void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
   if (!keep_result)
     return apply_operation(session, x, answer);
   // What is too large to be kept is built only where somebody waits for it, and counted everywhere.
-  reply_room room{answer.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
+  reply_budget room{answer.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
   builder<schema::Reply> built;
   auto failed_before = state_.commands_failed;
   apply_operation(session, x, reply{*built, room});

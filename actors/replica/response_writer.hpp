@@ -74,7 +74,7 @@ public:
   reply next() {
     if (at_boundary())
       begin();
-    room_ = reply_room{reply_limit_bytes};
+    room_ = reply_budget{reply_limit_bytes};
     return reply{replies_[used_++], room_};
   }
 
@@ -118,7 +118,7 @@ private:
   void leave_out_if_too_large() {
     if (!room_.exceeded())
       return;
-    room_ = reply_room{reply_limit_bytes};
+    room_ = reply_budget{reply_limit_bytes};
     auto with_it = std::move(built_);
     auto before = replies_;
     init(before.size());
@@ -143,7 +143,7 @@ private:
   std::unique_ptr<message_builder> built_;
   capnp::List<schema::Reply>::Builder replies_;
   unsigned used_ = 0;
-  reply_room room_{reply_limit_bytes}; // of the last reply
+  reply_budget room_{reply_limit_bytes}; // of the last reply
 };
 
 } // namespace synod

@@ -18,9 +18,9 @@ namespace synod {
 
 /// How many bytes an answer may have. What goes beyond is left out, so that no answer grows without bound while it is written;
 /// who gave the room looks whether that happened, and answers with an error instead.
-class reply_room {
+class reply_budget {
 public:
-  explicit reply_room(size_t bytes) : limit_{bytes} {}
+  explicit reply_budget(size_t bytes) : limit_{bytes} {}
 
   /// False: there is no room for so much, nor for anything after it.
   bool take(size_t bytes) {
@@ -48,7 +48,7 @@ public:
   reply() = default;
   explicit reply(schema::Reply::Builder target) : target_{target} {}
   /// `room`, which outlives it, is shared by all elements of the answer.
-  reply(schema::Reply::Builder target, reply_room& room) : target_{target}, room_{&room} {}
+  reply(schema::Reply::Builder target, reply_budget& room) : target_{target}, room_{&room} {}
 
   void nil() {
     if (target_)
@@ -100,13 +100,13 @@ private:
   static constexpr size_t element_bytes = 24; // in its list
   static constexpr size_t text_bytes = 16;    // beside a text: its end, and up to a whole word
 
-  reply(schema::Reply::Builder target, reply_room* room) : target_{target}, room_{room} {}
+  reply(schema::Reply::Builder target, reply_budget* room) : target_{target}, room_{room} {}
 
   bool fits(size_t bytes) { return target_ && (!room_ || room_->take(text_bytes + bytes)); }
 
   std::optional<schema::Reply::Builder> target_;
   std::optional<capnp::List<schema::Reply>::Builder> elements_;
-  reply_room* room_ = nullptr; // null: there is no limit
+  reply_budget* room_ = nullptr; // null: there is no limit
 };
 
 /// How a command is treated before it reaches the state machine.
