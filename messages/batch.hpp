@@ -8,9 +8,9 @@
 
 namespace synod {
 
-/// Most requests in a batch: a session that one of them opens has the id slot * most_requests + the request's place. The
+/// Most requests in a batch: a session that one of them opens has the id slot * max_requests + the request's place. The
 /// operations of a request are bounded by its bytes alone.
-constexpr uint64_t most_requests = 65536;
+constexpr uint64_t max_requests = 65536;
 
 /// Largest request that a replica takes, and largest pvalue that a leader takes: each with what is put around it, up to an
 /// acceptor's piece, is less than a message may have.

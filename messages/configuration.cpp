@@ -36,10 +36,10 @@ std::string refusal_of(const configuration& next, const configuration& now) {
   if (next.number() != now.number() + 1)
     return "configuration " + std::to_string(now.number()) + " is followed by number " + std::to_string(now.number() + 1)
            + ", not " + std::to_string(next.number());
-  if (next.nodes().size() > configuration::most_nodes)
-    return "there may be " + std::to_string(configuration::most_nodes) + " nodes";
-  if (next.removed().size() > configuration::most_removed)
-    return "no more than " + std::to_string(configuration::most_removed) + " nodes can be removed from a cluster in its life";
+  if (next.nodes().size() > configuration::max_nodes)
+    return "there may be " + std::to_string(configuration::max_nodes) + " nodes";
+  if (next.removed().size() > configuration::max_removed)
+    return "no more than " + std::to_string(configuration::max_removed) + " nodes can be removed from a cluster in its life";
   std::set<node_id> ids;
   std::set<std::string> names;
   for (auto& each : next.nodes()) {
@@ -129,7 +129,7 @@ configurations configurations_of(schema::Configurations::Reader x) {
   configurations found;
   for (auto each : x.getList()) {
     auto told = each.getConfiguration();
-    if (told.getNodes().size() > configuration::most_nodes || told.getRemoved().size() > configuration::most_removed)
+    if (told.getNodes().size() > configuration::max_nodes || told.getRemoved().size() > configuration::max_removed)
       return {};
     auto what = configuration_of(told);
     auto follows = found.empty() || (what.number() == found.latest().number() + 1 && each.getFirstSlot() > found.latest_from());

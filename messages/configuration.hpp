@@ -94,8 +94,8 @@ struct member {
 class configuration {
 public:
   configuration() = default;
-  static constexpr size_t most_nodes = 64;
-  static constexpr size_t most_removed = 1024; ///< in the life of a cluster
+  static constexpr size_t max_nodes = 64;
+  static constexpr size_t max_removed = 1024; ///< in the life of a cluster
 
   /// Quorums are majorities of the acceptors. `number`: 0 is the one that the cluster began with, each change counts one up.
   configuration(uint64_t number, std::vector<member> nodes, node_set removed = {});

@@ -108,7 +108,7 @@ bool take_operation(cursor& from, kind& what, Listener& told) {
   if (!from.take(byte))
     return false;
   what = static_cast<kind>(byte);
-  auto room = operation::most_texts;
+  auto room = operation::max_texts;
   switch (what) {
     case kind::command:
     case kind::versions:
@@ -125,7 +125,7 @@ bool take_operation(cursor& from, kind& what, Listener& told) {
 } // namespace
 
 bool is_sound(schema::Operations::Reader operations) {
-  if (operations.getCount() > most_operations)
+  if (operations.getCount() > max_operations)
     return false;
   cursor from{operations.getPacked()};
   ignoring nobody;

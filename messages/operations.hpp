@@ -25,7 +25,7 @@ using arguments = std::span<const std::string_view>;
 ///   commands, each a list;
 /// - nothing else.
 ///
-/// Bound: `most_texts` in all lists of an operation. (A text is kept as a view of 16 bytes, however small it is.) A transaction's
+/// Bound: `max_texts` in all lists of an operation. (A text is kept as a view of 16 bytes, however small it is.) A transaction's
 /// lists count as texts do.
 class operation {
 public:
@@ -36,7 +36,7 @@ public:
     close,       ///< the session ends
     keep_alive,  ///< the session is still in use
   };
-  static constexpr size_t most_texts = size_t{4} << 20;
+  static constexpr size_t max_texts = size_t{4} << 20;
 
   struct watched_key {
     std::string_view key;
@@ -64,9 +64,9 @@ private:
 };
 
 /// So many operations a request or query may have: an operation of a byte has a reply of 24, and more.
-constexpr uint32_t most_operations = 64u << 10;
+constexpr uint32_t max_operations = 64u << 10;
 
-/// Whether each of them can be read, there are as many as they say, and not more than `most_operations`. What is not sound is not
+/// Whether each of them can be read, there are as many as they say, and not more than `max_operations`. What is not sound is not
 /// read beyond its bytes, but ends early.
 bool is_sound(schema::Operations::Reader operations);
 
@@ -149,7 +149,7 @@ public:
 private:
   void begin(operation::kind what) {
     ++count_;
-    room_ = operation::most_texts;
+    room_ = operation::max_texts;
     bytes_ += static_cast<char>(what);
   }
   void number(size_t x) {

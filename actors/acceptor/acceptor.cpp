@@ -18,8 +18,8 @@ constexpr auto no_end = std::numeric_limits<slot_number>::max();
 constexpr size_t answer_bytes = 256; // a P1b or Learned beside its items
 constexpr size_t small_bytes = 256;  // a Promise or Collected, at most
 constexpr std::chrono::seconds look_interval{1};
-constexpr std::chrono::seconds longest_segment_pause{10};
-constexpr granted_lease::time shortest_look = std::chrono::milliseconds{1}; // The timer's clock may be faster than the lease's.
+constexpr std::chrono::seconds max_segment_pause{10};
+constexpr granted_lease::time min_look = std::chrono::milliseconds{1}; // The timer's clock may be faster than the lease's.
 
 } // namespace
 
@@ -35,7 +35,7 @@ acceptor::acceptor(caf::actor_config& config, memory before, options opts, envir
     options_{std::move(opts)},
     environment_{std::move(environment)},
     disk_space_{options_.reserve_bytes},
-    segment_again_{look_interval, longest_segment_pause} {}
+    segment_again_{look_interval, max_segment_pause} {}
 
 acceptor::behavior_type acceptor::make_behavior() {
   install_error_handlers(*this, environment_);
@@ -66,7 +66,7 @@ acceptor::behavior_type acceptor::make_behavior() {
 // p1a: promise not to accept anything below this ballot (A1).
 void acceptor::on_p1a(const message<schema::P1a>& request, const caf::strong_actor_ptr& from) {
   auto asked = ballot_of(request->getBallot());
-  if (asked.round > most_round)
+  if (asked.round > max_round)
     return;
   pending_replies::answer x;
   x.to = from;
@@ -112,7 +112,7 @@ void acceptor::promise(ballot to) {
 void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t mark) {
   auto asked = ballot_of(pvalue->getBallot());
   auto slot = pvalue->getSlot();
-  if (asked.round > most_round)
+  if (asked.round > max_round)
     return;
   if (asked > ballot_ && waits_for_lease(asked)) { // To accept it is to promise its ballot. It comes again.
     answers_.decline(current_sender(), mark);
@@ -207,7 +207,7 @@ void acceptor::look_at_lease() {
     return;
   if (held_back_->asked > ballot_ && waits_for_lease(held_back_->asked)) {
     if (!std::exchange(looks_at_lease_, true))
-      delayed_send(this, std::max(lease_.left(environment_->boot_clock()), shortest_look), lease_atom_v);
+      delayed_send(this, std::max(lease_.left(environment_->boot_clock()), min_look), lease_atom_v);
     return;
   }
   auto next = *std::exchange(held_back_, std::nullopt);

@@ -11,11 +11,11 @@
 namespace synod {
 
 /// What is owed to each replica that asks an acceptor. Bounds: `limit_bytes` to each, and a probe a second beyond it;
-/// `most_learners` of them are known, then the one that asked least recently is forgotten. (A replica that comes back has another
+/// `max_learners` of them are known, then the one that asked least recently is forgotten. (A replica that comes back has another
 /// handle: nothing is owed to that.)
 class learners {
 public:
-  static constexpr size_t most_learners = 64;
+  static constexpr size_t max_learners = 64;
 
   explicit learners(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
@@ -23,7 +23,7 @@ public:
   void asks(const caf::actor_addr& who, uint64_t mark) {
     auto found = std::find_if(known_.begin(), known_.end(), [&](auto& x) { return x.who == who; });
     if (found == known_.end()) {
-      if (known_.size() >= most_learners)
+      if (known_.size() >= max_learners)
         known_.pop_back();
       known_.emplace_front(who, limit_bytes_);
     } else {
@@ -38,7 +38,7 @@ public:
   size_t size() const { return known_.size(); }
 
   /// To the one with the most on its way.
-  uint64_t most_owed_bytes() const {
+  uint64_t max_owed_bytes() const {
     uint64_t most = 0;
     for (auto& each : known_)
       most = std::max(most, each.flow.owed_bytes());

@@ -64,13 +64,13 @@ bool pending_replies::waits(const asker& from, const question& asked) const {
 
 bool pending_replies::hold(answer x, record_number record, std::optional<read>& begins) {
   auto earlier = std::find_if(pieces_.begin(), pieces_.end(), [&](auto& each) { return each.what.to == x.to; });
-  if (earlier == pieces_.end() ? pieces_.size() >= most_pieces : earlier->read > 0)
+  if (earlier == pieces_.end() ? pieces_.size() >= max_pieces : earlier->read > 0)
     return false;
   std::vector<record_position> missing;
   for (auto& each : x.content.items)
     if (x.asked.with_values && !each.pvalue)
       missing.push_back(each.where);
-  if (!missing.empty() && reads_.size() >= most_reads)
+  if (!missing.empty() && reads_.size() >= max_reads)
     return false;
   if (earlier != pieces_.end())
     pieces_.erase(earlier);

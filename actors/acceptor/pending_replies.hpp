@@ -19,12 +19,12 @@ namespace synod {
 /// - a piece (of a p1b, of what a replica learns) waits for the last record in it, and for values that are read from disk.
 /// What is told is how things were when the question came, so that no answer waits longer because of what came behind it.
 ///
-/// Bounds: one piece for each asker, `most_pieces` in all, of which `most_reads` read values. A question beyond that is not
+/// Bounds: one piece for each asker, `max_pieces` in all, of which `max_reads` read values. A question beyond that is not
 /// answered; it is asked again. Votes: what leaders may have on the way.
 class pending_replies {
 public:
-  static constexpr size_t most_pieces = 64;
-  static constexpr size_t most_reads = 4;
+  static constexpr size_t max_pieces = 64;
+  static constexpr size_t max_reads = 4;
 
   using asker = caf::strong_actor_ptr;
 

@@ -150,8 +150,8 @@ void surviving_slots::mark(schema::Commands::Builder x, slot_number slot) {
           return each.slot > slot && each.first_cid < first && each.end_cid > next;
         }))
       return; // The missing commands follow, and then these again.
-    x.getOperations().setLost(is_lost(session / most_requests) && next == 0 ? schema::Operations::Lost::SESSION
-                                                                            : schema::Operations::Lost::COMMANDS);
+    x.getOperations().setLost(is_lost(session / max_requests) && next == 0 ? schema::Operations::Lost::SESSION
+                                                                           : schema::Operations::Lost::COMMANDS);
   }
   next = std::max(next, end);
 }

@@ -120,7 +120,7 @@ client::answer_promise client::on_asked(const operations& x, bool is_query) {
 /// Returns an empty text if the operations may be submitted.
 std::string client::refusal_of(const operations& x, size_t outstanding_bytes) const {
   auto limit = options_.session.outstanding_limit_bytes;
-  if (x->getCount() > most_operations || x.size_bytes() > std::min(max_operations_bytes, limit))
+  if (x->getCount() > max_operations || x.size_bytes() > std::min(max_operations_bytes, limit))
     return "the request is larger than one may be";
   if (outstanding_bytes + x.size_bytes() > limit)
     return "too much is in flight";

@@ -10,7 +10,7 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
-constexpr size_t least_late_bytes = 64u << 10; // that are added to what waits at a socket
+constexpr size_t min_late_bytes = 64u << 10; // that are added to what waits at a socket
 constexpr const char* not_performed =
   "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
 
@@ -71,8 +71,8 @@ gateway::behavior_type gateway::make_behavior() {
 
 /// What its messages brought leaves when the turn ends. What happens at the sockets comes between two of these, outside of any
 /// execution unit.
-caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t most_messages) {
-  auto result = gateway_actor::base::resume(unit, most_messages);
+caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t max_messages) {
+  auto result = gateway_actor::base::resume(unit, max_messages);
   sockets_->end_turn_soon();
   context(nullptr);
   return result;
@@ -83,7 +83,7 @@ void gateway::on_exit_message(const caf::exit_msg& x) {
     return;
   if (x.reason != caf::exit_reason::normal)
     return quit(x.reason);
-  ends_at_ = clock().now() + longest_end;
+  ends_at_ = clock().now() + max_end;
   for (auto& [id, client] : clients_)
     sockets_->read(id, false);
   end_when_answered();
@@ -117,7 +117,7 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
   if (ends_at_)
     return false;
   make_room_for_client();
-  if (clients_.size() >= options_.most_clients) {
+  if (clients_.size() >= options_.max_clients) {
     refusal = "-ERR max number of clients reached\r\n";
     ++rejected_;
     return false;
@@ -131,7 +131,7 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
 }
 
 void gateway::make_room_for_client() {
-  while (!newcomers_.empty() && options_.most_clients <= clients_.size()) {
+  while (!newcomers_.empty() && options_.max_clients <= clients_.size()) {
     auto id = newcomers_.extract(newcomers_.begin()).value();
     if (auto& oldest = clients_.at(id).state; oldest.awaits_login()) {
       warn("a client without a login is disconnected because most-clients is reached", oldest.remote());
@@ -231,7 +231,7 @@ void gateway::settle(uint64_t id) {
 
 /// Sends what the socket takes, and closes a connection that has said all. False: it is gone, `state` too.
 bool gateway::send_output(uint64_t id, connection& state) {
-  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : least_late_bytes))
+  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_late_bytes))
     sockets_->send(id, state.output());
   if (!clients_.contains(id))
     return false; // Sending has closed it.

@@ -26,12 +26,12 @@ namespace synod {
 /// twice as long, and each time in a row twice as long again, up to ten times.
 ///
 /// Told to exit with the reason `normal` it ends in order: nothing more is read from clients, what is under way is answered, and
-/// then it ends; after `longest_end` what has no reply by then has an unknown outcome. Any other reason ends it at once.
+/// then it ends; after `max_end` what has no reply by then has an unknown outcome. Any other reason ends it at once.
 ///
 /// What happens at its sockets it is told between two of its messages, in the same thread. Commands that came in one turn of the
 /// event loop go to the replica as one message.
 ///
-/// Bounds: `most_clients` connections, another one is refused; those of `connection` for each, and of `client_session` for
+/// Bounds: `max_clients` connections, another one is refused; those of `connection` for each, and of `client_session` for
 /// all: at the latter connections wait, and after `request_timeout` get an error.
 ///
 /// Replies that clients have not read: a client that has more than is left of three quarters of `unread_limit_bytes` is paused,
@@ -40,14 +40,14 @@ namespace synod {
 /// disconnected.
 ///
 /// In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
-/// At `most_clients`, the oldest client without a login is disconnected for a new one, so that strangers cannot lock others out.
+/// At `max_clients`, the oldest client without a login is disconnected for a new one, so that strangers cannot lock others out.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
 public:
   struct options {
     node_id node;
     std::string node_name;
     size_t command_limit_bytes;
-    size_t most_clients;
+    size_t max_clients;
     size_t outstanding_limit_bytes;
     size_t unread_limit_bytes;
     std::chrono::milliseconds unread_timeout;
@@ -58,7 +58,7 @@ public:
     std::vector<setting> settings;                ///< for CONFIG
   };
 
-  static constexpr std::chrono::seconds longest_end{1};
+  static constexpr std::chrono::seconds max_end{1};
   static constexpr std::chrono::seconds login_timeout{30};
 
   gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts);
@@ -67,7 +67,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "gateway"; }
 
-  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t most_messages) override;
+  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override;
 
   // For whoever checks invariants.
   const options& limits() const { return options_; }

@@ -8,14 +8,14 @@ namespace synod {
 
 gateway::options gateway_options(const role_context& context, uint16_t port) {
   auto& given = context.options;
-  auto most_clients = static_cast<size_t>(given.number("most-clients"));
+  auto max_clients = static_cast<size_t>(given.number("most-clients"));
   auto command_limit_bytes = given.bytes("command-limit");
   auto idle_timeout = given.duration("idle-timeout");
   return {
     .node = context.self.node,
     .node_name = context.self.self().name,
     .command_limit_bytes = command_limit_bytes,
-    .most_clients = most_clients,
+    .max_clients = max_clients,
     .outstanding_limit_bytes = given.bytes("outstanding-limit"),
     .unread_limit_bytes = given.bytes("unread-limit"),
     .unread_timeout = given.duration("unread-timeout"),
@@ -26,7 +26,7 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
     .settings = {{"appendfsync", "always"},
                  {"appendonly", "yes"},
                  {"databases", "1"},
-                 {"maxclients", std::to_string(most_clients)},
+                 {"maxclients", std::to_string(max_clients)},
                  {"maxmemory-policy", "noeviction"},
                  {"port", std::to_string(port)},
                  {"proto-max-bulk-len", std::to_string(command_limit_bytes)},

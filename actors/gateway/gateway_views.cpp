@@ -27,7 +27,7 @@ std::string gateway::info(arguments sections) const {
   }
   if (begin("clients", "Clients")) {
     line("connected_clients", std::to_string(clients_.size()));
-    line("maxclients", std::to_string(options_.most_clients));
+    line("maxclients", std::to_string(options_.max_clients));
     line("unread_reply_bytes", std::to_string(unread_bytes_));
     line("blocked_clients", "0"); // No command blocks.
   }

@@ -110,7 +110,7 @@ parser::outcome parser::next() {
     std::optional<int64_t> count;
     if (auto result = take_length('*', count, "Protocol error: too big mbulk count string"); result != outcome::command)
       return result;
-    if (!count || *count > most_arguments)
+    if (!count || *count > max_arguments)
       return fail("Protocol error: invalid multibulk length");
     if (awaits_login_ && *count > max_arguments_before_login)
       return fail("Protocol error: unauthenticated multibulk length");
@@ -194,7 +194,7 @@ parser::outcome parser::read_bulk() {
       std::optional<int64_t> size;
       if (auto result = take_length('$', size, "Protocol error: too big bulk count string"); result != outcome::command)
         return result;
-      if (!size || *size < 0 || *size > most_bulk_bytes)
+      if (!size || *size < 0 || *size > max_bulk_bytes)
         return fail("Protocol error: invalid bulk length");
       if (awaits_login_ && *size > max_bulk_bytes_before_login)
         return fail("Protocol error: unauthenticated bulk length");

@@ -15,8 +15,8 @@ struct limits {
   size_t command_bytes = 8u << 20; ///< all arguments of one command; a larger one is refused, its bytes are skipped
 };
 
-constexpr int64_t most_arguments = INT32_MAX;             ///< announced numbers above it end the connection, as with Redis
-constexpr int64_t most_bulk_bytes = 512ll << 20;          ///< announced lengths above it end the connection, as with Redis
+constexpr int64_t max_arguments = INT32_MAX;              ///< announced numbers above it end the connection, as with Redis
+constexpr int64_t max_bulk_bytes = 512ll << 20;           ///< announced lengths above it end the connection, as with Redis
 constexpr size_t line_bytes = 64u << 10;                  ///< an inline command or a length line
 constexpr int64_t max_arguments_before_login = 10;        ///< as with Redis
 constexpr int64_t max_bulk_bytes_before_login = 16 << 10; ///< as with Redis

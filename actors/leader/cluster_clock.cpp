@@ -40,7 +40,7 @@ std::optional<cluster_clock::interval> cluster_clock::find(int64_t own, time_poi
     offsets.push_back(own - ms(now));
   }
   for (auto& [node, x] : readings_)
-    if (now - x.heard <= most_age || !agreed_) { // An old one is better than no time at all.
+    if (now - x.heard <= max_age || !agreed_) { // An old one is better than no time at all.
       heard.insert(node);
       offsets.push_back(x.offset);
     }
@@ -56,7 +56,7 @@ void cluster_clock::told(interval x, time_point now) {
 }
 
 std::optional<bool> cluster_clock::is_wrong_now(int64_t own, time_point now) {
-  if (!agreed_ || now - agreed_->when > most_age)
+  if (!agreed_ || now - agreed_->when > max_age)
     return std::nullopt;
   auto offset = own - ms(now);
   auto wrong = offset < agreed_->offsets.at_least - limit_.count() || offset > agreed_->offsets.at_most + limit_.count();

@@ -26,7 +26,7 @@ public:
     : self_{self}, members_{std::move(members)}, limit_{limit} {}
 
   /// What is older than this does not count: the clock may have been set right meanwhile.
-  static constexpr std::chrono::seconds most_age{10};
+  static constexpr std::chrono::seconds max_age{10};
   /// Of what a node showed in this time the latest counts that was not late on its way: the highest.
   static constexpr std::chrono::seconds gathering_time{5};
 

@@ -86,7 +86,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t mark) 
       send(to->handle, propose_atom_v, proposal, own_mark);
     return;
   }
-  if (proposal->getValue().getRequests().size() > most_requests || proposal.size_bytes() > pvalue_limit_bytes)
+  if (proposal->getValue().getRequests().size() > max_requests || proposal.size_bytes() > pvalue_limit_bytes)
     return; // No replica could perform it, or no acceptor tell it.
   auto slot = proposal->getSlot();
   if (!now->blocking.empty() && slot >= now->free_slot()) // Holes are filled: reads wait for what lies behind them.
@@ -97,7 +97,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t mark) 
   if (!may_propose(*now, slot) || proposal->getConfiguration() != configuration_of(slot))
     return; // The replica knows of another one: it tells, and proposes again.
   if (slot >= now->decided.below() + options_.window
-      || now->proposals.size() + slot_recovery::most_slots >= options_.most_proposals())
+      || now->proposals.size() + slot_recovery::max_slots >= options_.max_proposals())
     return;
   transfer_.proposes(clock().now());
   start_commander(*now, slot, proposal);
@@ -144,7 +144,7 @@ void leader::on_adopted(adopted& result) {
 
 // preempted: somebody else has a quorum's promise; come back with a higher ballot when that one falls silent.
 void leader::on_preempted(ballot by) {
-  if (by <= ballot_ || by.round > most_round)
+  if (by <= ballot_ || by.round > max_round)
     return;
   if (std::holds_alternative<passive>(state_))
     return leadership_.on_higher_ballot(by, clock().now()); // Known already, but for a further one.

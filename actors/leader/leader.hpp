@@ -33,7 +33,7 @@ namespace synod {
 /// it holds a `lease` it tells the replica beside it up to where reads have to wait, before it proposes anything behind, and
 /// acceptors need not be asked.
 ///
-/// Bounds: `most_proposals` at a time, none for a slot that is `window` or more behind the decided ones (R5): what comes beyond
+/// Bounds: `max_proposals` at a time, none for a slot that is `window` or more behind the decided ones (R5): what comes beyond
 /// is dropped, and its replica proposes it again; none of more than `pvalue_limit_bytes`. `peer_limit_bytes` on the way to each
 /// acceptor, replica and other leader: a p2a above waits with its commander, a decision is learned, a proposal to be handed on is
 /// dropped.
@@ -51,7 +51,7 @@ public:
     synod::lease::terms leasing{};
 
     /// What is adopted and what replicas propose, a window each; beside it as much as is decided again at a time.
-    size_t most_proposals() const { return 2 * window + 2 * slot_recovery::most_slots; }
+    size_t max_proposals() const { return 2 * window + 2 * slot_recovery::max_slots; }
   };
 
   leader(caf::actor_config& config, environment_ptr environment, options x);
@@ -65,7 +65,7 @@ public:
   bool leads() const { return std::holds_alternative<active>(state_); }
   size_t proposals() const { return leads() ? std::get<active>(state_).proposals.size() : 0; }
   const options& limits() const { return options_; }
-  uint64_t most_owed_bytes() const;
+  uint64_t max_owed_bytes() const;
 
 private:
   using time_point = caf::actor_clock::time_point;

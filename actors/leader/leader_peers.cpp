@@ -100,7 +100,7 @@ void leader::on_pong(const message<schema::Pong>& pong) {
 
 void leader::look_who_leads(schema::Pong::Reader pong) {
   auto told = ballot_of(pong.getBallot());
-  if (told.round > most_round)
+  if (told.round > max_round)
     return;
   leadership_.on_pong(pong, leaders_.nodes(), clock().now());
   // It leads after all: a candidate that goes on would only depose it. One that acceptors have heard has done so already, and one
@@ -318,8 +318,8 @@ void leader::address(std::shared_ptr<const peer_view> renewed, bool ask_again) {
 }
 
 /// To the one role of another node with the most on the way.
-uint64_t leader::most_owed_bytes() const {
-  return std::max({peers_->acceptors.most_owed_bytes(), peers_->replicas.most_owed_bytes(), leaders_.most_owed_bytes()});
+uint64_t leader::max_owed_bytes() const {
+  return std::max({peers_->acceptors.max_owed_bytes(), peers_->replicas.max_owed_bytes(), leaders_.max_owed_bytes()});
 }
 
 message<schema::RoleStatus> leader::status() const {
@@ -345,7 +345,7 @@ message<schema::RoleStatus> leader::status() const {
                                 {"adopted", number(adoptions_)},
                                 {"preempted", number(preemptions_)},
                                 {"timeout ms", number(leadership_.timeout().count())},
-                                {"most bytes owed to a peer", number(most_owed_bytes())}});
+                                {"most bytes owed to a peer", number(max_owed_bytes())}});
 }
 
 message<schema::RoleStatus> leader::explain(slot_number slot) const {

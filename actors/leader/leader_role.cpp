@@ -6,7 +6,7 @@ namespace synod {
 
 namespace {
 
-constexpr std::chrono::milliseconds shortest_lease{90}; // of which a leader counts on so much: it asks at ticks
+constexpr std::chrono::milliseconds min_lease{90}; // of which a leader counts on so much: it asks at ticks
 
 std::optional<std::string> contradiction(const cluster& config) {
   auto& own = config.options_of("leader");
@@ -20,12 +20,12 @@ std::optional<std::string> contradiction(const cluster& config) {
     return fmt::format("largest-timeout is {} ms, shorter than smallest-timeout, which is {} ms", largest.count(),
                        smallest.count());
   lease leased{{own.duration("lease"), own.number("lease-clock-drift")}};
-  if (leased.on() && leased.held_for() < shortest_lease)
+  if (leased.on() && leased.held_for() < min_lease)
     return fmt::format(
       "lease is {} ms, on {} ms of which a leader can count with that lease-clock-drift; expected {} ms at least, or "
       "a lease of 0ms for none",
       own.duration("lease").count(), std::chrono::duration_cast<std::chrono::milliseconds>(leased.held_for()).count(),
-      shortest_lease.count());
+      min_lease.count());
   return std::nullopt;
 }
 

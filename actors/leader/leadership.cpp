@@ -49,7 +49,7 @@ bool leadership::silent(time_point now) const {
 void leadership::preempted(ballot by, time_point now) {
   grown_ = {by, timeout_};
   auto grown = static_cast<int64_t>(static_cast<double>(timeout_.count()) * timeout_growth);
-  timeout_ = std::min(limits_.largest_timeout, milliseconds{grown});
+  timeout_ = std::min(limits_.max_timeout, milliseconds{grown});
   watch(by, now);
   if (by.leader == self_)
     patience_ = milliseconds{0}; // Its own ballot of an earlier start: there is nobody to wait for.

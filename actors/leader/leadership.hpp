@@ -31,7 +31,7 @@ public:
   struct limits {
     milliseconds ping_interval;
     milliseconds smallest_timeout;
-    milliseconds largest_timeout;
+    milliseconds max_timeout;
   };
 
   leadership(node_id self, limits x, uint64_t seed);

@@ -9,7 +9,7 @@ std::optional<slot_recovery::range> slot_recovery::begin(slot_number first, slot
   end = std::min(end, limit);
   if ((under_way_ && now < answered_ + patience) || end <= first || first == 0)
     return std::nullopt;
-  end = end - first > most_slots ? first + most_slots : end;
+  end = end - first > max_slots ? first + max_slots : end;
   if (!members.promised(first, end, reached))
     return std::nullopt;
   under_way_ = true;

@@ -14,12 +14,12 @@ namespace synod {
 /// Slots of which a replica says that they are decided, or should be, and that the acceptors it reaches cannot tell it their
 /// values. A scout asks a majority about them under the ballot that its leader is active under; what it tells is decided again.
 ///
-/// One recovery at a time, of `most_slots`: requests that arrive meanwhile are dropped, because replicas repeat them. A recovery
+/// One recovery at a time, of `max_slots`: requests that arrive meanwhile are dropped, because replicas repeat them. A recovery
 /// that no acceptor answers for `patience` gives way to the next request. Its partial result is dropped: only a
 /// quorum shows that nothing was accepted (C2). No recovery begins without a reachable quorum: the replica then needs a snapshot.
 class slot_recovery {
 public:
-  static constexpr slot_number most_slots = 256;
+  static constexpr slot_number max_slots = 256;
   static constexpr std::chrono::milliseconds patience{1000};
 
   using time_point = std::chrono::steady_clock::time_point;

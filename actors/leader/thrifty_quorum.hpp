@@ -34,10 +34,10 @@ public:
   static constexpr std::chrono::milliseconds first_count{1000};
   static constexpr std::chrono::milliseconds last_count{60'000};
   static constexpr std::chrono::seconds trusted_for{30};
-  static constexpr uint64_t least_votes = 64; // that say who is quick
+  static constexpr uint64_t min_votes = 64; // that say who is quick
   // Slower than usual, in the mean; what others must help with takes `later_by` more.
-  static constexpr duration least_slower{5'000};
-  static constexpr duration most_slower = later_by / 2;
+  static constexpr duration min_slower{5'000};
+  static constexpr duration max_slower = later_by / 2;
   static constexpr int slow_looks = 5; // one after the other: what waits for a disk for a moment says nothing
 
   /// `now`: everybody is asked at once, and counted.
@@ -67,7 +67,7 @@ public:
         count_for_ = std::min(2 * count_for_, last_count);
       forget(now);
     } else if (later_.empty()) {
-      if (now - since_ >= count_for_ && votes_ >= least_votes)
+      if (now - since_ >= count_for_ && votes_ >= min_votes)
         choose(acceptors, accept, now);
     } else if (now - since_ >= trusted_for) {
       count_for_ = first_count;
@@ -103,7 +103,7 @@ private:
     if (later_.empty() || present.slots == 0)
       return;
     auto usual = counted_.value();
-    slow_looks_ = present.value() > usual + std::clamp(usual, least_slower, most_slower) ? slow_looks_ + 1 : 0;
+    slow_looks_ = present.value() > usual + std::clamp(usual, min_slower, max_slower) ? slow_looks_ + 1 : 0;
   }
 
   void choose(const node_set& acceptors, const quorum& accept, time_point now) {

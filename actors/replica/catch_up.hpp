@@ -46,7 +46,7 @@ public:
   bool needs_snapshot(slot_number slot_out) const {
     return first_kept_ > slot_out || members_.first_slot() > slot_out || is_stranded();
   }
-  bool is_stranded() const { return stranded_ >= most_stranded; }
+  bool is_stranded() const { return stranded_ >= max_stranded; }
   /// More slots have been missing for some time than are usually in flight.
   bool is_long_behind(time_point now) const { return far_behind_since_ && now - *far_behind_since_ >= long_behind; }
   /// Slots below this one are decided, or somebody waits for them.
@@ -72,7 +72,7 @@ public:
   questions on_no_progress(slot_number slot_out, slot_number target, const node_set& reached);
 
 private:
-  static constexpr uint32_t most_stranded = 5; // looks
+  static constexpr uint32_t max_stranded = 5; // looks
   static constexpr std::chrono::seconds long_behind{2};
 
   bool is_enough(const node_set& reached, slot_number slot_out) const;

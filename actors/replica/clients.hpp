@@ -17,7 +17,7 @@ namespace synod {
 ///
 /// Bounds: a client that is owed `limit_bytes` is not sent answers to its reads until it returns marks, but for a message a
 /// second, so that one whose marks were lost is found to be well. While one that is owed as much returns marks, no further slot
-/// is performed, for `most_pause` at most: its replies would have no room, and it is about to have. One that is owed eight times
+/// is performed, for `max_pause` at most: its replies would have no room, and it is about to have. One that is owed eight times
 /// as much is refused what it asks for newly, and told of performed commands only that they were performed; one that is owed ten
 /// times as much is told nothing more. `most` clients at a time; of further ones nothing is taken.
 class clients {
@@ -50,10 +50,10 @@ public:
   /// One that is owed much takes it in right now, and has not been waited for too long.
   bool catches_up(time_point now) const {
     return std::any_of(all_.begin(), all_.end(), [&](auto& x) {
-      return x.second.owed() >= limit_bytes_ && now - x.second.taking < taking_interval && now - x.second.much_since < most_pause;
+      return x.second.owed() >= limit_bytes_ && now - x.second.taking < taking_interval && now - x.second.much_since < max_pause;
     });
   }
-  static constexpr std::chrono::seconds most_pause{2};
+  static constexpr std::chrono::seconds max_pause{2};
 
   struct sending {
     uint64_t mark;
@@ -103,7 +103,7 @@ public:
 
   bool knows(const client& whom) const { return all_.contains(whom); }
   size_t size() const { return all_.size(); }
-  uint64_t most_owed_bytes() const {
+  uint64_t max_owed_bytes() const {
     uint64_t found = 0;
     for (auto& [whom, x] : all_)
       found = std::max(found, x.owed());

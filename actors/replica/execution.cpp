@@ -47,10 +47,10 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   rules_ = batch.getRules();
   fails_ = batch.getFails();
   auto requests = batch.getRequests();
-  check_invariant(requests.size() <= most_requests, "batch", "slot {} has {} requests", slot_out, requests.size());
+  check_invariant(requests.size() <= max_requests, "batch", "slot {} has {} requests", slot_out, requests.size());
   std::vector<outcome> outcomes;
   outcomes.reserve(requests.size());
-  auto id = slot_out * most_requests;
+  auto id = slot_out * max_requests;
   for (auto x : requests) {
     if (x.isOpen()) {
       open(x.getOpen(), id, outcomes);

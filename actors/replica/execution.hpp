@@ -32,7 +32,7 @@ struct replicated_state {
 };
 
 /// Performs decided batches, each in its slot's turn: openings, commands whose turn it is, transactions. A session that a batch
-/// opens has the id slot * most_requests + its place in the batch, so no id is ever used twice.
+/// opens has the id slot * max_requests + its place in the batch, so no id is ever used twice.
 ///
 /// Every command goes to the state machine; only where a client waits is its reply built.
 ///

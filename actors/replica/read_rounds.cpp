@@ -33,11 +33,11 @@ bool read_rounds::complete(const asked_round& x, slot_number slot_out) const {
 // -- asking -----------------------------------------------------------------------
 
 bool read_rounds::may_begin(time_point now) const {
-  return rounds_.empty() || (now - began_ >= max_wait && rounds_.size() < most_rounds);
+  return rounds_.empty() || (now - began_ >= max_wait && rounds_.size() < max_rounds);
 }
 
 std::optional<read_rounds::time_point> read_rounds::next_begins() const {
-  return waiting_.empty() || rounds_.empty() || rounds_.size() >= most_rounds ? std::nullopt : std::optional{began_ + max_wait};
+  return waiting_.empty() || rounds_.empty() || rounds_.size() >= max_rounds ? std::nullopt : std::optional{began_ + max_wait};
 }
 
 node_set read_rounds::to_ask(const node_set& reached, slot_number slot_out, time_point now) {

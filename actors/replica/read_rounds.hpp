@@ -23,7 +23,7 @@ namespace synod {
 ///
 /// A query whose client has no room for the answers waits on, behind its client's earlier ones, until there is room.
 ///
-/// Bounds: `most_rounds`; `limit_bytes` of queries, refused above; those of clients without room may take up half
+/// Bounds: `max_rounds`; `limit_bytes` of queries, refused above; those of clients without room may take up half
 /// of it.
 class read_rounds {
 public:
@@ -86,7 +86,7 @@ public:
 private:
   static constexpr std::chrono::milliseconds first_pause{100}; // before a round is asked once more
   static constexpr std::chrono::milliseconds last_pause{1000};
-  static constexpr size_t most_rounds = 128; // that are asked
+  static constexpr size_t max_rounds = 128; // that are asked
 
   /// One that is asked.
   struct asked_round {

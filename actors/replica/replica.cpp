@@ -297,7 +297,7 @@ void replica::on_leading(const message<schema::Leading>& leading) {
 
 /// A new leader: all requests go to it. It has proposals below `free_slot`. What an earlier leader had behind may be lost.
 void replica::on_ballot(ballot active, slot_number free_slot) {
-  if ((active_ && active <= *active_) || active.round > most_round)
+  if ((active_ && active <= *active_) || active.round > max_round)
     return;
   active_ = active;
   proposer_.restart(std::max(slot_out(), free_slot));

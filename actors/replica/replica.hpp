@@ -49,8 +49,8 @@ public:
     std::function<replicated_state()> fresh_state; ///< one that nothing was performed on
 
     /// Decisions are kept for so many slots from slot_out on: what others have in flight, and a small window's worth to spare.
-    decisions::limits ahead() const { return {std::max(2 * window, least_slots_ahead), waiting_limit_bytes}; }
-    static constexpr uint64_t least_slots_ahead = 64;
+    decisions::limits ahead() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
+    static constexpr uint64_t min_slots_ahead = 64;
   };
 
   /// What it knows before it is started, out of its snapshots.
@@ -73,9 +73,9 @@ public:
   const request_table& requests() const { return requests_; }
   const read_rounds& reads() const { return reads_; }
   const decisions& ahead() const { return decisions_; }
-  uint64_t most_owed_bytes() const { return std::max(replicas_.most_owed_bytes(), leaders_.most_owed_bytes()); }
+  uint64_t max_owed_bytes() const { return std::max(replicas_.max_owed_bytes(), leaders_.max_owed_bytes()); }
   const synod::snapshots& snapshots() const { return snapshots_; }
-  uint64_t most_owed_to_a_client() const { return clients_.most_owed_bytes(); }
+  uint64_t max_owed_to_a_client() const { return clients_.max_owed_bytes(); }
   const options& limits() const { return options_; }
 
 private:

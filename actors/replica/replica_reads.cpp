@@ -22,7 +22,7 @@ void replica::on_query(const message<schema::Query>& x) {
   auto client = current_sender();
   if (!client)
     return;
-  if (x->getOperations().getCount() <= most_operations && reads_.add(x, client))
+  if (x->getOperations().getCount() <= max_operations && reads_.add(x, client))
     return serve_reads();
   if (!clients_.has_room_for_refusals(client))
     return;

@@ -8,7 +8,7 @@ namespace {
 /// One within the process was not looked at when it arrived.
 bool is_too_large(const message<schema::Request>& x) {
   return x.size_bytes() > request_limit_bytes
-         || (x->isCommands() && x->getCommands().getOperations().getCount() > most_operations);
+         || (x->isCommands() && x->getCommands().getOperations().getCount() > max_operations);
 }
 
 } // namespace

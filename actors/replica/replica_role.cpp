@@ -87,7 +87,7 @@ role_definition replica_role() {
     "performs decided commands on the state machine",
     {{"window", kind::number, "256", "WINDOW: how far slot_in may run ahead of slot_out", 1, 1024},
      {"batch-limit", kind::bytes, "1MiB", "size of a slot's value, but for a single larger request", 1024, 16 << 20},
-     {"batch-count", kind::number, "4096", "requests in a slot's value", 1, int64_t{most_requests}},
+     {"batch-count", kind::number, "4096", "requests in a slot's value", 1, int64_t{max_requests}},
      {"waiting-limit", kind::bytes, "64MiB", "requests that wait, and reads that wait", 16 << 20},
      {"peer-limit", kind::bytes, "16MiB", "on the way to another replica or leader, or to a client", 64 << 10},
      {"session-lifetime", kind::duration, "1h", "a session that is not used so long ends", 1000},
@@ -95,7 +95,7 @@ role_definition replica_role() {
       4096},
      {"snapshot-rate", kind::bytes, "64MiB", "of a snapshot that is fetched from another replica, bytes a second", 64 << 10},
      {"snapshot-chunk", kind::bytes, "256KiB", "piece of a snapshot for another replica", 1024,
-      snapshot_serving::most_chunk_bytes}},
+      snapshot_serving::max_chunk_bytes}},
     [](const role_context& context) -> caf::expected<caf::actor> {
       auto options = replica_options(context);
       auto before = restored_state(context, options);
@@ -107,8 +107,8 @@ role_definition replica_role() {
     },
     [](const cluster& config) -> std::optional<std::string> {
       auto& own = config.options_of("replica");
-      constexpr size_t most_seconds = 5; // Longer than a piece should be waited for.
-      if (own.bytes("snapshot-chunk") <= most_seconds * own.bytes("snapshot-rate"))
+      constexpr size_t max_seconds = 5; // Longer than a piece should be waited for.
+      if (own.bytes("snapshot-chunk") <= max_seconds * own.bytes("snapshot-rate"))
         return std::nullopt;
       return "[replica] snapshot-chunk is more than snapshot-rate gives in 5 s: a piece would take too long";
     },

@@ -130,7 +130,7 @@ std::vector<std::pair<request_table::request, request_table::client>> request_ta
   for (auto& [whose, of] : all_) {
     auto is_session = whose.first == schema::Request::COMMANDS;
     // A session that is opened in a later slot does not exist yet.
-    auto ended = is_session && !sessions.known(whose.second) && whose.second / most_requests < performed_.slot_out();
+    auto ended = is_session && !sessions.known(whose.second) && whose.second / max_requests < performed_.slot_out();
     for (auto x = of.entries.begin(); x != of.entries.end();) {
       auto each = x++;
       auto done = ended || performed_.is_performed(*each->second.asked);

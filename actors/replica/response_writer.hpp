@@ -50,14 +50,14 @@ public:
 };
 
 /// Collects the replies to consecutive operations and sends them in messages of at most
-/// `most_replies` and, but for a single larger reply, about `full_bytes`.
+/// `max_replies` and, but for a single larger reply, about `full_bytes`.
 ///
 /// A reply that is larger than `reply_limit_bytes`, and the replies of a message for which a command's client has no room, are
 /// replaced by errors that say so.
 template <class Format>
 class response_writer {
 public:
-  static constexpr unsigned most_replies = 1024;
+  static constexpr unsigned max_replies = 1024;
   static constexpr size_t full_bytes = 1u << 20;
 
   /// Replies to `count` operations; the first of them is the one at `first` of what was asked.
@@ -104,7 +104,7 @@ private:
 
   void begin() {
     finish();
-    init(std::min(left_, most_replies));
+    init(std::min(left_, max_replies));
     used_ = 0;
   }
 

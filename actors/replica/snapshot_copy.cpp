@@ -24,9 +24,9 @@ void snapshot_copy::begin_anew() {
 }
 
 void snapshot_copy::add_credit(time_point now) {
-  auto passed = std::min<time_point::duration>(now - credited_, most_credit);
+  auto passed = std::min<time_point::duration>(now - credited_, max_credit);
   credited_ = now;
-  auto most = std::max<int64_t>(1, static_cast<int64_t>(options_.bytes_per_second) * most_credit.count() / 1000);
+  auto most = std::max<int64_t>(1, static_cast<int64_t>(options_.bytes_per_second) * max_credit.count() / 1000);
   auto earned = std::chrono::duration_cast<std::chrono::microseconds>(passed).count()
                 * static_cast<int64_t>(options_.bytes_per_second) / 1'000'000;
   credit_bytes_ = std::min(most, credit_bytes_ + earned);
@@ -42,7 +42,7 @@ std::optional<snapshot_copy::question> snapshot_copy::to_ask(const node_set& rea
   if (!asked_ && (credit_bytes_ <= 0 || (what_.token == 0 && !again_.due(now))))
     return std::nullopt;
   // One that is not reached may come back, and what it has given so far is worth something.
-  if (source_ && (attempts_ >= most_attempts || (!reached.contains(*source_) && what_.token == 0)))
+  if (source_ && (attempts_ >= max_attempts || (!reached.contains(*source_) && what_.token == 0)))
     next_source();
   if (!source_) {
     std::vector<node_id> order{reached.begin(), reached.end()};
@@ -69,7 +69,7 @@ std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader c
   }
   auto bytes = chunk.getBytes();
   auto fits = chunk.getOffset() + bytes.size() <= chunk.getFileBytes() && bytes.size() > 0
-              && bytes.size() <= snapshot_serving::most_chunk_bytes;
+              && bytes.size() <= snapshot_serving::max_chunk_bytes;
   if (!fits || chunk.getChecksum() != chunk_checksum(bytes, chunk.getToken(), chunk.getOffset()))
     return std::nullopt; // It is asked for again.
   if (chunk.getToken() != what_.token) {
@@ -168,7 +168,7 @@ bool snapshot_copy::is_missing(time_point now) {
     return false;
   auto warns = missing_.has_value();
   if (!missing_)
-    missing_.emplace(first_wait, longest_wait);
+    missing_.emplace(first_wait, max_wait);
   missing_->tried(now);
   return warns;
 }

@@ -33,7 +33,7 @@ public:
     : files_{files},
       options_{std::move(opts)},
       again_{first_pause, last_pause},
-      after_failure_{last_pause, most_pause_after_failure} {}
+      after_failure_{last_pause, max_pause_after_failure} {}
 
   /// Slots from this one on are missing here, and some of them were collected.
   void want(slot_number slot_out) {
@@ -98,16 +98,16 @@ public:
   bool catching_up() const { return catching_up_; }
   /// Snapshots that were installed since the replica had last performed all decided slots, except the first one.
   uint64_t in_vain() const { return in_vain_; }
-  /// No replica has given a snapshot for some time, although one is needed. True once in `longest_wait`.
+  /// No replica has given a snapshot for some time, although one is needed. True once in `max_wait`.
   bool is_missing(time_point now);
 
 private:
   static constexpr std::chrono::milliseconds first_pause{1000}; // until a piece is asked for again
   static constexpr std::chrono::milliseconds last_pause{5000};
-  static constexpr std::chrono::milliseconds most_pause_after_failure{300'000};
-  static constexpr uint32_t most_attempts = 3; // for a piece, of one replica
-  static constexpr std::chrono::milliseconds most_credit{100};
-  static constexpr std::chrono::seconds first_wait{10}, longest_wait{60}; // for any replica to give a snapshot
+  static constexpr std::chrono::milliseconds max_pause_after_failure{300'000};
+  static constexpr uint32_t max_attempts = 3; // for a piece, of one replica
+  static constexpr std::chrono::milliseconds max_credit{100};
+  static constexpr std::chrono::seconds first_wait{10}, max_wait{60}; // for any replica to give a snapshot
 
   /// What was begun: a file, which only works use; perhaps a part of a state, which takes its time to go.
   struct begun {

@@ -15,7 +15,7 @@ namespace {
 constexpr const char* suffix = ".snapshot";
 constexpr size_t digits = 20;
 /// Of the state machine's pieces, in one record: so that a record has a limit, whatever a piece has.
-constexpr size_t most_piece_bytes = 1u << 20;
+constexpr size_t max_piece_bytes = 1u << 20;
 constexpr unsigned max_sessions_per_record = 1024; // in one record, and
 constexpr size_t full_sessions_bytes = 256u << 10;
 
@@ -385,7 +385,7 @@ std::vector<snapshot_record> state_snapshot::next_pieces() {
   auto piece = machine_->next();
   std::vector<snapshot_record> told;
   while (!piece.empty()) {
-    auto part = piece.substr(0, most_piece_bytes);
+    auto part = piece.substr(0, max_piece_bytes);
     piece.remove_prefix(part.size());
     builder<schema::SnapshotPiece> next{part.size() + 64};
     next->setBytes(as_data(part));

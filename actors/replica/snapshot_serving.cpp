@@ -16,7 +16,7 @@ snapshot_serving::one* snapshot_serving::find(const asker& from, time_point now)
   auto known = std::find_if(askers_.begin(), askers_.end(), [&](auto& x) { return x.who == from; });
   if (known != askers_.end())
     return &*known;
-  if (askers_.size() >= most_askers)
+  if (askers_.size() >= max_askers)
     return nullptr;
   return &askers_.emplace_back(one{from, {}, now, false, 0, nullptr});
 }

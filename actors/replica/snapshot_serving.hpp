@@ -13,15 +13,15 @@ namespace synod {
 /// Gives replicas that are far behind pieces of the latest snapshot, as they ask for them; who has begun with one is given that
 /// one to the end, which stays there as long as it is asked for.
 ///
-/// Bounds: `most_askers` at a time, others are told to ask elsewhere; a piece of at most `chunk_bytes` for each of them in
+/// Bounds: `max_askers` at a time, others are told to ask elsewhere; a piece of at most `chunk_bytes` for each of them in
 /// memory, and its snapshot on disk, until it has not asked for `patience`.
 class snapshot_serving {
 public:
   using asker = caf::strong_actor_ptr; ///< only kept
   using time_point = backoff::time_point;
 
-  static constexpr size_t most_askers = 2;
-  static constexpr size_t most_chunk_bytes = 1u << 20;
+  static constexpr size_t max_askers = 2;
+  static constexpr size_t max_chunk_bytes = 1u << 20;
   static constexpr std::chrono::seconds patience{10};
 
   snapshot_serving(disk& files, node_id here, size_t chunk_bytes) : files_{files}, here_{here}, chunk_bytes_{chunk_bytes} {}

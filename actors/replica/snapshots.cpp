@@ -142,7 +142,7 @@ const snapshot_info* snapshots::find(log_token token) const {
 }
 
 void snapshots::find_superfluous() {
-  for (size_t i = 0; i + most_kept < kept_.size();)
+  for (size_t i = 0; i + max_kept < kept_.size();)
     if (pinned_.contains(kept_[i].token)) {
       ++i;
     } else {

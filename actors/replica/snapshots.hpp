@@ -34,7 +34,7 @@ public:
     uint64_t after_bytes;
   };
 
-  static constexpr size_t most_kept = 2;
+  static constexpr size_t max_kept = 2;
   static constexpr uint64_t held_limit_bytes = 64u << 20;
 
   /// What a start has found (`restore_latest`). `files` outlives it and all its works.
@@ -74,7 +74,7 @@ public:
   // -- what is kept
 
   /// A state that every slot below led to is durable; 1: none is.
-  slot_number durable_below() const { return kept_.size() < most_kept ? 1 : kept_[kept_.size() - most_kept].slot_out; }
+  slot_number durable_below() const { return kept_.size() < max_kept ? 1 : kept_[kept_.size() - max_kept].slot_out; }
   /// Null: there is none.
   const snapshot_info* latest() const { return kept_.empty() ? nullptr : &kept_.back(); }
   const snapshot_info* find(log_token token) const;
@@ -89,8 +89,8 @@ public:
   /// Held for the one under way.
   uint64_t held_bytes() const { return taken_ ? taken_->held_bytes() : 0; }
   /// Commands waited this long while a part of a snapshot was made.
-  void note_stop(std::chrono::microseconds stop) { longest_stop_ = std::max(longest_stop_, stop); }
-  std::chrono::microseconds longest_stop() const { return longest_stop_; }
+  void note_stop(std::chrono::microseconds stop) { max_stop_ = std::max(max_stop_, stop); }
+  std::chrono::microseconds max_stop() const { return max_stop_; }
 
 private:
   /// What is not needed any more.
@@ -115,7 +115,7 @@ private:
   slot_number wanted_ = 0;
   backoff again_;
   uint64_t count_ = 0;
-  std::chrono::microseconds longest_stop_{0};
+  std::chrono::microseconds max_stop_{0};
 
   std::unique_ptr<state_snapshot> taken_;
   snapshot_info under_way_;               // what the file will be

@@ -9,7 +9,7 @@ namespace synod {
 namespace {
 
 /// In ms. No clock that a duration is added to overflows, in nanoseconds either.
-constexpr int64_t longest_duration = int64_t{10} * 365 * 24 * 3'600'000;
+constexpr int64_t max_duration = int64_t{10} * 365 * 24 * 3'600'000;
 
 using units = std::vector<std::pair<const char*, int64_t>>;
 
@@ -28,12 +28,12 @@ std::optional<int64_t> parse_with_unit(const std::string& text, const units& kno
   return std::nullopt;
 }
 
-int64_t most_of(const option_spec& spec) {
-  return spec.type == option_spec::kind::duration ? std::min(spec.most, longest_duration) : spec.most;
+int64_t max_of(const option_spec& spec) {
+  return spec.type == option_spec::kind::duration ? std::min(spec.most, max_duration) : spec.most;
 }
 
 std::string range(const option_spec& spec) {
-  auto most = most_of(spec) == INT64_MAX ? std::string{"no limit"} : std::to_string(most_of(spec));
+  auto most = max_of(spec) == INT64_MAX ? std::string{"no limit"} : std::to_string(max_of(spec));
   return std::to_string(spec.least) + " to " + most;
 }
 
@@ -75,7 +75,7 @@ std::optional<std::string> option_values::parse(const option_spec& spec, const s
   }
   if (!number)
     return "expected " + expected + ", found '" + text + "'";
-  if (*number < spec.least || *number > most_of(spec))
+  if (*number < spec.least || *number > max_of(spec))
     return "'" + text + "' is out of range (" + range(spec) + (spec.type == option_spec::kind::duration ? " ms)" : ")");
   value = *number;
   return std::nullopt;

@@ -81,7 +81,7 @@ public:
   }
 
   /// To the one with the most on its way.
-  uint64_t most_owed_bytes() const {
+  uint64_t max_owed_bytes() const {
     uint64_t most = 0;
     for (auto& each : entries_)
       most = std::max(most, each.flow->owed_bytes());

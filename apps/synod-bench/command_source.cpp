@@ -14,8 +14,8 @@ constexpr size_t more_bytes = 4096; // than the largest value: so many different
 /// The sum of 1 / i^skew for i from 1 to `count`; of many the rest is taken for its integral, which is closer than any
 /// measurement.
 double zeta(uint64_t count, double skew) {
-  constexpr uint64_t most_added = 10'000'000;
-  auto added = std::min(count, most_added);
+  constexpr uint64_t max_added = 10'000'000;
+  auto added = std::min(count, max_added);
   double sum = 0;
   for (uint64_t i = 1; i <= added; ++i)
     sum += std::pow(static_cast<double>(i), -skew);
@@ -46,12 +46,12 @@ uint64_t key_distribution::draw(std::mt19937_64& random) const {
              ? 1
              : static_cast<uint64_t>(static_cast<double>(count_) * std::pow(eta_ * u - eta_ + 1, alpha_));
   rank = std::min(rank, count_ - 1);
-  static_assert(options::most_keys <= uint64_t{1} << 32, "a product of two has 64 bits");
+  static_assert(options::max_keys <= uint64_t{1} << 32, "a product of two has 64 bits");
   return rank * step_ % count_;
 }
 
 command_source::command_source(const options& x)
-  : options_{x}, random_{x.seed}, keys_{x.keys, x.skew}, bytes_(x.most_value_bytes + more_bytes, ' ') {
+  : options_{x}, random_{x.seed}, keys_{x.keys, x.skew}, bytes_(x.max_value_bytes + more_bytes, ' ') {
   for (auto& each : bytes_)
     each = static_cast<char>('!' + random_() % 94);
 }
@@ -66,7 +66,7 @@ command command_source::fill(uint64_t number) {
 }
 
 command command_source::set(uint64_t key) {
-  auto size = std::uniform_int_distribution<size_t>{options_.least_value_bytes, options_.most_value_bytes}(random_);
+  auto size = std::uniform_int_distribution<size_t>{options_.min_value_bytes, options_.max_value_bytes}(random_);
   return {false, name_of(key), std::string_view{bytes_}.substr(random_() % more_bytes, size)};
 }
 

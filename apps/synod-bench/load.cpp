@@ -27,7 +27,7 @@ constexpr seconds connect_limit{5}; // without one more connection
 constexpr seconds stall_limit{30};  // without one more answer
 constexpr seconds end_limit{10};    // for what is still under way
 constexpr size_t read_bytes = 64u << 10;
-constexpr uint32_t most_fill_pipeline = 64;
+constexpr uint32_t max_fill_pipeline = 64;
 constexpr size_t fill_bytes = 1u << 20; // under way on each connection
 
 double microseconds(load::clock::duration x) {
@@ -158,10 +158,10 @@ void load::end_measurement() {
 
 /// They have waited since they were due. Where they are more than can be noted one by one each stands for some.
 void load::note_not_sent() {
-  constexpr uint64_t most_noted = 100'000;
+  constexpr uint64_t max_noted = 100'000;
   auto now = clock::now();
   auto count = static_cast<uint64_t>(std::max(options_.rate * results_.seconds - static_cast<double>(sent_), 0.0));
-  auto together = count / most_noted + 1;
+  auto together = count / max_noted + 1;
   for (uint64_t i = 0; i < count; i += together)
     (commands_.next().read ? results_.reads : results_.writes)
       .add(microseconds(now - due_at(sent_ + i)), std::min(together, count - i));
@@ -232,7 +232,7 @@ void load::on_free(connection& x) {
   }
   if (x.under_way() > 0)
     return;
-  auto fill_pipeline = std::clamp<size_t>(fill_bytes / (options_.most_value_bytes + 1), 1, most_fill_pipeline);
+  auto fill_pipeline = std::clamp<size_t>(fill_bytes / (options_.max_value_bytes + 1), 1, max_fill_pipeline);
   auto most = phase_ == phase::filling ? static_cast<uint32_t>(fill_pipeline) : options_.pipeline;
   for (uint32_t i = 0; i < most && append_next(x, now); ++i)
     ;

@@ -46,14 +46,14 @@ bool parse_value_bytes(const std::string& text, options& into) {
   unsigned long long least = 0, most = 0;
   int end = 0;
   if (std::sscanf(text.c_str(), "%llu-%llu%n", &least, &most, &end) == 2 && text[static_cast<size_t>(end)] == '\0') {
-    into.least_value_bytes = least;
-    into.most_value_bytes = most;
+    into.min_value_bytes = least;
+    into.max_value_bytes = most;
   } else if (std::sscanf(text.c_str(), "%llu%n", &least, &end) == 1 && text[static_cast<size_t>(end)] == '\0') {
-    into.least_value_bytes = into.most_value_bytes = least;
+    into.min_value_bytes = into.max_value_bytes = least;
   } else {
     return false;
   }
-  return text[0] != '-' && into.least_value_bytes <= into.most_value_bytes && into.most_value_bytes <= options::most_value;
+  return text[0] != '-' && into.min_value_bytes <= into.max_value_bytes && into.max_value_bytes <= options::max_value;
 }
 
 /// uniform, zipfian or zipfian:THETA; false: it is none of them.
@@ -220,8 +220,8 @@ int main(int argc, char** argv) {
   double seconds = 10, warm_up = 1;
   bool json = false, quiet = false;
   constexpr double longest = 86'400;
-  constexpr uint32_t most_client_actors = 1000;
-  constexpr uint64_t most_taken = 12u << 20;
+  constexpr uint32_t max_client_actors = 1000;
+  constexpr uint64_t max_taken = 12u << 20;
   CLI::App app{"Puts load on servers that speak the Redis protocol, and measures how long commands take.", "synod-bench"};
   app.add_option("--target", targets,
                  "HOST:PORT; several: connections are spread evenly (default: 127.0.0.1:7101, of synod-dev)");
@@ -235,9 +235,9 @@ int main(int argc, char** argv) {
     "--stages", asked.staged,
     "Tells where the time of writes goes, in that cluster: each one's at its client or gateway, until its batch is formed, until "
     "it is performed and until the reply; from propose to decide that of the slot which it shares with others");
-  app.add_option("--clients", asked.clients, "Connections")->check(CLI::Range(1u, options::most_clients))->capture_default_str();
+  app.add_option("--clients", asked.clients, "Connections")->check(CLI::Range(1u, options::max_clients))->capture_default_str();
   app.add_option("--pipeline", asked.pipeline, "Commands under way on each")
-    ->check(CLI::Range(1u, options::most_pipeline))
+    ->check(CLI::Range(1u, options::max_pipeline))
     ->capture_default_str();
   app
     .add_option("--rate", asked.rate,
@@ -255,7 +255,7 @@ int main(int argc, char** argv) {
     ->check(CLI::Range(0, 100))
     ->capture_default_str();
   app.add_option("--keys", asked.keys, "Different keys")
-    ->check(CLI::Range(uint64_t{1}, options::most_keys))
+    ->check(CLI::Range(uint64_t{1}, options::max_keys))
     ->capture_default_str();
   app.add_option("--distribution", distribution, "Of the keys: uniform, zipfian or zipfian:THETA, below 1")
     ->capture_default_str();
@@ -285,7 +285,7 @@ int main(int argc, char** argv) {
       return synod::bad_arguments("--target=" + each + " is not HOST:PORT");
   if (!parse_value_bytes(value_bytes, asked))
     return synod::bad_arguments(
-      fmt::format("--value-bytes={} is neither a number nor LEAST-MOST, up to {}", value_bytes, options::most_value));
+      fmt::format("--value-bytes={} is neither a number nor LEAST-MOST, up to {}", value_bytes, options::max_value));
   if (!parse_distribution(distribution, asked))
     return synod::bad_arguments("--distribution=" + distribution
                                 + " is none of uniform, zipfian, zipfian:THETA (above 0, below 1)");
@@ -293,14 +293,14 @@ int main(int argc, char** argv) {
   asked.warm_up = std::chrono::duration<double>{warm_up};
   if (!std::isfinite(seconds) || !std::isfinite(warm_up) || !std::isfinite(asked.rate))
     return synod::bad_arguments("--seconds, --warm-up and --rate are numbers");
-  if (in_process == "client" && asked.clients > most_client_actors)
-    return synod::bad_arguments(fmt::format("--in-process=client: a replica serves {} clients at most", most_client_actors));
-  if (in_process == "client" && uint64_t{asked.clients} * asked.pipeline * (asked.most_value_bytes + 64) > most_taken)
+  if (in_process == "client" && asked.clients > max_client_actors)
+    return synod::bad_arguments(fmt::format("--in-process=client: a replica serves {} clients at most", max_client_actors));
+  if (in_process == "client" && uint64_t{asked.clients} * asked.pipeline * (asked.max_value_bytes + 64) > max_taken)
     return synod::bad_arguments(
-      fmt::format("--clients, --pipeline and --value-bytes: a replica takes {} bytes together", most_taken));
-  if (uint64_t{asked.clients} * asked.pipeline * asked.most_value_bytes > options::most_bytes)
+      fmt::format("--clients, --pipeline and --value-bytes: a replica takes {} bytes together", max_taken));
+  if (uint64_t{asked.clients} * asked.pipeline * asked.max_value_bytes > options::max_bytes)
     return synod::bad_arguments(
-      fmt::format("--clients, --pipeline and --value-bytes: up to {} bytes may be under way together", options::most_bytes));
+      fmt::format("--clients, --pipeline and --value-bytes: up to {} bytes may be under way together", options::max_bytes));
   auto place = std::filesystem::path{histogram}.parent_path();
   if (!place.empty() && !std::filesystem::is_directory(place))
     return synod::bad_arguments("--histogram=" + histogram + ": " + place.string() + " is no directory");

@@ -39,15 +39,15 @@ struct options {
   unsigned reads_percent = 0;
   uint64_t keys = 100'000;
   double skew = 0; ///< of the keys: 0, each as often as any other; or theta of a zipfian distribution, below 1
-  size_t least_value_bytes = 64;
-  size_t most_value_bytes = 64;
+  size_t min_value_bytes = 64;
+  size_t max_value_bytes = 64;
   uint64_t seed = 1;
 
-  static constexpr uint32_t most_clients = 10'000;
-  static constexpr uint32_t most_pipeline = 10'000;
-  static constexpr uint64_t most_keys = 1'000'000'000;
-  static constexpr size_t most_value = 8u << 20;
-  static constexpr uint64_t most_bytes = 1u << 30; ///< of values that may be under way together
+  static constexpr uint32_t max_clients = 10'000;
+  static constexpr uint32_t max_pipeline = 10'000;
+  static constexpr uint64_t max_keys = 1'000'000'000;
+  static constexpr size_t max_value = 8u << 20;
+  static constexpr uint64_t max_bytes = 1u << 30; ///< of values that may be under way together
 };
 
 } // namespace synod::bench

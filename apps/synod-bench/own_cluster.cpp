@@ -162,7 +162,7 @@ role_definition own_cluster::clients_role() {
             client::options options;
             options.beside = context.self.node;
             options.session.lifetime = context.self.config->options_of("replica").duration("session-lifetime");
-            options.session.max_in_flight = most_operations;
+            options.session.max_in_flight = max_operations;
             for (size_t i = 0; context.self.node == config_->nodes.front().id && i < options_.clients; ++i) {
               auto tell = [](stages& x, const caf::message& what, caf::actor_id self, caf::actor_id) { x.to_client(self, what); };
               clients.push_back(

@@ -51,9 +51,9 @@ std::string targets(const options& asked) {
 } // namespace
 
 std::string report_text(const options& asked, const results& found, const std::vector<stages::stage>& way) {
-  auto values = asked.least_value_bytes == asked.most_value_bytes
-                  ? fmt::format("{}", asked.most_value_bytes)
-                  : fmt::format("{} to {}", asked.least_value_bytes, asked.most_value_bytes);
+  auto values = asked.min_value_bytes == asked.max_value_bytes
+                  ? fmt::format("{}", asked.max_value_bytes)
+                  : fmt::format("{} to {}", asked.min_value_bytes, asked.max_value_bytes);
   auto text = fmt::format("{}: {} clients, pipeline {}, {} % reads, {} keys{}, values of {} bytes\n", targets(asked),
                           asked.clients, asked.pipeline, asked.reads_percent, asked.keys,
                           asked.skew > 0 ? fmt::format(" (zipfian, {})", asked.skew) : "", values);
@@ -105,7 +105,7 @@ nlohmann::ordered_json report_json(const options& asked, const results& found, c
                              {"reads_percent", asked.reads_percent},
                              {"keys", asked.keys},
                              {"skew", asked.skew},
-                             {"value_bytes", {asked.least_value_bytes, asked.most_value_bytes}},
+                             {"value_bytes", {asked.min_value_bytes, asked.max_value_bytes}},
                              {"seed", asked.seed},
                              {"warm_up_seconds", asked.warm_up.count()},
                              {"latencies_in", "ms"},

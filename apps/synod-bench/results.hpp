@@ -20,9 +20,9 @@ struct results {
   uint64_t not_sent = 0;    ///< with a rate: so many more were due, and no connection was there that had room for them
   bool interrupted = false; ///< it was told to end before it was through
 
-  static constexpr size_t most_kinds_of_errors = 64; ///< of further ones only the number is known
+  static constexpr size_t max_kinds_of_errors = 64; ///< of further ones only the number is known
   void add_error(std::string kind) {
-    if (errors.size() >= most_kinds_of_errors && !errors.contains(kind))
+    if (errors.size() >= max_kinds_of_errors && !errors.contains(kind))
       kind = "others";
     ++errors[kind];
   }

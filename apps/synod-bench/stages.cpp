@@ -115,7 +115,7 @@ void stages::to_replica(node_id node, const caf::message& what, caf::actor_id fr
     auto commands = (*asked)->getCommands();
     auto count = commands.getOperations().getCount();
     auto first = commands.getFirstCid();
-    auto fresh = requests_.size() < most_slots
+    auto fresh = requests_.size() < max_slots
                  && requests_.try_emplace({commands.getSession(), first}, request{now, first, first + count}).second;
     if (auto waits = asked_.find(from); !fresh) {
       return; // It was asked again.
@@ -132,7 +132,7 @@ void stages::to_replica(node_id node, const caf::message& what, caf::actor_id fr
       return;
     found->second.at_replica = now;
     note(decide(), found->second.chosen, now);
-    while (slots_.size() > most_slots)
+    while (slots_.size() > max_slots)
       slots_.erase(slots_.begin());
   }
 }

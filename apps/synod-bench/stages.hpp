@@ -23,7 +23,7 @@ namespace synod::bench {
 /// Follows writes through the roles of one process by the messages that they get: a stage is from one of these to the next. Times
 /// are taken when a message comes into a mailbox; of a message from another node its way is part of the stage.
 ///
-/// May be told things by any thread. Bound: `most_slots` slots, and requests as many; of further ones nothing is known.
+/// May be told things by any thread. Bound: `max_slots` slots, and requests as many; of further ones nothing is known.
 class stages {
 public:
   using clock = std::chrono::steady_clock;
@@ -59,7 +59,7 @@ public:
   std::vector<stage> found() const;
 
 private:
-  static constexpr size_t most_slots = 100'000;
+  static constexpr size_t max_slots = 100'000;
 
   struct request {
     clock::time_point at_replica;

@@ -212,7 +212,7 @@ void invariants::on_send(uint32_t from, const caf::message& content) {
     else if (content.match_element<decision_atom>(0) && content.size() == 3)
       on_decision(from, *pvalue);
   } else if (auto* forwarded = as<schema::Request>(content, 1)) {
-    largest_message_ = std::max<uint64_t>(largest_message_, forwarded->size_bytes());
+    max_message_ = std::max<uint64_t>(max_message_, forwarded->size_bytes());
   }
 }
 
@@ -252,7 +252,7 @@ void invariants::on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue) {
   auto under = ballot_of(pvalue->getBallot());
   auto sum = fingerprint(pvalue->getValue());
   auto& view = view_of(slot);
-  largest_message_ = std::max<uint64_t>(largest_message_, pvalue.size_bytes());
+  max_message_ = std::max<uint64_t>(max_message_, pvalue.size_bytes());
   for (auto& known : view.values)
     if (known.under == under) {
       if (known.fingerprint != sum)

@@ -172,9 +172,9 @@ private:
   std::vector<slot_view> slots_;     // index: slot - 1
   int64_t true_time_ms_;
   int64_t latest_time_ = 0;
-  int64_t last_asked_ms_ = 0;    // the true time, when a replica first proposed a batch that a leader took
-  uint64_t largest_message_ = 0; // of those with a value
-  uint64_t processes_ = 0;       // with a replica
+  int64_t last_asked_ms_ = 0; // the true time, when a replica first proposed a batch that a leader took
+  uint64_t max_message_ = 0;  // of those with a value
+  uint64_t processes_ = 0;    // with a replica
   std::optional<violation> broken_;
 };
 

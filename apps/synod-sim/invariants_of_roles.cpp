@@ -9,7 +9,7 @@ namespace {
 
 /// One a second above a peer's limit, until a connection on which nothing comes back counts as lost, or a disk that stalls goes
 /// on.
-constexpr uint64_t most_probes = 30;
+constexpr uint64_t max_probes = 30;
 
 } // namespace
 
@@ -49,8 +49,8 @@ void invariants::look_at_acceptor(uint32_t node) {
     check_collected(node, role.accepted().first_kept());
   bound(node, "durable values in the acceptor's memory, bytes",
         role.accepted().cached_bytes() - role.accepted().not_durable_bytes(), role.accepted().cache_limit_bytes());
-  bound(node, "learned slots on the way to a replica, bytes", role.most_owed_bytes(),
-        role.limits().peer_limit_bytes + most_probes * (role.limits().piece_bytes + largest_message_));
+  bound(node, "learned slots on the way to a replica, bytes", role.max_owed_bytes(),
+        role.limits().peer_limit_bytes + max_probes * (role.limits().piece_bytes + max_message_));
 }
 
 /// What an acceptor forgets, enough replicas hold durably.
@@ -124,9 +124,9 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
 void invariants::look_at_leader(uint32_t node) {
   auto& view = leaders_[node];
   auto& role = *view.role;
-  bound(node, "bytes on the way to an acceptor, replica or leader", role.most_owed_bytes(),
-        role.limits().peer_limit_bytes + most_probes * largest_message_);
-  bound(node, "the leader's proposals", role.proposals(), role.limits().most_proposals());
+  bound(node, "bytes on the way to an acceptor, replica or leader", role.max_owed_bytes(),
+        role.limits().peer_limit_bytes + max_probes * max_message_);
+  bound(node, "the leader's proposals", role.proposals(), role.limits().max_proposals());
   if (role.leads() == view.active && role.own_ballot() == view.own)
     return;
   if (role.own_ballot() < view.own)
@@ -164,17 +164,17 @@ void invariants::look_at_replica(uint32_t node) {
   if (last_proposed >= role.slot_out() + limits.window)
     fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
                            role.slot_out(), limits.window));
-  bound(node, "bytes on the way to another replica or leader", role.most_owed_bytes(),
-        limits.peer_limit_bytes + most_probes * largest_message_);
+  bound(node, "bytes on the way to another replica or leader", role.max_owed_bytes(),
+        limits.peer_limit_bytes + max_probes * max_message_);
   bound(node, "requests of clients, bytes", role.requests().client_bytes(), limits.waiting_limit_bytes);
   bound(node, "requests, bytes", role.requests().bytes(),
-        2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, largest_message_));
+        2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, max_message_));
   bound(node, "reads that wait, bytes", role.reads().bytes(), limits.waiting_limit_bytes);
   auto ahead = limits.ahead();
   bound(node, "decisions ahead of slot_out", role.ahead().all().size(), ahead.slots);
-  bound(node, "decisions ahead of slot_out, bytes", role.ahead().bytes(), ahead.bytes + largest_message_);
+  bound(node, "decisions ahead of slot_out, bytes", role.ahead().bytes(), ahead.bytes + max_message_);
   // Refusals and errors may pass the limit of each kind by a message; replies never take as much as those of all requests.
-  bound(node, "bytes on the way to a client", role.most_owed_to_a_client(),
+  bound(node, "bytes on the way to a client", role.max_owed_to_a_client(),
         10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);
 }
 
@@ -209,8 +209,8 @@ void invariants::settle(uint32_t node) {
 }
 
 void invariants::check_end() {
-  constexpr int64_t most_behind_ms = 2'000; // A log clock that is further behind leaps.
-  if (auto behind = last_asked_ms_ - latest_time_; behind > most_behind_ms)
+  constexpr int64_t max_behind_ms = 2'000; // A log clock that is further behind leaps.
+  if (auto behind = last_asked_ms_ - latest_time_; behind > max_behind_ms)
     fail("log time", fmt::format("it is {} ms behind the true time, long after every clock was put right", behind));
   std::set<uint64_t> session_sums;
   for (uint32_t node = 0; node < replicas_.size(); ++node) {

@@ -35,8 +35,8 @@ bool changes_nothing(const operation& x) {
 
 class search {
 public:
-  search(const history& all, bool as_decided, size_t most_steps)
-    : all_{all}, as_decided_{as_decided}, most_steps_{most_steps}, behind_(all.size(), none), done_(all.size(), false) {
+  search(const history& all, bool as_decided, size_t max_steps)
+    : all_{all}, as_decided_{as_decided}, max_steps_{max_steps}, behind_(all.size(), none), done_(all.size(), false) {
     for (size_t i = 0; i < all.size(); ++i)
       if (all[i].place != 0)
         decided_.push_back(i);
@@ -49,7 +49,7 @@ public:
     std::vector<frame> stack;
     stack.push_back(begin_frame(model{}));
     while (left_ > 0) {
-      if (steps_ > most_steps_)
+      if (steps_ > max_steps_)
         return {verdict::kind::undecided, explain(), steps_};
       auto* next = next_choice(stack.back());
       if (next) {
@@ -203,7 +203,7 @@ private:
   bool as_decided_;
   std::vector<size_t> decided_; // in their order
   size_t decided_done_ = 0;
-  size_t most_steps_;
+  size_t max_steps_;
   std::vector<size_t> behind_; // the one before it in its stream
   std::vector<bool> done_;
   size_t left_ = 0; // with a return, not done
@@ -217,11 +217,11 @@ private:
 
 } // namespace
 
-verdict check_linearizable(const history& all, size_t most_steps) {
-  auto as_decided = search{all, true, most_steps}.run();
+verdict check_linearizable(const history& all, size_t max_steps) {
+  auto as_decided = search{all, true, max_steps}.run();
   if (as_decided.what == verdict::kind::linearizable)
     return as_decided;
-  auto any = search{all, false, most_steps}.run();
+  auto any = search{all, false, max_steps}.run();
   // The order in which they were decided was the one to be expected.
   return any.what == verdict::kind::undecided && as_decided.what == verdict::kind::broken ? as_decided : any;
 }

@@ -11,8 +11,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds shortest_silence{3000}; // until a peer counts as lost (actors/node/transport/link_socket.hpp)
-constexpr milliseconds longest_silence{3700};
+constexpr milliseconds min_silence{3000}; // until a peer counts as lost (actors/node/transport/link_socket.hpp)
+constexpr milliseconds max_silence{3700};
 
 /// Messages of clients, which need a connection that keeps them and their order.
 bool needs_order(const caf::message& content) {
@@ -152,8 +152,7 @@ void network::end(uint32_t index, bool silently) {
         // The kernel of a host that still runs says that the process is gone, if anything gets through.
         auto told = !silently && back.cuts == 0;
         lose(x, 1 - side,
-             told ? back.latency + random_.between(duration{0}, milliseconds{20})
-                  : random_.between(shortest_silence, longest_silence));
+             told ? back.latency + random_.between(duration{0}, milliseconds{20}) : random_.between(min_silence, max_silence));
       }
 }
 
@@ -291,7 +290,7 @@ void network::cut(uint32_t from, uint32_t to, bool holds) {
   x.holds = holds;
   auto cut_number = ++x.cut_number;
   // Who hears nothing for too long closes its end; the other one is told, if that gets through.
-  timeline_.after(random_.between(shortest_silence, longest_silence), [this, from, to, cut_number] {
+  timeline_.after(random_.between(min_silence, max_silence), [this, from, to, cut_number] {
     auto& still = between(from, to);
     if (still.cuts == 0 || still.cut_number != cut_number)
       return;

@@ -128,8 +128,8 @@ std::string write_cluster(random_stream& random, const plan& x, const std::vecto
   say("window", window);
   say("batch-limit", random.of<int>({1, 4, 64, 1024}), "KiB");
   // With fewer in flight clients ask for more than is decided, and what they gave up is performed before what they ask for last.
-  constexpr int least_in_flight = 16;
-  say("batch-count", std::max(random.of<int>({1, 2, 8, 64, 4096}), least_in_flight / window));
+  constexpr int min_in_flight = 16;
+  say("batch-count", std::max(random.of<int>({1, 2, 8, 64, 4096}), min_in_flight / window));
   say("session-lifetime", random.of<int>({20, 3600, 3600, 3600, 3600}), "s");
   random_stream snapshots{x.options.seed, "snapshots"};
   say("snapshot-after", snapshots.of<int>({4, 16, 64, 65536}), "KiB");
@@ -177,21 +177,21 @@ void make_limits_small(random_stream random, plan& x, std::map<std::string, opti
     options[role].set(name, bytes);
     x.cluster_file += fmt::format("\n# beyond what a file may say: [{}] {} = {}", role, name, bytes);
   };
-  auto largest_request = 1024 + int64_t{9} * x.large_value_bytes; // of a client: three operations of three values, or of a user's
+  auto max_request = 1024 + int64_t{9} * x.large_value_bytes; // of a client: three operations of three values, or of a user's
   if (random.below(3) == 0)
-    set("replica", "waiting-limit", random.between(largest_request, 4 * largest_request));
+    set("replica", "waiting-limit", random.between(max_request, 4 * max_request));
   if (random.below(3) == 0) {
     set("gateway", "command-limit", 16384);
     set("gateway", "outstanding-limit", random.between(1024, 16384));
   }
   if (random.below(3) == 0)
-    set("gateway", "unread-limit", random.between(2 * largest_request, 8 * largest_request));
+    set("gateway", "unread-limit", random.between(2 * max_request, 8 * max_request));
   auto piece = random.below(3) == 0 ? random.between(256, 4096) : 0;
   if (piece > 0 && x.latency < milliseconds{1}) // Over long ways, learning a slot at a time takes longer than liveness allows.
     set("acceptor", "piece-size", piece);
   if (random.below(3) == 0)
     for (auto role : {"leader", "replica"})
-      set(role, "peer-limit", largest_request + random.between(4096, 65536));
+      set(role, "peer-limit", max_request + random.between(4096, 65536));
 }
 
 /// As few as a cluster needs to go on.

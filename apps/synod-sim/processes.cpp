@@ -121,7 +121,7 @@ outcome run_apart(const run_options& options, const registry& known, bool report
   }};
   pollfd wait{runs.pipe(), POLLIN, 0};
   outcome result;
-  if (::poll(&wait, 1, static_cast<int>(std::chrono::milliseconds{longest_run}.count())) == 0) {
+  if (::poll(&wait, 1, static_cast<int>(std::chrono::milliseconds{max_run}.count())) == 0) {
     result.what = outcome::kind::hung;
     return result;
   }
@@ -166,7 +166,7 @@ public:
         if (waits[i].revents != 0) {
           if (auto failed = take(i))
             return failed;
-        } else if (clock::now() - workers_[i].since > longest_run) {
+        } else if (clock::now() - workers_[i].since > max_run) {
           outcome hangs;
           hangs.what = outcome::kind::hung;
           return failure{workers_[i].seed, hangs};

@@ -9,7 +9,7 @@
 
 namespace synod::simulation {
 
-constexpr std::chrono::minutes longest_run{10}; ///< of real time; then it hangs
+constexpr std::chrono::minutes max_run{10}; ///< of real time; then it hangs
 
 /// What became of a run.
 struct outcome {

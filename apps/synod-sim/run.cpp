@@ -18,7 +18,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::chrono::seconds settling_limit{5};
-constexpr uint64_t most_steps_at_once = 2'000'000; // without time passing: roles that never come to rest
+constexpr uint64_t max_steps_at_once = 2'000'000; // without time passing: roles that never come to rest
 
 /// Ends the handler of a role that found an invariant broken: the role goes no further, and the run ends by it.
 struct role_gave_up : std::runtime_error {
@@ -168,7 +168,7 @@ private:
       if (time_.now() != before) {
         before = time_.now();
         steps = 0;
-      } else if (++steps > most_steps_at_once) {
+      } else if (++steps > max_steps_at_once) {
         checks_->fail("liveness", "roles send each other messages for ever, without time passing");
       }
     }
@@ -335,7 +335,7 @@ void run_numbers::add(const run_numbers& other) {
   fault_events += other.fault_events;
   starts += other.starts;
   cuts += other.cuts;
-  longest_wait_ms = std::max(longest_wait_ms, other.longest_wait_ms);
+  max_wait_ms = std::max(max_wait_ms, other.max_wait_ms);
   undecided += other.undecided;
   leased_rounds += other.leased_rounds;
 }

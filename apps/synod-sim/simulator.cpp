@@ -37,9 +37,9 @@ void print_numbers(const run_options& options, const run_numbers& x) {
   say(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", x.fault_events, x.starts, x.cuts);
   if (x.leased_rounds > 0)
     say(stdout, "{} rounds of reads were answered by a lease\n", x.leased_rounds);
-  if (x.longest_wait_ms > 0)
+  if (x.max_wait_ms > 0)
     say(stdout, "while there were faults, a majority that nothing happened to answered within {:.1f} s\n",
-        static_cast<double>(x.longest_wait_ms) / 1000);
+        static_cast<double>(x.max_wait_ms) / 1000);
   if (x.undecided > 0)
     say(stdout, "{} histories have too many possible orders to be searched; all other checks held for them\n", x.undecided);
 }
@@ -55,7 +55,7 @@ int report(const run_options& options, const failure& failed, const registry& kn
         say(stdout, "seed {} ends with signal {} ({})\n", failed.seed, failed.what.signal, ::strsignal(failed.what.signal));
       break;
     case outcome::kind::hung:
-      say(stdout, "seed {} has not ended after {} minutes\n", failed.seed, longest_run.count());
+      say(stdout, "seed {} has not ended after {} minutes\n", failed.seed, max_run.count());
       say(stdout, "\nTo repeat it: {}\n", command_line(failing));
       return exit_status::failed; // Making it smaller would take as long, many times.
     default:

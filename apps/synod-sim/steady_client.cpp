@@ -49,11 +49,11 @@ void steady_client::look() {
       x.number = random_.next() | 1; // Never 0.
       x.since = stage_.time.now();
       x.opened = x.read = false;
-    } else if (stage_.time.now() - x.since > longest_wait) {
+    } else if (stage_.time.now() - x.since > max_wait) {
       return stage_.checks->fail(
         "liveness", fmt::format("nothing happens to a majority that can talk, and the replica of {} has not "
                                 "answered {} for {} s",
-                                stage_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", longest_wait.count()));
+                                stage_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", max_wait.count()));
     }
     ask(x);
   }

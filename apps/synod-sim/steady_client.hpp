@@ -10,14 +10,14 @@ namespace synod::simulation {
 
 /// In some runs nothing happens to a majority that can talk, whatever happens to the other nodes (plan.hpp, `spared`). This
 /// client asks each replica of that majority again and again, for a read and for something to be decided, and says that the run
-/// is broken when one does not answer within `longest_wait`: liveness, while faults and load go on. At the end of a run it asks
+/// is broken when one does not answer within `max_wait`: liveness, while faults and load go on. At the end of a run it asks
 /// every replica for a read, while nobody writes.
 ///
 /// What it asks for changes no key: the versions of one, and a session.
 class steady_client : public participant {
 public:
   /// A leader that suffers may have to be replaced again and again, each time by one whose timeout has grown.
-  static constexpr std::chrono::seconds longest_wait{20};
+  static constexpr std::chrono::seconds max_wait{20};
 
   explicit steady_client(stage& on);
 

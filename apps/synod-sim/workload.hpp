@@ -36,9 +36,9 @@ struct workload {
   std::vector<std::string> roles;             ///< of the user's, by name: each is put on one node or more
 
   /// Draws the next command of a client. All choices come from `random`: the same seed gives the same run. What it gives, the
-  /// state machine's table of commands allows; it has at most `largest_command` bytes.
+  /// state machine's table of commands allows; it has at most `max_command` bytes.
   std::function<std::vector<std::string>(random_stream& random, uint32_t client)> next;
-  static constexpr size_t largest_command = 512;
+  static constexpr size_t max_command = 512;
 
   /// When all has come to rest: is this the state that it should be, are these the replies? `state` is what the decided
   /// commands lead to, `all` are the clients' commands in the order of calls. Returns what is wrong, or nothing. May be empty.

@@ -80,7 +80,7 @@ operation workload_client::draw_of_user() {
     std::accumulate(command.begin(), command.end(), size_t{0}, [](size_t sum, auto& each) { return sum + each.size(); });
   auto arity = found == known.end() ? 0 : found->arity;
   auto count = static_cast<int>(command.size());
-  if (found == known.end() || (arity < 0 ? count < -arity : count != arity) || size > workload::largest_command)
+  if (found == known.end() || (arity < 0 ? count < -arity : count != arity) || size > workload::max_command)
     stage_.checks->fail("workload", "the workload draws what the state machine does not know, or a command that is too large: "
                                       + describe(x));
   x.reads = found != known.end() && found->access == command_spec::read;
@@ -88,8 +88,8 @@ operation workload_client::draw_of_user() {
 }
 
 std::optional<operation> workload_client::draw_of_user(bool reads) {
-  constexpr int most_draws = 1000;
-  for (int i = 0; i < most_draws && !stage_.checks->broken(); ++i)
+  constexpr int max_draws = 1000;
+  for (int i = 0; i < max_draws && !stage_.checks->broken(); ++i)
     if (auto x = draw_of_user(); x.reads == reads)
       return x;
   return std::nullopt;

@@ -240,10 +240,10 @@ TEST_CASE_FIXTURE(releasing_fixture, "released segments are used again; what lat
 TEST_CASE_FIXTURE(releasing_fixture, "of many released segments some are kept to be used again, the others are deleted") {
   auto x = open();
   uint64_t entered = 0;
-  for (uint64_t i = 0; i < write_ahead_log::most_free + 4; ++i)
+  for (uint64_t i = 0; i < write_ahead_log::max_free + 4; ++i)
     entered = fill(x);
   release(x, entered);
-  CHECK(segments() == write_ahead_log::most_free + 2); // With the one that is written to, and the one behind it.
+  CHECK(segments() == write_ahead_log::max_free + 2); // With the one that is written to, and the one behind it.
 }
 
 TEST_CASE_FIXTURE(releasing_fixture, "the segment that is written to is never released") {

@@ -185,24 +185,24 @@ TEST_CASE_FIXTURE(fixture, "one read for each asker, and few in all; a question 
   auto first = begins->number;
   CHECK_FALSE(hold(p1b(one, 2), 0));
   std::deque<probe> many;
-  for (size_t i = 1; i < pending_replies::most_reads; ++i)
+  for (size_t i = 1; i < pending_replies::max_reads; ++i)
     CHECK(hold(with_value(many.emplace_back(*this)), 0));
   CHECK_FALSE(hold(with_value(other), 0));
   CHECK(hold(p1b(other), 0)); // Nothing is read for it.
   begins.reset();
   CHECK(subject.release(0).answers.size() == 1);
-  CHECK(subject.reads() == pending_replies::most_reads);
+  CHECK(subject.reads() == pending_replies::max_reads);
   subject.values_read(first + 100); // Not one of these.
-  CHECK(subject.reads() == pending_replies::most_reads);
+  CHECK(subject.reads() == pending_replies::max_reads);
 }
 
 TEST_CASE_FIXTURE(fixture, "so many pieces wait and no more") {
   std::deque<probe> many;
-  for (size_t i = 0; i < pending_replies::most_pieces; ++i)
+  for (size_t i = 0; i < pending_replies::max_pieces; ++i)
     CHECK(hold(p1b(many.emplace_back(*this)), 4));
   CHECK_FALSE(hold(p1b(one), 4));
   CHECK(hold(p1b(many.front(), 2), 4)); // In place of its first.
-  CHECK(subject.release(4).answers.size() == pending_replies::most_pieces);
+  CHECK(subject.release(4).answers.size() == pending_replies::max_pieces);
 }
 
 } // namespace synod::pending_replies_test

@@ -56,7 +56,7 @@ struct fixture {
 };
 
 constexpr auto opened_at(slot_number slot) {
-  return slot * most_requests;
+  return slot * max_requests;
 }
 
 message<schema::Pvalue> opening(slot_number slot, uint64_t number, uint64_t replaces = 0) {

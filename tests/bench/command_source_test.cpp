@@ -50,8 +50,8 @@ TEST_CASE("commands are what the options ask for") {
   bench::options asked;
   asked.reads_percent = 25;
   asked.keys = 50;
-  asked.least_value_bytes = 10;
-  asked.most_value_bytes = 20;
+  asked.min_value_bytes = 10;
+  asked.max_value_bytes = 20;
   bench::command_source subject{asked};
   constexpr size_t count = 20'000;
   size_t reads = 0;

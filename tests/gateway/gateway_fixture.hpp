@@ -80,7 +80,7 @@ struct gateway_fixture {
     gateway::options options{.node = 1,
                              .node_name = "b",
                              .command_limit_bytes = 1000,
-                             .most_clients = 2,
+                             .max_clients = 2,
                              .outstanding_limit_bytes = 32u << 10,
                              .unread_limit_bytes = 80'000,
                              .unread_timeout = std::chrono::seconds{60},

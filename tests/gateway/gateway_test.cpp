@@ -434,7 +434,7 @@ TEST_CASE_FIXTURE(fixture, "one that ends in order answers what is under way, an
     in.pass(std::chrono::milliseconds{200});
   }
   SUBCASE("for a while") {
-    in.pass(gateway::longest_end + std::chrono::milliseconds{200});
+    in.pass(gateway::max_end + std::chrono::milliseconds{200});
     CHECK(clients->take(5).starts_with("-UNKNOWN"));
   }
   CHECK(clients->stopped);
@@ -446,7 +446,7 @@ TEST_CASE_FIXTURE(fixture, "one that ends tells those, too, who wait for a read"
   clients->connect(5);
   receive(5, "GET a\r\n");
   caf::anon_send_exit(subject, caf::exit_reason::normal);
-  in.pass(gateway::longest_end + std::chrono::milliseconds{200});
+  in.pass(gateway::max_end + std::chrono::milliseconds{200});
   CHECK(clients->take(5).starts_with("-TIMEOUT"));
   CHECK(clients->stopped);
 }

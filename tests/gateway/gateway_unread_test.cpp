@@ -40,7 +40,7 @@ struct unread_fixture : gateway_fixture {
       beside.send(subject, answers.finish());
       in.run();
       clients->turn_end();
-      most_unread = std::max(most_unread, unread());
+      max_unread = std::max(max_unread, unread());
     }
   }
 
@@ -77,7 +77,7 @@ struct unread_fixture : gateway_fixture {
   static constexpr int64_t limit = 80'000; // as the fixture says
   size_t value_bytes = 900;
   uint64_t answered = 0;
-  int64_t most_unread = 0;
+  int64_t max_unread = 0;
 };
 
 } // namespace
@@ -99,7 +99,7 @@ TEST_CASE_FIXTURE(unread_fixture, "a client with too many unread replies is paus
   }
   CHECK(all.size() == 70 * reply_bytes());
   CHECK(unread() == 0);
-  CHECK(most_unread < limit);
+  CHECK(max_unread < limit);
   CHECK(clients->closed.empty());
 }
 

@@ -46,7 +46,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a batch of more requests than a replica can p
   become_active();
   builder<schema::Pvalue> large;
   large->setSlot(1);
-  large->initValue().initRequests(most_requests + 1);
+  large->initValue().initRequests(max_requests + 1);
   propose(large.finish());
   CHECK_FALSE(has_p2a());
 }
@@ -206,7 +206,7 @@ TEST_CASE_FIXTURE(leader_fixture,
   CHECK(has_p2a());
   for (slot_number slot = 5; slot <= 400; ++slot) // Their replica says that all before is decided; the acceptors are silent.
     propose(value_of(mine, slot, 10, slot));
-  CHECK(status("proposals").getNumber() == 8 + slot_recovery::most_slots);
+  CHECK(status("proposals").getNumber() == 8 + slot_recovery::max_slots);
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a mark of a proposal comes back to its sender") {

@@ -50,7 +50,7 @@ TEST_CASE("one recovery at a time, of so many slots at most, and none behind the
   CHECK_FALSE(begin(subject, 5, 8, 1000));
   subject.end(told_of(5, {}), 1, decided_slots{1});
   CHECK_FALSE(subject.under_way());
-  CHECK(begin(subject, 5, UINT64_MAX, UINT64_MAX) == slot_recovery::range{5, 5 + slot_recovery::most_slots});
+  CHECK(begin(subject, 5, UINT64_MAX, UINT64_MAX) == slot_recovery::range{5, 5 + slot_recovery::max_slots});
   subject.end(told_of(5, {}), 1, decided_slots{1});
   CHECK(begin(subject, 5, UINT64_MAX, 50) == slot_recovery::range{5, 50});
 }

@@ -23,7 +23,7 @@ struct fixture {
   /// Until everybody is asked at once again.
   int looks_while_slots_take(thrifty_quorum::duration took) {
     int looks = 1;
-    for (decide(took, 10); look() == node_set{2} && looks < most_looks; ++looks)
+    for (decide(took, 10); look() == node_set{2} && looks < max_looks; ++looks)
       decide(took, 10);
     return looks;
   }
@@ -36,7 +36,7 @@ struct fixture {
     REQUIRE(look() == node_set{2});
   }
 
-  static constexpr int most_looks = 30;
+  static constexpr int max_looks = 30;
   node_set all{1, 2, 3}, reached{1, 2, 3};
   thrifty_quorum::time_point now{1h};
   thrifty_quorum subject{now};
@@ -81,14 +81,14 @@ TEST_CASE_FIXTURE(fixture, "when a slot waits everybody is asked, and counted fo
 TEST_CASE_FIXTURE(fixture, "when slots take much longer than they did everybody is asked at once again") {
   decide(1ms, 1000);
   choose();
-  CHECK(looks_while_slots_take(6ms) == most_looks); // There is more to do.
+  CHECK(looks_while_slots_take(6ms) == max_looks); // There is more to do.
   CHECK(looks_while_slots_take(7ms) == thrifty_quorum::slow_looks);
 }
 
 TEST_CASE_FIXTURE(fixture, "where slots take long the help of those that are asked later is seen, too") {
   decide(30ms, 1000);
   choose();
-  CHECK(looks_while_slots_take(39ms) == most_looks);
+  CHECK(looks_while_slots_take(39ms) == max_looks);
   CHECK(looks_while_slots_take(50ms) == thrifty_quorum::slow_looks);
 }
 

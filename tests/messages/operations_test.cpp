@@ -121,7 +121,7 @@ TEST_CASE_FIXTURE(fixture, "what no writer packs is not sound") {
   CHECK_FALSE(sound(packed(1, std::string_view{"\0\1\x81\x80\x80\x80\0x", 8}))); // a size of more than 28 bits
   CHECK_FALSE(sound(packed(1, std::string_view{"\0\xff\xff\xff\x7f", 5})));
   std::string many{"\0\x81\x80\x80\2", 5}; // one text more than there may be
-  many.append(operation::most_texts + 1, '\0');
+  many.append(operation::max_texts + 1, '\0');
   CHECK_FALSE(sound(packed(1, many)));
   many[1] = '\x80';
   CHECK(sound(packed(1, many.substr(0, many.size() - 1))));

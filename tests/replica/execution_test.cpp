@@ -56,7 +56,7 @@ struct fixture {
   client_replies client;
 };
 
-constexpr uint64_t first_session = most_requests;
+constexpr uint64_t first_session = max_requests;
 
 } // namespace
 
@@ -64,7 +64,7 @@ TEST_CASE_FIXTURE(fixture, "a session's id is its slot and the place of its open
   CHECK(perform({open_request(5), open_request(6)})
         == outcomes{{kind::opened, first_session, 5}, {kind::opened, first_session + 1, 6}});
   CHECK(perform({open_request(7), open_request(5)})
-        == outcomes{{kind::opened, 2 * most_requests, 7}, {kind::opened, first_session, 5}});
+        == outcomes{{kind::opened, 2 * max_requests, 7}, {kind::opened, first_session, 5}});
   CHECK(subject.slot_out() == 3);
 }
 
@@ -125,13 +125,13 @@ TEST_CASE_FIXTURE(fixture, "nothing of a session is performed behind the opening
   perform({open_request(5), open_request(6)});
   auto before = request_of(first_session, 1, {{"INCR", "n"}});
   CHECK(perform({open_request(7, false, first_session), before})
-        == outcomes{{kind::ended, first_session}, {kind::opened, 2 * most_requests, 7}, {kind::ended, first_session, 1}});
+        == outcomes{{kind::ended, first_session}, {kind::opened, 2 * max_requests, 7}, {kind::ended, first_session, 1}});
   CHECK(subject.commands_performed() == 0);
   CHECK(subject.sessions().size() == 2);
   // Once more it opens nothing else, and ends nothing else.
-  CHECK(perform({request_of(2 * most_requests, 1, {{"INCR", "n"}}), open_request(7, false, first_session)})
-        == outcomes{{kind::performed, 2 * most_requests, 2}, {kind::opened, 2 * most_requests, 7}});
-  CHECK(subject.sessions().next_cid(2 * most_requests) == 2);
+  CHECK(perform({request_of(2 * max_requests, 1, {{"INCR", "n"}}), open_request(7, false, first_session)})
+        == outcomes{{kind::performed, 2 * max_requests, 2}, {kind::opened, 2 * max_requests, 7}});
+  CHECK(subject.sessions().next_cid(2 * max_requests) == 2);
 }
 
 TEST_CASE_FIXTURE(fixture, "a session that is replaced makes room for the one that replaces it") {
@@ -140,7 +140,7 @@ TEST_CASE_FIXTURE(fixture, "a session that is replaced makes room for the one th
     all.push_back(open_request(number));
   perform(all);
   CHECK(perform({open_request(100'000)}) == outcomes{{kind::opened, 0, 100'000}});
-  CHECK(perform({open_request(100'000, false, first_session)}).back() == outcome{kind::opened, 3 * most_requests, 100'000});
+  CHECK(perform({open_request(100'000, false, first_session)}).back() == outcome{kind::opened, 3 * max_requests, 100'000});
 }
 
 TEST_CASE_FIXTURE(fixture, "a transaction is performed only if none of its watched keys has changed, not even the last one") {
@@ -198,7 +198,7 @@ TEST_CASE_FIXTURE(fixture, "log time is the highest that a batch carries, and en
 
 TEST_CASE_FIXTURE(fixture, "a session that has ended by time leaves its number free") {
   perform({open_request(5)});
-  CHECK(perform({open_request(5)}, 2000) == outcomes{{kind::opened, 2 * most_requests, 5}});
+  CHECK(perform({open_request(5)}, 2000) == outcomes{{kind::opened, 2 * max_requests, 5}});
 }
 
 TEST_CASE_FIXTURE(fixture, "sessions are looked at once per hundredth of their lifetime, which log time alone tells") {
@@ -217,7 +217,7 @@ TEST_CASE_FIXTURE(fixture, "a session keeps the results of a large request; in b
   CHECK(subject.sessions().result(first_session, 1)->getInteger() == 1);
   CHECK(subject.sessions().result(first_session, 2 * most)->getInteger() == 2 * most);
   perform({open_request(6, true)});
-  auto another = 3 * most_requests;
+  auto another = 3 * max_requests;
   perform({request_of(another, 1, std::vector<std::vector<std::string>>(most + 1, {"INCR", "n"}))}, 0, 0);
   CHECK_FALSE(subject.sessions().result(another, 1));
   CHECK(subject.sessions().result(another, 2)->getInteger() == 2 * most + 2);

@@ -30,12 +30,12 @@ TEST_CASE("an entry has its key, its value, its version and its deadline") {
       CHECK(x->expires() == 0);
       CHECK(x->held_bytes() >= x->size_with(value.size()));
       assign(*x, value);
-      x->version(entry::most_version);
+      x->version(entry::max_version);
       if (may_expire)
         x->expires(INT64_MAX);
       CHECK(x->key() == key);
       CHECK(x->value() == value);
-      CHECK(x->version() == entry::most_version);
+      CHECK(x->version() == entry::max_version);
       CHECK(x->may_expire() == may_expire);
       CHECK(x->expires() == (may_expire ? INT64_MAX : 0));
     }
@@ -43,7 +43,7 @@ TEST_CASE("an entry has its key, its value, its version and its deadline") {
 
 TEST_CASE("a version is given another one, and a value another size") {
   auto x = entry::make("key", 10, true);
-  x->version(entry::most_version);
+  x->version(entry::max_version);
   x->version(uint64_t{1} << 33);
   CHECK(x->version() == uint64_t{1} << 33);
   x->version(7);

@@ -235,7 +235,7 @@ TEST_CASE_FIXTURE(fixture, "another proposer is sent all requests of own clients
 TEST_CASE_FIXTURE(fixture,
                   "requests that were performed by way of a snapshot are returned, and those of sessions that it lacks") {
   performed.state().slot_out = 5;
-  auto ended = commands(1, 4 * most_requests), opened_later = commands(1, 5 * most_requests);
+  auto ended = commands(1, 4 * max_requests), opened_later = commands(1, 5 * max_requests);
   add(ended);
   add(opened_later);
   auto done = commands(1);

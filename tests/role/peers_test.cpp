@@ -48,9 +48,9 @@ TEST_CASE_FIXTURE(fixture, "each peer has a flow of its own, and a renewed one o
   uint64_t mark = 0;
   CHECK(admit(1, 80, mark));
   CHECK(admit(2, 30, mark));
-  CHECK(subject.most_owed_bytes() == 80);
+  CHECK(subject.max_owed_bytes() == 80);
   subject.renew({1, "acceptor", first.ptr()});
-  CHECK(subject.most_owed_bytes() == 30);
+  CHECK(subject.max_owed_bytes() == 30);
 }
 
 TEST_CASE_FIXTURE(fixture, "copies share what is owed") {
@@ -58,7 +58,7 @@ TEST_CASE_FIXTURE(fixture, "copies share what is owed") {
   auto copy = subject;
   uint64_t mark = 0;
   CHECK(admit(1, 80, mark));
-  CHECK(copy.most_owed_bytes() == 80);
+  CHECK(copy.max_owed_bytes() == 80);
 }
 
 TEST_CASE_FIXTURE(fixture, "credit that comes back is told of when something was not admitted") {
@@ -71,7 +71,7 @@ TEST_CASE_FIXTURE(fixture, "credit that comes back is told of when something was
   CHECK_FALSE(subject.received(7, mark));
   CHECK(subject.received(1, mark));
   CHECK_FALSE(subject.received(1, mark));
-  CHECK(subject.most_owed_bytes() == 0);
+  CHECK(subject.max_owed_bytes() == 0);
 }
 
 } // namespace synod::peers_test

@@ -24,7 +24,7 @@ using namespace synod::test;
 
 namespace {
 
-constexpr uint64_t most_runs = 600;
+constexpr uint64_t max_runs = 600;
 
 constexpr const char* table_head =
   R"(What the simulator finds: each row is a role made wrong on purpose (`mutants.cpp`), the check that noticed, and how many
@@ -47,7 +47,7 @@ uint64_t recorded_seed(const std::string& table, const mutant& wrong) {
   return 1;
 }
 
-/// Tries the seeds from 1 to `most_runs`, with `first_seed` in place of 1 and the other way round. Prints one row. Returns
+/// Tries the seeds from 1 to `max_runs`, with `first_seed` in place of 1 and the other way round. Prints one row. Returns
 /// whether a check has failed.
 bool find(const mutant& wrong, bool as_table, uint64_t first_seed) {
   auto known = registry_with(wrong);
@@ -56,7 +56,7 @@ bool find(const mutant& wrong, bool as_table, uint64_t first_seed) {
     options.draws_faults = false;
     static_cast<void>(simulation::parse_faults(wrong.faults, options.faults));
   }
-  for (uint64_t run = 1; run <= most_runs; ++run) {
+  for (uint64_t run = 1; run <= max_runs; ++run) {
     options.seed = run == 1 ? first_seed : run == first_seed ? 1 : run;
     auto result = simulation::run(options, known);
     if (!result.broken)
@@ -68,7 +68,7 @@ bool find(const mutant& wrong, bool as_table, uint64_t first_seed) {
                  result.broken->text.substr(0, result.broken->text.find('\n')));
     return true;
   }
-  fmt::print("{}: NOT FOUND within {} runs: {}\n", wrong.name, most_runs, wrong.what);
+  fmt::print("{}: NOT FOUND within {} runs: {}\n", wrong.name, max_runs, wrong.what);
   return false;
 }
 

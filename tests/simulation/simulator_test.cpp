@@ -127,9 +127,9 @@ TEST_CASE("clocks as wrong as they may be break nothing; where they are worse re
     options.drift_beyond = drift_beyond;
     return run(options, built_in());
   };
-  constexpr uint64_t most_runs = 100;
+  constexpr uint64_t max_runs = 100;
   uint64_t leased_rounds = 0;
-  for (options.seed = 1; options.seed <= most_runs; ++options.seed) {
+  for (options.seed = 1; options.seed <= max_runs; ++options.seed) {
     auto within = run_with(0), beyond = run_with(20);
     CHECK_FALSE(within.broken);
     leased_rounds += within.numbers.leased_rounds;

@@ -130,7 +130,7 @@ class Watch:
         problems = []
         for node, samples in self.samples.items():
             problems += grown("node %s" % node, samples)
-            problems += grown("one process of node %s" % node, longest_life(samples))
+            problems += grown("one process of node %s" % node, max_life(samples))
         return problems
 
     def medians(self, node, begin, end):
@@ -139,7 +139,7 @@ class Watch:
         return {what: int(statistics.median(getattr(each, what) for each in those)) for what in TOLERANCES} if those else None
 
 
-def longest_life(samples):
+def max_life(samples):
     """Those of the process that lived longest."""
     lives = {}
     for each in samples:

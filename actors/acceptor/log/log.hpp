@@ -22,11 +22,11 @@ namespace synod {
 /// A segment that cannot be made for want of room ends nothing: it is tried again, and meanwhile what there is is used sparingly
 /// (`has_room`).
 ///
-/// Bounds: what waits for its write is what was appended and not answered; one segment is prepared ahead, `most_free` wait to be
+/// Bounds: what waits for its write is what was appended and not answered; one segment is prepared ahead, `max_free` wait to be
 /// used again.
 class write_ahead_log {
 public:
-  static constexpr uint64_t most_free = 8; ///< segments
+  static constexpr uint64_t max_free = 8; ///< segments
 
   /// Where a record is, or will be.
   struct placed {
@@ -62,7 +62,7 @@ public:
   /// It has failed, and has not been made since.
   bool lacks_segment() const { return lacks_segment_; }
   /// While the disk is full, fewer segments wait to be used again.
-  void be_sparing(bool on) { most_free_ = on ? 1 : most_free; }
+  void be_sparing(bool on) { max_free_ = on ? 1 : max_free; }
   /// Segments before this one hold nothing that is needed, but for what later ones carry on (none: no segment does). The one that
   /// writes go to stays.
   void release_before(std::optional<uint64_t> segment);
@@ -138,7 +138,7 @@ private:
   std::shared_ptr<file_ptr> opened_; // by the last preparation, to append to it
   bool lacks_segment_ = false;       // it could not be made, and
   bool waits_for_room_ = false;      // is not to be tried now
-  uint64_t most_free_ = most_free;
+  uint64_t max_free_ = max_free;
   uint64_t first_segment_;        // those before are released, as soon as
   uint64_t released_before_;      // that is durable
   uint64_t releasing_before_ = 0; // is about to be; 0: no release is under way

@@ -231,7 +231,7 @@ caf::error log_recovery::look_behind(size_t index, size_t begin) {
         return header.error();
       auto looks = look_at(*header, missing);
       unfinished |= looks == looks_like::unfinished && offset == begin + in_header; // The missing one, not whole.
-      if (looked_at_bytes_ > most_looked_at_bytes || looks == looks_like::nothing || content_bytes(*header) > record_limit_bytes)
+      if (looked_at_bytes_ > max_looked_at_bytes || looks == looks_like::nothing || content_bytes(*header) > record_limit_bytes)
         continue;
       looked_at_bytes_ += content_bytes(*header);
       auto found = records.record(offset - in_header);

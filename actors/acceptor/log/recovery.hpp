@@ -36,7 +36,7 @@ struct log_end {
 /// - Segments that the log's extent counts and that are not there, or no extent: somebody has removed them. The log is refused.
 /// - Segments before those that the extent counts were released; they are removed.
 /// - Records with lower numbers behind the end are what is left of an earlier use of the segment: they mean nothing.
-/// - Behind the end at most `most_looked_at_bytes` of what looks like records are summed up: a value that is made to look like
+/// - Behind the end at most `max_looked_at_bytes` of what looks like records are summed up: a value that is made to look like
 ///   many would keep the acceptor from starting otherwise.
 /// A flipped bit in the very last sync of a crashed log cannot be told from a torn write; a log that was closed in order ends
 /// with a `closed` record, which leaves no such doubt.
@@ -48,7 +48,7 @@ public:
   log_recovery(disk& files, log_segments& segments, progress told = {})
     : files_{files}, segments_{segments}, progress_{std::move(told)} {}
 
-  static constexpr uint64_t most_looked_at_bytes = uint64_t{4} << 30;
+  static constexpr uint64_t max_looked_at_bytes = uint64_t{4} << 30;
 
   /// A log that is not there yet is begun.
   caf::expected<log_end> run(const visitor& visit);

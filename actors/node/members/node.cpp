@@ -268,7 +268,7 @@ caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<
 bool node::make_room_for(node_id other, const schema::Hello::Reader& hello) {
   if (links_.contains(other))
     return true;
-  if (links_.size() >= config_->nodes.size() + most_guests)
+  if (links_.size() >= config_->nodes.size() + max_guests)
     return false;
   auto& link = links_[other];
   link.name = hello.getNode().cStr();
@@ -278,7 +278,7 @@ bool node::make_room_for(node_id other, const schema::Hello::Reader& hello) {
 
 /// Once, not at each try.
 void node::tell_of_stranger(const std::string& name, const std::string& why) {
-  if (strangers_.size() >= most_strangers)
+  if (strangers_.size() >= max_strangers)
     strangers_.clear();
   if (strangers_.insert(name).second)
     options_.log->warn("a node is not taken: {}", why);

@@ -38,7 +38,7 @@ namespace synod {
 /// Which nodes there are its replica tells it, or another node's greeting (membership.hpp). It has changes decided for synod-ctl
 /// (node_changes.cpp). A node that was removed ends when what it holds is held durably by enough of those that are members now.
 ///
-/// Bounds: one link for each member, and `most_guests` of others; `most_strangers` names of others that were told of in the log;
+/// Bounds: one link for each member, and `max_guests` of others; `max_strangers` names of others that were told of in the log;
 /// one change at a time.
 class node : public node_actor::base {
 public:
@@ -172,8 +172,8 @@ private:
   node_set reached(caf::actor_clock::time_point heard_since = {}) const;
   caf::actor role(const std::string& name) const;
 
-  static constexpr size_t most_strangers = 64;
-  static constexpr size_t most_guests = 64;
+  static constexpr size_t max_strangers = 64;
+  static constexpr size_t max_guests = 64;
 
   options options_;
   std::shared_ptr<const cluster> config_; // as it is now

@@ -12,7 +12,7 @@ namespace synod {
 bool directory_history::contains(start seen) const {
   auto found = std::find_if(starts.begin(), starts.end(), [&](auto& x) { return x.number == seen.number; });
   if (found == starts.end())
-    return starts.size() >= most_starts && seen.record <= starts.front().record;
+    return starts.size() >= max_starts && seen.record <= starts.front().record;
   return seen.record <= (found + 1 == starts.end() ? record : found[1].record);
 }
 
@@ -126,7 +126,7 @@ peer_identities::tokens tokens_of(schema::KnownNodes::Reader x) {
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record) {
   directory_history found{{}, record};
   for (auto each : starts)
-    if (each.getNumber() != 0 && found.starts.size() < directory_history::most_starts)
+    if (each.getNumber() != 0 && found.starts.size() < directory_history::max_starts)
       found.starts.push_back({each.getNumber(), each.getRecord()});
   return found;
 }

@@ -22,7 +22,7 @@ struct directory_history {
     uint64_t number = 0;
     uint64_t record = 0; ///< the last record of the acceptor's log at this start
   };
-  static constexpr size_t most_starts = 1000;
+  static constexpr size_t max_starts = 1000;
 
   std::vector<start> starts; ///< the last ones, in order
   uint64_t record = 0;       ///< the last record of the log that is known to be durable

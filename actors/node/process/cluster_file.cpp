@@ -18,7 +18,7 @@ namespace synod {
 
 namespace {
 
-constexpr size_t most_nodes = 64;
+constexpr size_t max_nodes = 64;
 constexpr size_t max_name_bytes = 64;
 
 bool is_name(const std::string& text) {
@@ -248,8 +248,8 @@ private:
     auto* list = value.as_array();
     if (!list || !list->is_array_of_tables())
       refuse(value.source(), "key 'node': expected [[node]] tables");
-    if (list->size() > most_nodes)
-      refuse(value.source(), "more than " + std::to_string(most_nodes) + " nodes");
+    if (list->size() > max_nodes)
+      refuse(value.source(), "more than " + std::to_string(max_nodes) + " nodes");
     for (auto&& each : *list)
       read_node(*each.as_table());
   }

@@ -19,7 +19,7 @@ namespace synod {
 namespace {
 
 // A pipe takes a line of this size whole or not at all.
-constexpr size_t most_bytes = PIPE_BUF;
+constexpr size_t max_bytes = PIPE_BUF;
 constexpr std::string_view goes_on = "...";
 
 bool begins_character(char c) {
@@ -32,7 +32,7 @@ public:
   void format(const spdlog::details::log_msg& message, const std::tm&, spdlog::memory_buf_t& out) override {
     constexpr size_t escaped_bytes = 6, end_bytes = 8; // of one character; of the line
     for (char c : message.payload) {
-      if (begins_character(c) && out.size() + 2 * escaped_bytes + goes_on.size() + end_bytes > most_bytes) {
+      if (begins_character(c) && out.size() + 2 * escaped_bytes + goes_on.size() + end_bytes > max_bytes) {
         out.append(goes_on);
         break;
       }
@@ -108,8 +108,8 @@ protected:
 
 private:
   bool put(std::string line) {
-    if (line.size() > most_bytes) {
-      auto end = most_bytes - goes_on.size() - 1;
+    if (line.size() > max_bytes) {
+      auto end = max_bytes - goes_on.size() - 1;
       while (!begins_character(line[end]))
         --end;
       line.resize(end);

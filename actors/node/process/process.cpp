@@ -27,7 +27,7 @@ namespace synod {
 
 namespace {
 
-uint64_t most_open_files() {
+uint64_t max_open_files() {
   rlimit limit{};
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
@@ -277,7 +277,7 @@ std::optional<int> process::publish() {
     };
     each.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
       credentials_->keys(), each.self->name, to_string(system_.node()), each.refused, each.environment->shared_log(),
-      std::move(let_in), peer_listener::room(most_open_files() / nodes_.size())});
+      std::move(let_in), peer_listener::room(max_open_files() / nodes_.size())});
     auto problem = each.peer_listener->open(peer_address_of(*each.self));
     if (problem.empty())
       continue;

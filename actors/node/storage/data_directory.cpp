@@ -205,7 +205,7 @@ std::optional<failure> data_directory::count_start(disk& files, const std::vecto
 
 std::optional<failure> data_directory::add_start(disk& files, uint64_t number, uint64_t record) {
   auto& starts = history_.starts;
-  if (starts.size() == directory_history::most_starts)
+  if (starts.size() == directory_history::max_starts)
     starts.erase(starts.begin());
   starts.push_back({uint64_t{incarnation_} << 32 | (number & UINT32_MAX), record});
   history_.record = record;
@@ -215,7 +215,7 @@ std::optional<failure> data_directory::add_start(disk& files, uint64_t number, u
 std::optional<failure> data_directory::write_incarnation(disk& files) const {
   builder<schema::Incarnation> known;
   known->setNumber(incarnation_);
-  write(history_, known->initStarts(directory_history::most_starts)); // A constant size lets a node start on a full disk.
+  write(history_, known->initStarts(directory_history::max_starts)); // A constant size lets a node start on a full disk.
   if (auto problem = write_in_place(files, path_ / incarnation_file, known.finish().content()))
     return failure_of(problem);
   return std::nullopt;

@@ -141,7 +141,7 @@ void loop_scheduler::run() {
       resume_actors();
       for (auto& each : handlers_)
         each->on_turn_end();
-    } while (++turns < most_turns && is_short());
+    } while (++turns < max_turns && is_short());
   }
   end();
 }

@@ -80,8 +80,8 @@ public:
   }
 
 private:
-  static constexpr size_t few = 2;     // actors
-  static constexpr int most_turns = 4; // between two looks at the sockets
+  static constexpr size_t few = 2;    // actors
+  static constexpr int max_turns = 4; // between two looks at the sockets
 
   class resuming;
 

@@ -84,13 +84,13 @@ int peer_listener::milliseconds_to_wait() const {
 }
 
 void peer_listener::accept_all() {
-  for (size_t i = 0; i < options_.most_waiting; ++i) { // Then the others have a turn.
+  for (size_t i = 0; i < options_.max_waiting; ++i) { // Then the others have a turn.
     auto came = accept_at(listener_);
     if (came.out_of_descriptors)
       return do_without_descriptors();
     if (came.socket < 0)
       return;
-    if (waiting_.size() >= options_.most_waiting)
+    if (waiting_.size() >= options_.max_waiting)
       make_room();
     waiting_.push_back({came.socket, came.from.host, to_string(came.from), clock::now() + options_.wait_limit,
                         std::make_unique<link_handshake>(

@@ -24,7 +24,7 @@ namespace synod {
 /// Accepts connections from other processes and runs their handshakes (link_handshake.hpp). Uses its own thread, so that
 /// strangers cannot delay the roles.
 ///
-/// Bounds: `most_waiting` incomplete handshakes, each for `wait_limit`. One more connection closes the oldest one from the host
+/// Bounds: `max_waiting` incomplete handshakes, each for `wait_limit`. One more connection closes the oldest one from the host
 /// that has the most.
 class peer_listener {
 public:
@@ -38,7 +38,7 @@ public:
     std::shared_ptr<rejected_peers> refused;
     std::shared_ptr<spdlog::logger> log;
     std::function<void(peer_connection)> let_in; ///< called in the door's thread
-    size_t most_waiting = room(UINT64_MAX);
+    size_t max_waiting = room(UINT64_MAX);
     std::chrono::milliseconds wait_limit{3000};
   };
 

@@ -18,7 +18,7 @@ using entry_ptr = std::unique_ptr<entry, entry_deleter>;
 class entry {
 public:
   /// As much is known of versions.
-  static constexpr uint64_t most_version = (uint64_t{1} << 48) - 1;
+  static constexpr uint64_t max_version = (uint64_t{1} << 48) - 1;
 
   /// With an empty value and room for one of that size; `may_expire`: with room for a deadline. Throws `std::bad_alloc`.
   static entry_ptr make(std::string_view key, size_t value_room, bool may_expire);

@@ -199,7 +199,7 @@ std::optional<std::string> machine::restore_pieces(const std::function<std::stri
       uint64_t entry_version = 0;
       if (!take_bytes(rest, key) || !take_bytes(rest, value) || !take_number(rest, expires) || !take_number(rest, entry_version))
         return "an entry of the snapshot is cut short";
-      if (entry_version > entry::most_version)
+      if (entry_version > entry::max_version)
         return "an entry of the snapshot has a version that there cannot be";
       data_.restore(key, value, expires, entry_version);
     }

@@ -29,7 +29,7 @@ void bring_near(const void* what, size_t bytes) {
 }
 
 /// What an entry of that size may hold: a quarter more, which an allocator may give beyond what was asked for, and a little.
-size_t most_held(size_t size) {
+size_t max_held(size_t size) {
   return size + size / 4 + 64;
 }
 
@@ -89,10 +89,10 @@ std::optional<int64_t> store::next_deadline() const {
 
 int64_t store::mean_time_left() const {
   // By their hashes keys lie in no order: the first ones are as good as any.
-  constexpr size_t most_looked_at = 1000;
+  constexpr size_t max_looked_at = 1000;
   size_t looked_at = 0, count = 0;
   double sum = 0;
-  for (size_t i = 0; i < shard_count && looked_at < most_looked_at; ++i)
+  for (size_t i = 0; i < shard_count && looked_at < max_looked_at; ++i)
     for (auto* x : sorted(shards_[i])) {
       ++looked_at;
       if (x->expires() != 0 && !expired(*x)) {
@@ -123,7 +123,7 @@ uint64_t store::version(std::string_view key) const {
 entry& store::fit(const place& where, size_t value_bytes, size_t room, int64_t expires) {
   auto& x = const_cast<entry_ptr&>(*where.found); // What it is looked up by stays the same.
   auto size = x->size_with(value_bytes);
-  auto moves = size > x->held_bytes() || x->held_bytes() > most_held(size) || x->may_expire() != (expires != 0);
+  auto moves = size > x->held_bytes() || x->held_bytes() > max_held(size) || x->may_expire() != (expires != 0);
   auto again = moves || x->expires() != expires;
   if (again && x->expires() != 0)
     deadlines_.erase({x->expires(), x->key()});

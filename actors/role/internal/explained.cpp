@@ -16,7 +16,7 @@ std::string name_of(arguments command) {
   if (command.empty())
     return "(no name)";
   std::string name;
-  for (auto each : command[0].substr(0, longest_name))
+  for (auto each : command[0].substr(0, max_name))
     name += each >= 'a' && each <= 'z' ? static_cast<char>(each - 'a' + 'A') : each > ' ' && each < 127 ? each : '?';
   return name;
 }

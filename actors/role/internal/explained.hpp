@@ -11,11 +11,11 @@
 namespace synod {
 
 /// The names of a batch's commands with how often they are there, in the order in which they come first: "SET 3, GET, open a
-/// session 2". Bounds: `max_explained_names` names, of `longest_name` bytes each; of further ones only how many commands they
+/// session 2". Bounds: `max_explained_names` names, of `max_name` bytes each; of further ones only how many commands they
 /// have.
 std::string commands_of(schema::Batch::Reader batch);
 inline constexpr size_t max_explained_names = 16;
-inline constexpr size_t longest_name = 24;
+inline constexpr size_t max_name = 24;
 
 /// Adds one thing that is known of a slot.
 void add(std::vector<status_entry>& to, const char* name, int64_t value);

@@ -79,7 +79,7 @@ TEST_CASE("a history has had what was seen of it, and a copy from before has not
   CHECK_FALSE(x.contains({7, 251}));
   CHECK_FALSE(x.contains({8, 0}));
   x.starts.clear();
-  for (uint64_t i = 0; i < directory_history::most_starts; ++i)
+  for (uint64_t i = 0; i < directory_history::max_starts; ++i)
     x.starts.push_back({100 + i, 1000 + i});
   CHECK(x.contains({5, 1000})); // It may have been forgotten.
   CHECK_FALSE(x.contains({5, 1001}));

@@ -30,7 +30,7 @@ TEST_CASE("a transaction is told with what is in it") {
 
 TEST_CASE("names that a client made up are printed so that they do no harm, and not at any length") {
   CHECK(commands_in({request_of(5, 1, {{"a\x1b[31m\n"}, {}})}) == "A?[31M?, (no name)");
-  CHECK(commands_in({request_of(5, 1, {{std::string(1000, 'x')}})}) == std::string(longest_name, 'X'));
+  CHECK(commands_in({request_of(5, 1, {{std::string(1000, 'x')}})}) == std::string(max_name, 'X'));
   std::vector<std::vector<std::string>> many;
   for (size_t i = 0; i < max_explained_names + 3; ++i)
     many.push_back({"c" + std::to_string(i)});

@@ -215,7 +215,7 @@ std::vector<mutant> wrong_leaders() {
     {"lowest-pvalue", "a scout takes the lowest ballot's pvalue", with_filter<of_p1b<with_inverted_ballots>>},
     {"time-stands-still", "a leader gives every batch the time of its first one", with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence",
-     with_options([](auto& x) { x.leading.smallest_timeout = x.leading.largest_timeout = std::chrono::seconds{40}; })},
+     with_options([](auto& x) { x.leading.smallest_timeout = x.leading.max_timeout = std::chrono::seconds{40}; })},
     {"deaf-leader", "an active leader hears of no higher ballot while it is idle", with_filter<deaf_to_higher_ballots>},
     {"first-piece", "a scout takes the first piece of a p1b for all of it", with_filter<of_p1b<as_last_piece>>},
     {"counts-refusals", "a scout takes an acceptor's higher ballot for a promise", with_filter<of_p1b<as_promise>>},
