@@ -86,7 +86,7 @@ struct Responses {
   answered @3 :UInt32;       # so many of `replies`, from the front, are given; the others follow in a further message
   sessionEnded @4 :Bool;     # the session is not known (any more): nothing of it will be performed
   refused @5 :Bool;          # not taken, not performed: the replica's queue is full, or `why`
-  mark @6 :UInt64;           # flow control: comes back in Received
+  ackOffset @6 :UInt64;           # flow control: comes back in Received
   why @7 :Text;              # it is refused, in words; empty: for want of room in the queue
 }
 
@@ -97,5 +97,5 @@ struct Answers {
   replies @2 :List(Reply);
   answered @3 :UInt32;       # so many of `replies`, from the front, are given; the others follow in a further message
   refused @4 :Bool;          # nothing was read: too much waits at the replica
-  mark @5 :UInt64;           # flow control: comes back in Received
+  ackOffset @5 :UInt64;           # flow control: comes back in Received
 }

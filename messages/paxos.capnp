@@ -74,7 +74,7 @@ struct P2b {
   acceptor @0 :UInt32;
   ballot @1 :Ballot;
   slots @2 :List(UInt64);    # all that one sync made durable
-  mark @3 :UInt64;           # flow control: the highest mark received from this leader; 0: none
+  ackOffset @3 :UInt64;           # flow control: the highest mark received from this leader; 0: none
   wallClock @4 :Int64;       # of the acceptor's host, milliseconds since 1970
   full @5 :Bool;             # its disk has less room than its reserve: better it gets nothing new
 }

@@ -19,7 +19,7 @@ struct Leading {
 struct Received {
   # To whoever sent messages with marks: flow control.
   node @0 :UInt32;           # of the receiver; 0: a client or a follower
-  mark @1 :UInt64;           # the highest mark received from the addressee
+  ackOffset @1 :UInt64;           # the highest mark received from the addressee
 }
 
 struct HigherBallot {
@@ -64,7 +64,7 @@ struct Learn {
   # Replica to acceptor: what did you accept from firstSlot on? Promises nothing; a value is chosen when a majority names the same ballot.
   firstSlot @0 :UInt64;
   withValues @1 :Bool;       # false: ballots alone are enough
-  mark @2 :UInt64;           # flow control: the highest mark of a Learned received from this acceptor; 0: none
+  ackOffset @2 :UInt64;           # flow control: the highest mark of a Learned received from this acceptor; 0: none
 }
 
 struct Accepted {
@@ -80,7 +80,7 @@ struct Learned {
   decidedBelow @3 :UInt64;
   accepted @4 :List(Accepted);
   pvalues @5 :List(Data);    # each an encoded Pvalue, in the order of `accepted`, when values were asked for
-  mark @6 :UInt64;           # flow control: comes back in the next Learn
+  ackOffset @6 :UInt64;           # flow control: comes back in the next Learn
   firstKept @7 :UInt64;      # slots below are decided, and nothing is told of them: they were collected
 }
 

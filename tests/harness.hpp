@@ -233,13 +233,13 @@ inline message<schema::Pvalue> pvalue_of(ballot under, slot_number slot, std::ve
 
 /// What an acceptor answers to who learns.
 inline message<schema::Learned> learned(node_id acceptor, slot_number first, const std::vector<message<schema::Pvalue>>& accepted,
-                                        bool with_values, slot_number decided_below, uint64_t mark = 0) {
+                                        bool with_values, slot_number decided_below, uint64_t ack_offset = 0) {
   builder<schema::Learned> answer;
   answer->setAcceptor(acceptor);
   answer->setFirstSlot(first);
   answer->setNextSlot(accepted.empty() ? first : accepted.back()->getSlot() + 1);
   answer->setDecidedBelow(decided_below);
-  answer->setMark(mark);
+  answer->setAckOffset(ack_offset);
   auto list = answer->initAccepted(static_cast<unsigned>(accepted.size()));
   auto values = answer->initPvalues(with_values ? list.size() : 0);
   for (unsigned i = 0; i < list.size(); ++i) {

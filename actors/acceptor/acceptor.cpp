@@ -46,7 +46,7 @@ acceptor::behavior_type acceptor::make_behavior() {
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return on_explain(slot); },
     [this](const message<schema::P1a>& request) { on_p1a(request, current_sender()); },
-    [this](p2a_atom, const message<schema::Pvalue>& pvalue, uint64_t mark) { on_p2a(pvalue, mark); },
+    [this](p2a_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_p2a(pvalue, ack_offset); },
     [this](const message<schema::AskLease>& request) { on_ask_lease(request); },
     [this](const message<schema::AskHighest>& request) { on_ask_highest(request); },
     [this](const message<schema::Learn>& request) { on_learn(request); },
@@ -109,13 +109,13 @@ void acceptor::promise(ballot to) {
 }
 
 // p2a: accept unless a higher ballot was promised (A2). A ballot above its own means that its p1a was missed.
-void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t mark) {
+void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
   auto asked = ballot_of(pvalue->getBallot());
   auto slot = pvalue->getSlot();
   if (asked.round > max_round)
     return;
   if (asked > ballot_ && waits_for_lease(asked)) { // To accept it is to promise its ballot. It comes again.
-    answers_.decline(current_sender(), mark);
+    answers_.decline(current_sender(), ack_offset);
     hold_back({asked, {}, {}});
     return sync_soon();
   }
@@ -124,21 +124,21 @@ void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t mark) {
     leader_ = current_sender();
   // A vote names the ballot it was given under, whatever is promised until it is durable; without a slot it preempts.
   if (asked < ballot_ || slot == 0) {
-    answers_.refuse(current_sender(), asked, mark);
+    answers_.refuse(current_sender(), asked, ack_offset);
   } else if (slot < accepted_.first_kept()) {
     // It might accept, and collect that at once: what is proposed under a ballot that it may accept is what was decided, if the
     // ballot is higher, or does no harm. (A majority with this vote is one that could have accepted.)
     if (asked > ballot_ && may_promise())
       promise(asked);
     if (asked > ballot_)
-      answers_.decline(current_sender(), mark);
+      answers_.decline(current_sender(), ack_offset);
     else
-      answers_.accept(current_sender(), asked, slot, mark, std::max(answers_.ballot_waits_for(), collected_in_));
+      answers_.accept(current_sender(), asked, slot, ack_offset, std::max(answers_.ballot_waits_for(), collected_in_));
   } else if (known && known->under == asked) {
     // Asked once more, since the answer is late or lost. It is not logged again: a slow disk gets no work by being slow.
-    answers_.accept_again(current_sender(), asked, slot, mark, known->record);
+    answers_.accept_again(current_sender(), asked, slot, ack_offset, known->record);
   } else if (!log_->has_room(record_kind::pvalue, pvalue.size_bytes(), disk_space_.full())) {
-    answers_.decline(current_sender(), mark);
+    answers_.decline(current_sender(), ack_offset);
   } else {
     log_->carry({asked, accepted_.first_kept()});
     auto logged = log_->append(record_kind::pvalue, pvalue.content());
@@ -147,7 +147,7 @@ void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t mark) {
     ballot_ = asked;
     accepted_.accept(pvalue, logged.number, logged.where);
     history_.accepted(slot, asked, environment_->wall_clock_ms());
-    answers_.accept(current_sender(), asked, slot, mark, logged.number);
+    answers_.accept(current_sender(), asked, slot, ack_offset, logged.number);
     ++accepts_;
   }
   sync_soon();
@@ -231,13 +231,13 @@ void acceptor::on_learn(const message<schema::Learn>& request) {
   pending_replies::answer x;
   x.to = current_sender();
   x.asked = {true, 0, request->getFirstSlot(), 0, request->getWithValues()};
-  learners_.asks(caf::actor_cast<caf::actor_addr>(x.to), request->getMark());
+  learners_.asks(caf::actor_cast<caf::actor_addr>(x.to), request->getAckOffset());
   if (answers_.waits(x.to, x.asked))
     return;
   x.content = accepted_.durable_piece_of(x.asked.first, no_end, x.asked.with_values, options_.piece_bytes);
   if (x.content.next == no_end) // All that there is; not all that there will be.
     x.content.next = std::max(x.asked.first, accepted_.highest() + 1);
-  if (!learners_.admit(answer_bytes + x.content.bytes, clock().now(), x.mark))
+  if (!learners_.admit(answer_bytes + x.content.bytes, clock().now(), x.ack_offset))
     return; // Too much is on the way to it; it asks again.
   auto record = x.content.waits_for;
   answer(std::move(x), record);
@@ -430,7 +430,7 @@ void acceptor::send_p2b(const pending_replies::vote& x) {
   builder<schema::P2b> answer{128 + 8 * x.slots.size()};
   answer->setAcceptor(options_.node);
   write(x.under, answer->initBallot());
-  answer->setMark(x.mark);
+  answer->setAckOffset(x.ack_offset);
   auto slots = answer->initSlots(static_cast<unsigned>(x.slots.size()));
   auto now_ms = environment_->wall_clock_ms();
   for (unsigned i = 0; i < slots.size(); ++i) {
@@ -465,7 +465,7 @@ void acceptor::send_learned(pending_replies::answer& x) {
   answer->setFirstSlot(x.asked.first);
   answer->setNextSlot(x.content.next);
   answer->setDecidedBelow(x.decided_below);
-  answer->setMark(x.mark);
+  answer->setAckOffset(x.ack_offset);
   answer->setFirstKept(accepted_.first_kept());
   auto size = static_cast<unsigned>(x.content.items.size());
   auto accepted = answer->initAccepted(size);

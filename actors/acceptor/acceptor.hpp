@@ -76,7 +76,7 @@ private:
   };
 
   void on_p1a(const message<schema::P1a>& request, const caf::strong_actor_ptr& from);
-  void on_p2a(const message<schema::Pvalue>& pvalue, uint64_t mark);
+  void on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset);
   void on_ask_lease(const message<schema::AskLease>& request);
   void on_ask_highest(const message<schema::AskHighest>& request);
   void on_learn(const message<schema::Learn>& request);

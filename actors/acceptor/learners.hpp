@@ -19,8 +19,8 @@ public:
 
   explicit learners(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
-  /// This one asks, and has everything up to `mark`.
-  void asks(const caf::actor_addr& who, uint64_t mark) {
+  /// This one asks, and has everything up to `ack_offset`.
+  void asks(const caf::actor_addr& who, uint64_t ack_offset) {
     auto found = std::find_if(known_.begin(), known_.end(), [&](auto& x) { return x.who == who; });
     if (found == known_.end()) {
       if (known_.size() >= max_learners)
@@ -29,11 +29,13 @@ public:
     } else {
       known_.splice(known_.begin(), known_, found);
     }
-    known_.front().flow.received(mark);
+    known_.front().flow.received(ack_offset);
   }
 
   /// True if so much may be sent to the one that asked last; sets the mark that goes with it.
-  bool admit(uint64_t bytes, flow_control::time_point now, uint64_t& mark) { return known_.front().flow.admit(bytes, now, mark); }
+  bool admit(uint64_t bytes, flow_control::time_point now, uint64_t& ack_offset) {
+    return known_.front().flow.admit(bytes, now, ack_offset);
+  }
 
   size_t size() const { return known_.size(); }
 

@@ -16,33 +16,34 @@ void pending_replies::raise(ballot to, record_number record) {
 
 // -- votes --------------------------------------------------------------------
 
-void pending_replies::accept(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record) {
+void pending_replies::accept(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record) {
   auto& x = vote_for(leader, under, record);
   x.slots.push_back(slot);
-  x.mark = std::max(x.mark, mark);
+  x.ack_offset = std::max(x.ack_offset, ack_offset);
 }
 
-void pending_replies::accept_again(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record) {
+void pending_replies::accept_again(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset,
+                                   record_number record) {
   if (record <= durable_)
-    return accept(leader, under, slot, mark, 0);
+    return accept(leader, under, slot, ack_offset, 0);
   for (auto& each : votes_)
     if (each.record >= record && each.what.leader == leader && each.what.under == under) {
       // The vote that waits names the slot, unless the leader was reached at another handle then: it will ask once more.
-      each.what.mark = std::max(each.what.mark, mark);
+      each.what.ack_offset = std::max(each.what.ack_offset, ack_offset);
       return;
     }
-  accept(leader, under, slot, mark, record);
+  accept(leader, under, slot, ack_offset, record);
 }
 
-void pending_replies::refuse(const asker& leader, ballot asked, uint64_t mark) {
+void pending_replies::refuse(const asker& leader, ballot asked, uint64_t ack_offset) {
   auto known = asked < durable_ballot_;
   auto& x = vote_for(leader, known ? durable_ballot_ : ballot_, known ? 0 : ballot_waits_for());
-  x.mark = std::max(x.mark, mark);
+  x.ack_offset = std::max(x.ack_offset, ack_offset);
 }
 
-void pending_replies::decline(const asker& leader, uint64_t mark) {
+void pending_replies::decline(const asker& leader, uint64_t ack_offset) {
   auto& x = vote_for(leader, durable_ballot_, 0);
-  x.mark = std::max(x.mark, mark);
+  x.ack_offset = std::max(x.ack_offset, ack_offset);
 }
 
 /// The vote to add to: one that goes at once, or one for a write that has not begun.

@@ -33,7 +33,7 @@ public:
     asker leader;
     ballot under; ///< not the leader's: it refuses
     std::vector<slot_number> slots;
-    uint64_t mark = 0; ///< the highest one that came with these
+    uint64_t ack_offset = 0; ///< the highest one that came with these
   };
 
   /// Asked by a leader for a scout, or by a replica. It is the same question when it asks for the same.
@@ -53,7 +53,7 @@ public:
     question asked;
     ballot promised;
     slot_number decided_below = 1;
-    uint64_t mark = 0;
+    uint64_t ack_offset = 0;
     accepted_pvalues::piece content;
   };
 
@@ -70,13 +70,13 @@ public:
 
   // -- votes
 
-  void accept(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record);
+  void accept(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record);
   /// The pvalue came before and has that record.
-  void accept_again(const asker& leader, ballot under, slot_number slot, uint64_t mark, record_number record);
+  void accept_again(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record);
   /// It asked under a ballot below the present one.
-  void refuse(const asker& leader, ballot asked, uint64_t mark);
+  void refuse(const asker& leader, ballot asked, uint64_t ack_offset);
   /// It may accept, and does not, for want of room. What the leader is told is no vote, and preempts nobody.
-  void decline(const asker& leader, uint64_t mark);
+  void decline(const asker& leader, uint64_t ack_offset);
   /// What waits from now on does so for a later write.
   void write_begins() { write_begins_at_ = votes_.size(); }
 

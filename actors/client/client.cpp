@@ -85,7 +85,7 @@ void client::on_exit() {
     if (auto closing = session_.closing_request())
       send(to->handle, *closing);
   replicas_.clear();
-  marks_.take();
+  acks_.take();
 }
 
 // -- operations -------------------------------------------------------------------
@@ -160,7 +160,7 @@ void client::on_opened(const message<schema::Opened>& opened) {
 }
 
 void client::on_responses(const message<schema::Responses>& responses) {
-  note_mark(responses->getMark());
+  note_ack_offset(responses->getAckOffset());
   if (responses->getAnswered() > 0 || responses->getSessionEnded())
     note_answer(request_answered_);
   session_.on_responses(responses, clock().now(), *this);
@@ -168,7 +168,7 @@ void client::on_responses(const message<schema::Responses>& responses) {
 }
 
 void client::on_answers(const message<schema::Answers>& answers) {
-  note_mark(answers->getMark());
+  note_ack_offset(answers->getAckOffset());
   if (answers->getAnswered() > 0)
     note_answer(query_answered_);
   session_.on_answers(answers, clock().now(), *this);
@@ -238,7 +238,7 @@ void client::choose_replica() {
 
 void client::on_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
-  return_marks(*this, marks_, options_.beside);
+  send_acks(*this, acks_, options_.beside);
   if (gives_up()) {
     choose_replica();
     use_replica();
@@ -248,12 +248,12 @@ void client::on_tick() {
 }
 
 /// Flow control: the replica sends as much as was taken here.
-void client::note_mark(uint64_t mark) {
-  if (mark == 0)
+void client::note_ack_offset(uint64_t ack_offset) {
+  if (ack_offset == 0)
     return;
-  marks_.note(current_sender(), mark);
-  if (marks_.urgent())
-    return_marks(*this, marks_, options_.beside);
+  acks_.note(current_sender(), ack_offset);
+  if (acks_.urgent())
+    send_acks(*this, acks_, options_.beside);
 }
 
 message<schema::RoleStatus> client::status() const {

@@ -86,7 +86,7 @@ private:
   void use_replica();
   bool gives_up();
   void flush();
-  void note_mark(uint64_t mark);
+  void note_ack_offset(uint64_t ack_offset);
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
@@ -94,7 +94,7 @@ private:
   client_session session_;
   peers<replica_actor> replicas_;
   std::optional<node_id> used_; // the replica of that node
-  marks marks_;                 // to be returned to replicas
+  pending_acks acks_;           // to be returned to replicas
   std::map<uint64_t, asked> asked_;
   uint64_t last_asked_ = 0;
   // The replica may answer requests and not queries, or the other way round.

@@ -108,7 +108,7 @@ void gateway::on_exit() {
   clients_.clear();
   replica_ = nullptr;
   replicas_.clear();
-  marks_.take();
+  acks_.take();
 }
 
 // -- sockets --------------------------------------------------------------------
@@ -315,7 +315,7 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
 }
 
 void gateway::on_responses(const message<schema::Responses>& responses) {
-  note_mark(responses->getMark());
+  note_ack_offset(responses->getAckOffset());
   if (responses->getAnswered() > 0)
     note_answer();
   if (session_.on_responses(responses, clock().now(), *this))
@@ -325,19 +325,19 @@ void gateway::on_responses(const message<schema::Responses>& responses) {
 }
 
 void gateway::on_answers(const message<schema::Answers>& answers) {
-  note_mark(answers->getMark());
+  note_ack_offset(answers->getAckOffset());
   if (answers->getAnswered() > 0)
     note_answer(answers->getNumber() == probe_number);
   session_.on_answers(answers, clock().now(), *this);
 }
 
 /// Flow control: the replica sends as much as was taken here.
-void gateway::note_mark(uint64_t mark) {
-  if (mark == 0)
+void gateway::note_ack_offset(uint64_t ack_offset) {
+  if (ack_offset == 0)
     return;
-  marks_.note(current_sender(), mark);
-  if (marks_.urgent())
-    return_marks(*this, marks_, options_.node);
+  acks_.note(current_sender(), ack_offset);
+  if (acks_.urgent())
+    send_acks(*this, acks_, options_.node);
 }
 
 // -- time -----------------------------------------------------------------------
@@ -353,7 +353,7 @@ void gateway::on_tick() {
   give_up_waiting(now);
   close_silent(now);
   renew_users();
-  return_marks(*this, marks_, options_.node);
+  send_acks(*this, acks_, options_.node);
   flush();
   end_when_answered();
 }

@@ -142,7 +142,7 @@ private:
   void look_at_majority(time_point now, bool timed_out);
   void ask_replica(time_point now);
   void note_answer(bool to_probe = false);
-  void note_mark(uint64_t mark);
+  void note_ack_offset(uint64_t ack_offset);
   void give_up_waiting(time_point now);
   void close_silent(time_point now);
   void limit_unread();
@@ -175,7 +175,7 @@ private:
   backoff beside_;    // when the one of the own node may be used again
   backoff elsewhere_; // when one that says that it is far behind may be left
   client_session session_;
-  marks marks_; // to be returned to replicas
+  pending_acks acks_; // to be returned to replicas
 
   std::map<std::string_view, log_throttle> told_; // in the log, by what happened
 

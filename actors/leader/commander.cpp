@@ -34,9 +34,9 @@ void commander::send_p2a_but(const node_set& later) {
 void commander::send_p2a(const peers<acceptor_actor>::entry& to) {
   if (answered_.contains(to.node) || !reached_->asks(to.node, pvalue_->getSlot()))
     return;
-  uint64_t mark = 0;
-  if (to.flow->admit(pvalue_.size_bytes(), clock().now(), mark))
-    caf::send_as(leader_, to.handle, p2a_atom_v, pvalue_, mark);
+  uint64_t ack_offset = 0;
+  if (to.flow->admit(pvalue_.size_bytes(), clock().now(), ack_offset))
+    caf::send_as(leader_, to.handle, p2a_atom_v, pvalue_, ack_offset);
   else
     send(leader_, send_blocked{to.node, pvalue_->getSlot()});
 }
@@ -64,9 +64,9 @@ void commander::on_credit(const credit& x) {
 
 void commander::send_decision() {
   for (auto& to : reached_->replicas) {
-    uint64_t mark = 0;
-    if (to.flow->admit(pvalue_.size_bytes(), clock().now(), mark))
-      caf::send_as(leader_, to.handle, decision_atom_v, pvalue_, mark);
+    uint64_t ack_offset = 0;
+    if (to.flow->admit(pvalue_.size_bytes(), clock().now(), ack_offset))
+      caf::send_as(leader_, to.handle, decision_atom_v, pvalue_, ack_offset);
   }
 }
 

@@ -43,7 +43,7 @@ leader::behavior_type leader::make_behavior() {
     [this](const peer& x) { on_peer(x); },
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return explain(slot); },
-    [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t mark) { on_propose(proposal, mark); },
+    [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t ack_offset) { on_propose(proposal, ack_offset); },
     [this](const message<schema::P1b>& answer) { on_p1b(answer); },
     [this](const message<schema::P2b>& answer) { on_p2b(answer); },
     [this](adopted& result) { on_adopted(result); },
@@ -70,20 +70,20 @@ void leader::on_exit() {
   step_down();
   peers_ = nobody(options_);
   leaders_.clear();
-  marks_.take();
+  acks_.take();
 }
 
 // -- the paper's handlers -----------------------------------------------------
 
 // propose: get it decided, unless the slot has a proposal (C1: one commander for a slot and ballot). A leader that is not active
 // keeps none: replicas propose again, to the one that is.
-void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t mark) {
-  note_mark(mark);
+void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
+  note_ack_offset(ack_offset);
   auto* now = std::get_if<active>(&state_);
   if (!now) {
-    uint64_t own_mark = 0;
-    if (auto* to = to_hand_on(); to && to->flow->admit(proposal.size_bytes(), clock().now(), own_mark))
-      send(to->handle, propose_atom_v, proposal, own_mark);
+    uint64_t own_ack_offset = 0;
+    if (auto* to = to_hand_on(); to && to->flow->admit(proposal.size_bytes(), clock().now(), own_ack_offset))
+      send(to->handle, propose_atom_v, proposal, own_ack_offset);
     return;
   }
   if (proposal->getValue().getRequests().size() > max_requests || proposal.size_bytes() > pvalue_limit_bytes)
@@ -206,7 +206,7 @@ void leader::on_p1b(const message<schema::P1b>& answer) {
 void leader::on_p2b(const message<schema::P2b>& answer) {
   note_clock(answer->getAcceptor(), answer->getWallClock());
   note_room(answer->getAcceptor(), answer->getFull());
-  peers_->acceptors.received(answer->getAcceptor(), answer->getMark());
+  peers_->acceptors.received(answer->getAcceptor(), answer->getAckOffset());
   auto under = ballot_of(answer->getBallot());
   if (under > ballot_)
     return on_preempted(under);
@@ -407,20 +407,20 @@ const peers<leader_actor>::entry* leader::to_hand_on() {
   return watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
 }
 
-void leader::note_mark(uint64_t mark) {
-  if (mark == 0 || !current_sender())
+void leader::note_ack_offset(uint64_t ack_offset) {
+  if (ack_offset == 0 || !current_sender())
     return;
-  marks_.note(current_sender(), mark);
-  if (marks_.urgent())
-    return_marks(*this, marks_, options_.node);
+  acks_.note(current_sender(), ack_offset);
+  if (acks_.urgent())
+    send_acks(*this, acks_, options_.node);
 }
 
 /// For decisions, from a replica; for proposals that were handed on, from a leader.
 void leader::on_received(const message<schema::Received>& received) {
   if (leaders_.has(current_sender()))
-    leaders_.received(received->getNode(), received->getMark());
+    leaders_.received(received->getNode(), received->getAckOffset());
   else
-    peers_->replicas.received(received->getNode(), received->getMark());
+    peers_->replicas.received(received->getNode(), received->getAckOffset());
 }
 
 /// An idle leader asks no acceptor, which would preempt it.

@@ -115,7 +115,7 @@ private:
   };
 
   // the paper's
-  void on_propose(const message<schema::Pvalue>& proposal, uint64_t mark);
+  void on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset);
   void on_adopted(adopted& result);
   void on_preempted(ballot by);
   // of scouts and commanders
@@ -178,7 +178,7 @@ private:
   void ask_for_room(active& now);
   void note_time(schema::ClusterTime::Reader found);
   std::optional<cluster_clock::interval> cluster_time();
-  void note_mark(uint64_t mark);
+  void note_ack_offset(uint64_t ack_offset);
 
   environment_ptr environment_;
   options options_;
@@ -196,7 +196,7 @@ private:
   full_acceptors full_;
   time_point last_tick_{};
   bool later_is_due_ = false; // a later_atom is on its way
-  marks marks_;               // of proposals, to be returned
+  pending_acks acks_;         // of proposals, to be returned
   size_t handed_over_ = 0;
   uint64_t scouts_ = 0;
   uint64_t adoptions_ = 0;

@@ -185,9 +185,9 @@ void leader::send_later() {
       auto* to = peers_->acceptors.find(node);
       if (!to || !peers_->asks(node, slot))
         continue;
-      uint64_t mark = 0;
-      if (to->flow->admit(pvalue.size_bytes(), clock().now(), mark))
-        send(to->handle, p2a_atom_v, pvalue, mark);
+      uint64_t ack_offset = 0;
+      if (to->flow->admit(pvalue.size_bytes(), clock().now(), ack_offset))
+        send(to->handle, p2a_atom_v, pvalue, ack_offset);
       else
         on_send_blocked({node, slot});
     }
@@ -216,7 +216,7 @@ void leader::note_time(schema::ClusterTime::Reader found) {
 
 void leader::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
-  return_marks(*this, marks_, options_.node);
+  send_acks(*this, acks_, options_.node);
   auto time = clock().now();
   if (auto late = time - last_tick_ - tick_interval; last_tick_ != time_point{} && late > tick_interval)
     leadership_.stood_still(std::chrono::duration_cast<std::chrono::milliseconds>(late), time);

@@ -67,7 +67,7 @@ catch_up::questions catch_up::go_on_with_leader(slot_number slot_out, slot_numbe
 }
 
 catch_up::questions catch_up::on_acceptor(node_id acceptor, slot_number slot_out, const node_set& reached) {
-  marks_.erase(acceptor);
+  acks_.erase(acceptor);
   in_vain_ = stranded_ = 0; // Earlier attempts could not ask this one.
   return informed_ ? questions{} : ask(slot_out, reached);
 }
@@ -85,7 +85,7 @@ catch_up::questions catch_up::ask(slot_number slot_out, const node_set& reached)
   questions asked;
   for (auto each : order)
     if (each == source || learner_.needs_ballots(each))
-      asked.acceptors.push_back({each, each == source, marks_[each]});
+      asked.acceptors.push_back({each, each == source, acks_[each]});
   return asked;
 }
 
@@ -93,8 +93,8 @@ std::vector<message<schema::Pvalue>> catch_up::on_learned(const message<schema::
   informed_ = true;
   told_decided_below(std::max(answer->getDecidedBelow(), answer->getFirstKept()));
   first_kept_ = std::max(first_kept_, answer->getFirstKept());
-  auto& mark = marks_[answer->getAcceptor()];
-  mark = std::max(mark, answer->getMark());
+  auto& ack_offset = acks_[answer->getAcceptor()];
+  ack_offset = std::max(ack_offset, answer->getAckOffset());
   learner_.on_learned(answer);
   auto chosen = learner_.chosen();
   asked_leader_ &= chosen.empty() || chosen.front()->getSlot() > slot_out_;

@@ -23,8 +23,8 @@ public:
     bool leader = false; ///< to decide again what lies below the target
     struct question {
       node_id acceptor;
-      bool with_values; ///< false: ballots alone are enough
-      uint64_t mark;    ///< of the last piece that came from it
+      bool with_values;    ///< false: ballots alone are enough
+      uint64_t ack_offset; ///< of the last piece that came from it
     };
     std::vector<question> acceptors;
   };
@@ -95,7 +95,7 @@ private:
   slot_number leader_asked_below_ = 0; // so far it can decide at a time
   slot_number in_vain_at_ = 0;         // slot_out when the acceptors turned out to be of no help
   uint32_t source_ = 0;                // who is asked for values: so many behind the acceptor beside this replica
-  std::map<node_id, uint64_t> marks_;
+  std::map<node_id, uint64_t> acks_;
 };
 
 } // namespace synod

@@ -56,7 +56,7 @@ public:
   static constexpr std::chrono::seconds max_pause{2};
 
   struct sending {
-    uint64_t mark;
+    uint64_t ack_offset;
     bool fresh; ///< the client is new here: `forget` is to be called when it ends
   };
   /// Bytes are sent to it, with that mark.
@@ -76,12 +76,12 @@ public:
     return {known->second.sent += bytes, fresh};
   }
 
-  /// It has everything up to `mark`.
-  void received(const client& whom, uint64_t mark, time_point now) {
+  /// It has everything up to `ack_offset`.
+  void received(const client& whom, uint64_t ack_offset, time_point now) {
     auto known = all_.find(whom);
-    if (known == all_.end() || mark > known->second.sent || mark <= known->second.received)
+    if (known == all_.end() || ack_offset > known->second.sent || ack_offset <= known->second.received)
       return;
-    known->second.received = mark;
+    known->second.received = ack_offset;
     known->second.taking = now;
   }
 

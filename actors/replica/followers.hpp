@@ -52,7 +52,7 @@ public:
   void next(uint64_t bytes, time_point now, Send send) {
     for (auto& each : all_)
       if (clients_.has_room_for(each.whom, bytes, each.window_bytes, now))
-        send(each.whom, clients_.sent(each.whom, bytes, now).mark);
+        send(each.whom, clients_.sent(each.whom, bytes, now).ack_offset);
   }
 
   size_t size() const { return all_.size(); }

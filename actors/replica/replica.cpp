@@ -46,13 +46,13 @@ replica::behavior_type replica::make_behavior() {
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return explain(slot); },
     [this](const request& x) { on_request(x); },
-    [this](forward_atom, const request& x, uint64_t mark) {
-      note_mark(mark);
+    [this](forward_atom, const request& x, uint64_t ack_offset) {
+      note_ack_offset(ack_offset);
       on_forward(x);
     },
     [this](const message<schema::Query>& x) { on_query(x); },
-    [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t mark) {
-      note_mark(mark);
+    [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
+      note_ack_offset(ack_offset);
       on_decision(pvalue);
     },
     [this](const message<schema::Leading>& leading) { on_leading(leading); },
@@ -83,7 +83,7 @@ void replica::on_exit() {
   clients_.clear();
   followers_.clear();
   serving_.clear();
-  marks_.take();
+  acks_.take();
   node_ = nullptr;
 }
 
@@ -165,11 +165,11 @@ void replica::send_proposals(const std::vector<message<schema::Pvalue>>& pvalues
   auto* leader = leader_to_ask();
   auto now = clock().now();
   for (auto& each : pvalues) {
-    uint64_t mark = 0;
+    uint64_t ack_offset = 0;
     auto local = leader && leader->node == options_.node; // A pointer is handed over.
-    if (!leader || (!local && !leader->flow->admit(each.size_bytes(), now, mark)))
+    if (!leader || (!local && !leader->flow->admit(each.size_bytes(), now, ack_offset)))
       return;
-    send(leader->handle, propose_atom_v, each, mark);
+    send(leader->handle, propose_atom_v, each, ack_offset);
     proposer_.sent(each->getSlot(), now);
   }
 }
@@ -204,8 +204,8 @@ void replica::perform_decided() {
     history_.performed(decided, environment_->wall_clock_ms());
     look_at_configuration();
     snapshots_.performed(decided.size_bytes());
-    followers_.next(decided.size_bytes(), now, [&](auto& each, uint64_t mark) {
-      send(caf::actor_cast<follower_actor>(each), decision_atom_v, decided, mark);
+    followers_.next(decided.size_bytes(), now, [&](auto& each, uint64_t ack_offset) {
+      send(caf::actor_cast<follower_actor>(each), decision_atom_v, decided, ack_offset);
     });
   }
   if (slot_out() == before)

@@ -167,13 +167,13 @@ private:
 
   template <class Schema>
   void send_marked(const caf::strong_actor_ptr& client, builder<Schema>& what) {
-    auto [mark, fresh] = clients_.sent(client, what.sizeInWords() * sizeof(capnp::word), clock().now());
+    auto [ack_offset, fresh] = clients_.sent(client, what.sizeInWords() * sizeof(capnp::word), clock().now());
     if (fresh && !followers_.has(client)) // Otherwise it is monitored already.
       monitor(client);
-    what->setMark(mark);
+    what->setAckOffset(ack_offset);
     send(caf::actor_cast<client_actor>(client), what.finish());
   }
-  void note_mark(uint64_t mark);
+  void note_ack_offset(uint64_t ack_offset);
 
   // Figure 1: state and slot_out are the execution's, slot_in and proposals the proposer's.
   std::unique_ptr<execution> execution_;
@@ -202,7 +202,7 @@ private:
   std::pair<slot_number, slot_number> told_durable_; // below, and what is fetched
   log_clock log_clock_;
   full_disks full_;
-  marks marks_;                                // to be returned
+  pending_acks acks_;                          // to be returned
   std::optional<uint64_t> configured_;         // the number of the latest configuration that its parts know of; none: of none
   std::optional<uint64_t> told_configuration_; // to all leaders that are reached
   slot_number told_slot_out_ = 0;              // to leaders, and to its node

@@ -25,28 +25,28 @@ void replica::on_received(const message<schema::Received>& received) {
   if (!from)
     return;
   if (leaders_.has(from)) {
-    if (leaders_.received(received->getNode(), received->getMark()) && proposes())
+    if (leaders_.received(received->getNode(), received->getAckOffset()) && proposes())
       send_proposals(proposer_.unsent());
   } else if (replicas_.has(from)) {
-    if (replicas_.received(received->getNode(), received->getMark()))
+    if (replicas_.received(received->getNode(), received->getAckOffset()))
       send_requests();
   } else {
-    clients_.received(from, received->getMark(), clock().now());
+    clients_.received(from, received->getAckOffset(), clock().now());
     perform_decided();
     serve_held(from);
   }
 }
 
-void replica::note_mark(uint64_t mark) {
-  marks_.note(current_sender(), mark);
-  if (marks_.urgent())
-    return_marks(*this, marks_, options_.node);
+void replica::note_ack_offset(uint64_t ack_offset) {
+  acks_.note(current_sender(), ack_offset);
+  if (acks_.urgent())
+    send_acks(*this, acks_, options_.node);
 }
 
 void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   auto now = clock().now();
-  return_marks(*this, marks_, options_.node);
+  send_acks(*this, acks_, options_.node);
   perform_decided();
   serve_reads();
   for (auto& each : reads_.holding())

@@ -99,7 +99,7 @@ void replica::ask(const catch_up::questions& what) {
       builder<schema::Learn> learn;
       learn->setFirstSlot(slot_out());
       learn->setWithValues(each.with_values);
-      learn->setMark(each.mark);
+      learn->setAckOffset(each.ack_offset);
       send(to->handle, learn.finish());
     }
 }

@@ -146,10 +146,10 @@ void replica::send_requests() {
 /// Returns false if that replica is not known, or if too many bytes are on the way to it.
 bool replica::forward(const request& x) {
   auto* to = active_ ? replicas_.find(active_->leader) : nullptr;
-  uint64_t mark = 0;
-  if (!to || !to->flow->admit(x.size_bytes(), clock().now(), mark))
+  uint64_t ack_offset = 0;
+  if (!to || !to->flow->admit(x.size_bytes(), clock().now(), ack_offset))
     return false;
-  send(to->handle, forward_atom_v, x, mark);
+  send(to->handle, forward_atom_v, x, ack_offset);
   return true;
 }
 

@@ -24,23 +24,23 @@ public:
 
   explicit flow_control(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
-  /// True if a message of `bytes` may be sent now; counts it and sets its `mark`.
-  bool admit(uint64_t bytes, time_point now, uint64_t& mark) {
+  /// True if a message of `bytes` may be sent now; counts it and sets its `ack_offset`.
+  bool admit(uint64_t bytes, time_point now, uint64_t& ack_offset) {
     auto owed = owed_bytes();
     // Whatever its size, a message passes when nothing else is on its way.
     if (owed > 0 && owed + bytes > limit_bytes_ && !may_probe(owed + bytes, now)) {
       held_back_.store(true, std::memory_order_relaxed);
       return false;
     }
-    mark = sent_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
+    ack_offset = sent_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
     return true;
   }
 
-  /// The receiver has everything up to `mark`. True: something was not admitted since the last time that this was true, and
+  /// The receiver has everything up to `ack_offset`. True: something was not admitted since the last time that this was true, and
   /// there is credit now, so it is to be sent.
-  bool received(uint64_t mark) {
-    if (mark > received_.load(std::memory_order_relaxed) && mark <= sent_.load(std::memory_order_relaxed)) {
-      received_.store(mark, std::memory_order_relaxed);
+  bool received(uint64_t ack_offset) {
+    if (ack_offset > received_.load(std::memory_order_relaxed) && ack_offset <= sent_.load(std::memory_order_relaxed)) {
+      received_.store(ack_offset, std::memory_order_relaxed);
       probe_pause_.store(first_pause, std::memory_order_relaxed);
     }
     return owed_bytes() < limit_bytes_ && held_back_.exchange(false, std::memory_order_relaxed);
@@ -71,20 +71,20 @@ private:
 
 /// At the receiver: the highest mark of each sender, until it is returned. How much came is counted from the sender's last
 /// mark on, which is remembered as long as the sender lives; a lower one begins a new count (peers::renew).
-class marks {
+class pending_acks {
 public:
-  void note(const caf::strong_actor_ptr& sender, uint64_t mark) {
-    auto known = std::find_if(marks_.begin(), marks_.end(), [&](auto& x) { return x.sender.compare(sender) == 0; });
-    if (known == marks_.end())
-      known = marks_.insert(known, {caf::actor_cast<caf::actor_addr>(sender)});
-    bytes_ += mark > known->last ? mark - known->last : 0;
-    known->last = mark;
-    known->highest = known->due ? std::max(known->highest, mark) : mark;
+  void note(const caf::strong_actor_ptr& sender, uint64_t ack_offset) {
+    auto known = std::find_if(acks_.begin(), acks_.end(), [&](auto& x) { return x.sender.compare(sender) == 0; });
+    if (known == acks_.end())
+      known = acks_.insert(known, {caf::actor_cast<caf::actor_addr>(sender)});
+    bytes_ += ack_offset > known->last ? ack_offset - known->last : 0;
+    known->last = ack_offset;
+    known->highest = known->due ? std::max(known->highest, ack_offset) : ack_offset;
     known->due = true;
   }
 
   bool empty() const {
-    return std::none_of(marks_.begin(), marks_.end(), [](auto& x) { return x.due; });
+    return std::none_of(acks_.begin(), acks_.end(), [](auto& x) { return x.due; });
   }
   /// So much came that senders should know of it now rather than with the next tick.
   bool urgent() const { return bytes_ >= urgent_bytes; }
@@ -93,7 +93,7 @@ public:
   std::vector<std::pair<caf::strong_actor_ptr, uint64_t>> take() {
     bytes_ = 0;
     std::vector<std::pair<caf::strong_actor_ptr, uint64_t>> taken;
-    std::erase_if(marks_, [&](auto& x) {
+    std::erase_if(acks_, [&](auto& x) {
       auto sender = caf::actor_cast<caf::strong_actor_ptr>(x.sender);
       if (sender && std::exchange(x.due, false))
         taken.emplace_back(sender, x.highest);
@@ -112,7 +112,7 @@ private:
     bool due = false;
   };
 
-  std::vector<noted> marks_;
+  std::vector<noted> acks_;
   uint64_t bytes_ = 0;
 };
 

@@ -15,11 +15,11 @@ using sender_of_marks = caf::typed_actor<caf::reacts_to<message<schema::Received
 
 /// Returns the marks that a role has noted to those who sent them; `node` is its own.
 template <class Role>
-void return_marks(Role& self, marks& noted, node_id node) {
-  for (auto& [sender, mark] : noted.take()) {
+void send_acks(Role& self, pending_acks& noted, node_id node) {
+  for (auto& [sender, ack_offset] : noted.take()) {
     builder<schema::Received> received;
     received->setNode(node);
-    received->setMark(mark);
+    received->setAckOffset(ack_offset);
     self.send(caf::actor_cast<sender_of_marks>(sender), received.finish());
   }
 }
@@ -74,10 +74,10 @@ public:
     return all;
   }
 
-  /// That node's role has everything up to `mark`. True: there is credit again for what was not admitted.
-  bool received(node_id node, uint64_t mark) const {
+  /// That node's role has everything up to `ack_offset`. True: there is credit again for what was not admitted.
+  bool received(node_id node, uint64_t ack_offset) const {
     auto* found = find(node);
-    return found && found->flow->received(mark);
+    return found && found->flow->received(ack_offset);
   }
 
   /// To the one with the most on its way.

@@ -29,20 +29,20 @@ public:
     return {
       [this](const synod::peer& x) { on_peer(x); },
       [this](synod::status_atom) { return status(); },
-      [this](synod::decision_atom, const synod::message<synod::schema::Pvalue>& decided, uint64_t mark) {
-        marks_.note(current_sender(), mark);
+      [this](synod::decision_atom, const synod::message<synod::schema::Pvalue>& decided, uint64_t ack_offset) {
+        acks_.note(current_sender(), ack_offset);
         on_decision(decided);
       },
       [this](synod::tick_atom) {
         delayed_send(this, tick_interval, synod::tick_atom_v);
-        return_marks();
+        send_acks();
       },
     };
   }
 
   void on_exit() override {
     replicas_.clear();
-    marks_.take();
+    acks_.take();
   }
 
 private:
@@ -55,11 +55,11 @@ private:
   }
 
   /// Flow control: each replica sends more when it knows what came.
-  void return_marks() { synod::return_marks(*this, marks_, 0); }
+  void send_acks() { synod::send_acks(*this, acks_, 0); }
 
   void on_decision(const synod::message<synod::schema::Pvalue>& decided) {
-    if (marks_.urgent())
-      return_marks();
+    if (acks_.urgent())
+      send_acks();
     ++decisions_;
     auto value = synod::fingerprint(decided->getValue());
     auto [known, fresh] = values_.try_emplace(decided->getSlot(), value);
@@ -79,7 +79,7 @@ private:
 
   uint64_t window_;
   std::map<synod::node_id, synod::replica_actor> replicas_; // that it follows
-  synod::marks marks_;                                      // to be returned
+  synod::pending_acks acks_;                                // to be returned
   std::map<synod::slot_number, uint64_t> values_;
   uint64_t decisions_ = 0;
   uint64_t compared_ = 0;

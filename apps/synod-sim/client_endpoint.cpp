@@ -8,16 +8,16 @@ void client_endpoint::enqueue(caf::mailbox_element_ptr what, caf::execution_unit
   auto content = what->move_content_to_message();
   take_(number, content);
   if (content.match_elements<message<schema::Responses>>())
-    return_mark(from, content.get_as<message<schema::Responses>>(0)->getMark());
+    send_ack(from, content.get_as<message<schema::Responses>>(0)->getAckOffset());
   else if (content.match_elements<message<schema::Answers>>())
-    return_mark(from, content.get_as<message<schema::Answers>>(0)->getMark());
+    send_ack(from, content.get_as<message<schema::Answers>>(0)->getAckOffset());
 }
 
-void client_endpoint::return_mark(const caf::strong_actor_ptr& to, uint64_t mark) {
-  if (!to || mark == 0)
+void client_endpoint::send_ack(const caf::strong_actor_ptr& to, uint64_t ack_offset) {
+  if (!to || ack_offset == 0)
     return;
   builder<schema::Received> received;
-  received->setMark(mark);
+  received->setAckOffset(ack_offset);
   send_as_client(caf::actor_cast<caf::actor>(this), to, received.finish());
 }
 

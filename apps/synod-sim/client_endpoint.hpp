@@ -22,7 +22,7 @@ public:
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override;
 
 private:
-  void return_mark(const caf::strong_actor_ptr& to, uint64_t mark);
+  void send_ack(const caf::strong_actor_ptr& to, uint64_t ack_offset);
 
   handler take_;
 };

@@ -74,11 +74,11 @@ struct acceptor_fixture : disk_owner, actor_world {
     run();
   }
 
-  void learn(probe& from, slot_number first, bool with_values, uint64_t mark = 0) {
+  void learn(probe& from, slot_number first, bool with_values, uint64_t ack_offset = 0) {
     builder<schema::Learn> ask;
     ask->setFirstSlot(first);
     ask->setWithValues(with_values);
-    ask->setMark(mark);
+    ask->setAckOffset(ack_offset);
     from.send(subject, ask.finish());
     run();
   }
@@ -101,8 +101,8 @@ struct acceptor_fixture : disk_owner, actor_world {
     return std::get<0>(leader->take<message<schema::P1b>>());
   }
 
-  message<schema::P2b> p2a(const message<schema::Pvalue>& pvalue, uint64_t mark = 1) {
-    leader.send(subject, p2a_atom_v, pvalue, mark);
+  message<schema::P2b> p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset = 1) {
+    leader.send(subject, p2a_atom_v, pvalue, ack_offset);
     run();
     return std::get<0>(leader->take<message<schema::P2b>>());
   }

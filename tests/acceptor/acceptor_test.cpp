@@ -94,7 +94,7 @@ TEST_CASE_FIXTURE(fixture, "one sync covers all that waited") {
   run();
   auto [answer] = leader->take<message<schema::P2b>>();
   CHECK(answer->getSlots().size() == 5);
-  CHECK(answer->getMark() == 5);
+  CHECK(answer->getAckOffset() == 5);
   CHECK_FALSE(leader->has<message<schema::P2b>>());
 }
 
@@ -213,14 +213,14 @@ TEST_CASE_FIXTURE(fixture, "what comes while a write is under way goes with the 
 
 TEST_CASE_FIXTURE(fixture, "what comes again is not logged again: a slow disk gets no work by being slow") {
   storage.waits = true;
-  for (uint64_t mark = 1; mark <= 5; ++mark) {
-    leader.send(subject, p2a_atom_v, value_of(low, 1, 10), mark);
+  for (uint64_t ack_offset = 1; ack_offset <= 5; ++ack_offset) {
+    leader.send(subject, p2a_atom_v, value_of(low, 1, 10), ack_offset);
     run();
   }
   finish();
   auto [vote] = leader->take<message<schema::P2b>>();
   CHECK(vote->getSlots().size() == 1);
-  CHECK(vote->getMark() == 5);
+  CHECK(vote->getAckOffset() == 5);
   CHECK(storage.count(disk::lane::durable) == 0);
   leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{6});
   run();
@@ -228,7 +228,7 @@ TEST_CASE_FIXTURE(fixture, "what comes again is not logged again: a slow disk ge
   std::tie(vote) = leader->take<message<schema::P2b>>();
   REQUIRE(vote->getSlots().size() == 1);
   CHECK(vote->getSlots()[0] == 1);
-  CHECK(vote->getMark() == 6);
+  CHECK(vote->getAckOffset() == 6);
 }
 
 TEST_CASE_FIXTURE(fixture, "an acceptor tells of its past what it was: a later acceptance does not put the answer off") {
@@ -271,15 +271,15 @@ TEST_CASE_FIXTURE(fixture, "values are read by the disk's thread; one question a
 TEST_CASE_FIXTURE(fixture, "a replica that does not return marks is sent no more than a limit") {
   set("peer-limit", 1000);
   p2a(value_of(low, 1, 10));
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   for (int i = 0; i < 20; ++i) {
     learn(replica, 1, true);
     if (replica->has<message<schema::Learned>>())
-      mark = std::get<0>(replica->take<message<schema::Learned>>())->getMark();
+      ack_offset = std::get<0>(replica->take<message<schema::Learned>>())->getAckOffset();
   }
-  CHECK(mark > 0);
+  CHECK(ack_offset > 0);
   CHECK_FALSE(replica->has<message<schema::Learned>>());
-  learn(replica, 1, true, mark);
+  learn(replica, 1, true, ack_offset);
   CHECK(replica->has<message<schema::Learned>>());
 }
 

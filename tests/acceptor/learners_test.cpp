@@ -14,12 +14,12 @@ struct fixture : actor_world {
   static caf::actor_addr address(const probe& of) { return caf::actor_cast<caf::actor_addr>(of.ptr()); }
 
   bool admit(uint64_t bytes, std::chrono::milliseconds at = {}) {
-    return subject.admit(bytes, flow_control::time_point{std::chrono::hours{1} + at}, mark);
+    return subject.admit(bytes, flow_control::time_point{std::chrono::hours{1} + at}, ack_offset);
   }
 
   probe one{*this}, other{*this};
   learners subject{1000};
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
 };
 
 } // namespace
@@ -28,7 +28,7 @@ TEST_CASE_FIXTURE(fixture, "a replica is sent no more than the limit until it as
   subject.asks(address(one), 0);
   CHECK(admit(600));
   CHECK(admit(600)); // A probe.
-  auto last = mark;
+  auto last = ack_offset;
   CHECK_FALSE(admit(600));
   subject.asks(address(other), 0);
   CHECK(admit(600));

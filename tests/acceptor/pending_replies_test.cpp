@@ -50,7 +50,7 @@ TEST_CASE_FIXTURE(fixture, "a vote waits for its record; votes of one leader and
   auto due = subject.release(3);
   REQUIRE(due.votes.size() == 1);
   CHECK(due.votes[0].slots == std::vector<slot_number>{1, 2, 3});
-  CHECK(due.votes[0].mark == 30);
+  CHECK(due.votes[0].ack_offset == 30);
   CHECK(due.votes[0].leader == one.ptr());
   CHECK(subject.release(9).votes.empty());
 }
@@ -96,13 +96,13 @@ TEST_CASE_FIXTURE(fixture,
   auto due = subject.release(1);
   REQUIRE(due.votes.size() == 1);
   CHECK(due.votes[0].slots == std::vector<slot_number>{1});
-  CHECK(due.votes[0].mark == 5);
+  CHECK(due.votes[0].ack_offset == 5);
   subject.accept_again(one.ptr(), low, 1, 6, 1);
   CHECK(subject.some_due());
   due = subject.release(1);
   REQUIRE(due.votes.size() == 1);
   CHECK(due.votes[0].slots == std::vector<slot_number>{1});
-  CHECK(due.votes[0].mark == 6);
+  CHECK(due.votes[0].ack_offset == 6);
 }
 
 TEST_CASE_FIXTURE(fixture, "a refusal names a ballot that is durable, at once where one is high enough") {
@@ -114,7 +114,7 @@ TEST_CASE_FIXTURE(fixture, "a refusal names a ballot that is durable, at once wh
   REQUIRE(due.votes.size() == 1);
   CHECK(due.votes[0].under == high);
   CHECK(due.votes[0].slots.empty());
-  CHECK(due.votes[0].mark == 3);
+  CHECK(due.votes[0].ack_offset == 3);
   subject.raise(higher, 8);
   subject.refuse(one.ptr(), low, 4);
   CHECK(subject.some_due());

@@ -70,12 +70,12 @@ struct fixture {
     replica.send(subject, opened.finish());
     in.run();
   }
-  void respond(probe& replica, uint64_t session, uint64_t first_cid, const char* status, uint64_t mark = 0) {
+  void respond(probe& replica, uint64_t session, uint64_t first_cid, const char* status, uint64_t ack_offset = 0) {
     builder<schema::Responses> built;
     built->setSession(session);
     built->setFirstCid(first_cid);
     built->setAnswered(1);
-    built->setMark(mark);
+    built->setAckOffset(ack_offset);
     built->initReplies(1)[0].setStatus(status);
     replica.send(subject, built.finish());
     in.run();
@@ -137,13 +137,13 @@ TEST_CASE_FIXTURE(fixture, "queries need no session") {
   builder<schema::Answers> built;
   built->setNumber(asked->getNumber());
   built->setAnswered(1);
-  built->setMark(500);
+  built->setAckOffset(500);
   built->initReplies(1)[0].setStatus("v");
   b.send(subject, built.finish());
   in.pass(50ms);
   CHECK(heard->told == std::vector<std::string>{"v"});
   auto [received] = b->take<message<schema::Received>>();
-  CHECK(received->getMark() == 500);
+  CHECK(received->getAckOffset() == 500);
   CHECK_FALSE(b->has<message<schema::Request>>());
 }
 

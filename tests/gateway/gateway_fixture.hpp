@@ -111,13 +111,13 @@ struct gateway_fixture {
     clients->receive(client, bytes);
     in.run();
   }
-  void respond(probe& replica, uint64_t session, uint64_t cid, const char* status, uint64_t mark = 0) {
+  void respond(probe& replica, uint64_t session, uint64_t cid, const char* status, uint64_t ack_offset = 0) {
     builder<schema::Responses> built;
     built->setSession(session);
     built->setFirstCid(cid);
     built->setAnswered(1);
     built->initReplies(1)[0].setStatus(status);
-    built->setMark(mark);
+    built->setAckOffset(ack_offset);
     replica.send(subject, built.finish());
     in.run();
     clients->turn_end();

@@ -229,10 +229,10 @@ TEST_CASE_FIXTURE(fixture, "marks go back to the replica they came from: with th
   CHECK_FALSE(beside->has<message<schema::Received>>());
   in.pass(std::chrono::milliseconds{100});
   auto [received] = beside->take<message<schema::Received>>();
-  CHECK(received->getMark() == 1000);
+  CHECK(received->getAckOffset() == 1000);
   CHECK(received->getNode() == 1);
   respond(beside, 77, 3, "OK", 3'000'000);
-  CHECK(std::get<0>(beside->take<message<schema::Received>>())->getMark() == 3'000'000);
+  CHECK(std::get<0>(beside->take<message<schema::Received>>())->getAckOffset() == 3'000'000);
 }
 
 TEST_CASE_FIXTURE(fixture, "nothing more is read from a client whose command waits, until that goes on") {

@@ -108,15 +108,15 @@ TEST_CASE_FIXTURE(leader_fixture, "what an acceptor's credit held back is sent a
   become_active();
   for (slot_number slot = 1; slot <= 10; ++slot)
     propose(value_of(mine, slot, 1));
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   size_t sent = 0;
   for (; has_p2a(2); ++sent) {
-    auto [atom, pvalue, its_mark] = acceptors[2]->take<p2a_atom, message<schema::Pvalue>, uint64_t>();
+    auto [atom, pvalue, its_ack_offset] = acceptors[2]->take<p2a_atom, message<schema::Pvalue>, uint64_t>();
     CHECK(pvalue->getSlot() == sent + 1);
-    mark = its_mark;
+    ack_offset = its_ack_offset;
   }
   CHECK(sent < 10);
-  vote(2, mine, {1, 2, 3}, mark);
+  vote(2, mine, {1, 2, 3}, ack_offset);
   std::vector<slot_number> next;
   while (has_p2a(2))
     next.push_back(p2a(2)->getSlot());
@@ -128,7 +128,7 @@ TEST_CASE_FIXTURE(leader_fixture, "what is owed to a silent replica stays within
   small.peer_limit_bytes = 3 * value_of({0, 0, 1}, 1, 1).size_bytes();
   start(small);
   become_active();
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   auto decide = [&](slot_number from, slot_number to) {
     size_t told = 0;
     for (auto slot = from; slot <= to; ++slot) {
@@ -136,14 +136,14 @@ TEST_CASE_FIXTURE(leader_fixture, "what is owed to a silent replica stays within
       for (uint32_t i = 0; i < 2; ++i)
         vote(i, mine, {slot}, std::get<2>(acceptors[i]->take<p2a_atom, message<schema::Pvalue>, uint64_t>()));
       for (; has_decision(); ++told)
-        mark = std::get<2>(replicas[0]->take<decision_atom, message<schema::Pvalue>, uint64_t>());
+        ack_offset = std::get<2>(replicas[0]->take<decision_atom, message<schema::Pvalue>, uint64_t>());
     }
     return told;
   };
   CHECK(decide(1, 10) == 3);
   builder<schema::Received> received;
   received->setNode(0);
-  received->setMark(mark);
+  received->setAckOffset(ack_offset);
   replicas[0].send(subject, received.finish());
   run();
   CHECK(decide(11, 20) == 3);

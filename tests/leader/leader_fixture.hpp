@@ -53,10 +53,10 @@ struct leader_fixture : actor_world {
     run();
   }
 
-  void vote(uint32_t acceptor, ballot under, std::vector<slot_number> slots, uint64_t mark = 0) {
+  void vote(uint32_t acceptor, ballot under, std::vector<slot_number> slots, uint64_t ack_offset = 0) {
     builder<schema::P2b> answer;
     answer->setAcceptor(acceptor);
-    answer->setMark(mark);
+    answer->setAckOffset(ack_offset);
     write(under, answer->initBallot());
     auto list = answer->initSlots(static_cast<unsigned>(slots.size()));
     for (unsigned i = 0; i < list.size(); ++i)

@@ -91,13 +91,13 @@ TEST_CASE_FIXTURE(leader_fixture,
   small.peer_limit_bytes = 3 * value_of({0, 0, 1}, 1, 1).size_bytes();
   start(small);
   become_active();
-  uint64_t mark = 0; // of what the third acceptor has got
+  uint64_t ack_offset = 0; // of what the third acceptor has got
   auto got = [&] {
     std::vector<slot_number> found;
     while (has_p2a(2)) {
-      auto [atom, pvalue, its_mark] = acceptors[2]->take<p2a_atom, message<schema::Pvalue>, uint64_t>();
+      auto [atom, pvalue, its_ack_offset] = acceptors[2]->take<p2a_atom, message<schema::Pvalue>, uint64_t>();
       found.push_back(pvalue->getSlot());
-      mark = its_mark;
+      ack_offset = its_ack_offset;
     }
     return found;
   };
@@ -111,13 +111,13 @@ TEST_CASE_FIXTURE(leader_fixture,
   pass(milliseconds{1100});
   REQUIRE(status("acceptors asked later").getNumber() == 1);
   CHECK(got().size() < 10);
-  vote(2, mine, {}, mark);
+  vote(2, mine, {}, ack_offset);
   for (slot_number slot = 65; slot <= 70; ++slot)
     propose_and_vote(slot, 2);
   propose_and_vote(71, 1);
   pass(milliseconds{20});
   CHECK(got() == slots{65, 66, 67, 68});
-  vote(2, mine, {}, mark);
+  vote(2, mine, {}, ack_offset);
   CHECK(got() == slots{71});
 }
 

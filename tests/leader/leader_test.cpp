@@ -217,7 +217,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a mark of a proposal comes back to its sender
   pass(std::chrono::milliseconds{60});
   auto [received] = replicas[1]->take<message<schema::Received>>();
   CHECK(received->getNode() == 0);
-  CHECK(received->getMark() == 90);
+  CHECK(received->getAckOffset() == 90);
   CHECK_FALSE(replicas[1]->has<message<schema::Received>>());
   CHECK_FALSE(replicas[2]->has<message<schema::Received>>());
 }

@@ -196,7 +196,7 @@ TEST_CASE_FIXTURE(leader_fixture, "what is handed on to another leader waits for
   CHECK(status("most bytes owed to a peer").getNumber() > 0);
   builder<schema::Received> received;
   received->setNode(1);
-  received->setMark(static_cast<uint64_t>(status("most bytes owed to a peer").getNumber()));
+  received->setAckOffset(static_cast<uint64_t>(status("most bytes owed to a peer").getNumber()));
   other.send(subject, received.finish());
   run();
   CHECK(status("most bytes owed to a peer").getNumber() == 0);

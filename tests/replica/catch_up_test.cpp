@@ -12,8 +12,8 @@ using std::chrono::milliseconds;
 namespace {
 
 message<schema::Learned> learned(node_id acceptor, const std::vector<message<schema::Pvalue>>& accepted, bool with_values,
-                                 slot_number decided_below = 1, uint64_t mark = 0) {
-  return test::learned(acceptor, 1, accepted, with_values, decided_below, mark);
+                                 slot_number decided_below = 1, uint64_t ack_offset = 0) {
+  return test::learned(acceptor, 1, accepted, with_values, decided_below, ack_offset);
 }
 
 struct fixture {
@@ -215,7 +215,7 @@ TEST_CASE_FIXTURE(fixture, "the mark of a piece goes back with the next question
   auto mark_of = [&](node_id acceptor) {
     for (auto& each : look(1, 5).acceptors)
       if (each.acceptor == acceptor)
-        return each.mark;
+        return each.ack_offset;
     return uint64_t{99};
   };
   CHECK(mark_of(2) == 77);

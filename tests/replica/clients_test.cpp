@@ -25,11 +25,11 @@ TEST_CASE_FIXTURE(fixture, "a client that is owed its limit is not sent answers,
   CHECK(subject.has_room_for_answers(one.ptr(), now));
   auto second = subject.sent(one.ptr(), 600, now);
   CHECK_FALSE(second.fresh);
-  CHECK(second.mark == 1200);
+  CHECK(second.ack_offset == 1200);
   CHECK_FALSE(subject.has_room_for_answers(one.ptr(), now));
   CHECK(subject.has_room_for_answers(two.ptr(), now));
   CHECK(subject.has_room_for_responses(one.ptr()));
-  subject.received(one.ptr(), first.mark, now);
+  subject.received(one.ptr(), first.ack_offset, now);
   CHECK(subject.has_room_for_answers(one.ptr(), now));
   CHECK(subject.max_owed_bytes() == 600);
 }
@@ -57,9 +57,9 @@ TEST_CASE_FIXTURE(fixture, "a mark that was never sent does not count") {
 }
 
 TEST_CASE_FIXTURE(fixture, "who is owed nothing is forgotten at the second look") {
-  auto mark = subject.sent(one.ptr(), 10, now).mark;
+  auto ack_offset = subject.sent(one.ptr(), 10, now).ack_offset;
   subject.sent(two.ptr(), 10, now);
-  subject.received(one.ptr(), mark, now);
+  subject.received(one.ptr(), ack_offset, now);
   CHECK(subject.forget_idle().empty());
   CHECK(subject.forget_idle() == std::vector{one.ptr()});
   CHECK(subject.size() == 1);
@@ -68,30 +68,30 @@ TEST_CASE_FIXTURE(fixture, "who is owed nothing is forgotten at the second look"
 }
 
 TEST_CASE_FIXTURE(fixture, "one that is owed its limit is waited for while it returns marks, and no longer") {
-  auto mark = subject.sent(one.ptr(), 600, now).mark;
+  auto ack_offset = subject.sent(one.ptr(), 600, now).ack_offset;
   CHECK_FALSE(subject.catches_up(now));
   subject.sent(one.ptr(), 3000, now);
   CHECK(subject.catches_up(now));
   now += std::chrono::milliseconds{200};
-  subject.received(one.ptr(), mark, now);
+  subject.received(one.ptr(), ack_offset, now);
   now += std::chrono::milliseconds{200};
   CHECK(subject.catches_up(now));
-  subject.received(one.ptr(), mark, now); // Not a new one.
+  subject.received(one.ptr(), ack_offset, now); // Not a new one.
   now += std::chrono::milliseconds{200};
   CHECK_FALSE(subject.catches_up(now));
 }
 
 TEST_CASE_FIXTURE(fixture, "one that is owed much is waited for while it takes that in, but not for ever") {
-  auto mark = subject.sent(one.ptr(), 5000, now).mark - 4000;
+  auto ack_offset = subject.sent(one.ptr(), 5000, now).ack_offset - 4000;
   for (int i = 0; i < 9; ++i) {
     now += std::chrono::milliseconds{200};
-    subject.received(one.ptr(), mark + static_cast<uint64_t>(i), now);
+    subject.received(one.ptr(), ack_offset + static_cast<uint64_t>(i), now);
     CHECK(subject.catches_up(now));
   }
   now += std::chrono::milliseconds{200};
-  subject.received(one.ptr(), mark + 9, now);
+  subject.received(one.ptr(), ack_offset + 9, now);
   CHECK_FALSE(subject.catches_up(now)); // It returns marks of a byte each.
-  subject.received(one.ptr(), mark + 3500, now);
+  subject.received(one.ptr(), ack_offset + 3500, now);
   subject.sent(one.ptr(), 5000, now);
   CHECK(subject.catches_up(now)); // It took in all but a little meanwhile.
 }

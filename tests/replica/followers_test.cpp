@@ -15,20 +15,20 @@ struct fixture : actor_world {
   uint64_t sent(const probe& to, uint64_t decisions) {
     uint64_t count = 0;
     for (; decisions > 0; --decisions)
-      subject.next(100, now, [&](const caf::strong_actor_ptr& each, uint64_t mark) {
+      subject.next(100, now, [&](const caf::strong_actor_ptr& each, uint64_t ack_offset) {
         count += each == to.ptr();
         if (each == to.ptr())
-          last_mark = mark;
+          last_ack_offset = ack_offset;
       });
     return count;
   }
 
-  void received(const probe& from, uint64_t mark) { counted.received(from.ptr(), mark, now); }
+  void received(const probe& from, uint64_t ack_offset) { counted.received(from.ptr(), ack_offset, now); }
 
   clients counted{2000};
   followers subject{counted};
   followers::time_point now{std::chrono::hours{1}};
-  uint64_t last_mark = 0;
+  uint64_t last_ack_offset = 0;
 };
 
 } // namespace
@@ -59,7 +59,7 @@ TEST_CASE_FIXTURE(fixture, "a mark stands for those before it, and when all are 
   CHECK(sent(one, 5) == 3);
   now += std::chrono::seconds{2};
   CHECK(sent(one, 5) == 1);
-  received(one, last_mark);
+  received(one, last_ack_offset);
   CHECK(sent(one, 5) == 3);
 }
 

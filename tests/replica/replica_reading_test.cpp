@@ -81,7 +81,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a follower is sent decisions in order, as lo
   follower.send(subject, follow_atom_v, uint64_t{4096});
   run();
   slot_number next = 1, decided = 1;
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   auto follow = [&] {
     for (auto end = decided + 50; decided < end; ++decided)
       decide(decided);
@@ -89,15 +89,15 @@ TEST_CASE_FIXTURE(replica_fixture, "a follower is sent decisions in order, as lo
       auto [what, pvalue, marked] = follower->take<decision_atom, message<schema::Pvalue>, uint64_t>();
       CHECK(pvalue->getSlot() >= next);
       next = pvalue->getSlot() + 1;
-      mark = marked;
+      ack_offset = marked;
     }
   };
   follow();
   CHECK(next > 10);
   CHECK(next < 50);
-  CHECK(mark <= 4096 + 512); // And one that looks whether it is there.
+  CHECK(ack_offset <= 4096 + 512); // And one that looks whether it is there.
   builder<schema::Received> received;
-  received->setMark(mark);
+  received->setAckOffset(ack_offset);
   follower.send(subject, received.finish());
   run();
   next = decided;
@@ -132,20 +132,20 @@ TEST_CASE_FIXTURE(replica_fixture, "a client's reads wait while it owes marks, a
   tell_highest(0, 2);
   tell_highest(1, 2);
   unsigned replies = 0;
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   auto take = [&] {
     while (client->has<message<schema::Answers>>()) {
       auto answer = answers();
       CHECK_FALSE(answer->getRefused());
       CHECK(answer->getFirst() == replies);
       replies += answer->getAnswered();
-      mark = answer->getMark();
+      ack_offset = answer->getAckOffset();
     }
   };
   take();
   CHECK(replies == 2);
   builder<schema::Received> received;
-  received->setMark(mark);
+  received->setAckOffset(ack_offset);
   client.send(subject, received.finish());
   run();
   take();
@@ -239,7 +239,7 @@ TEST_CASE_FIXTURE(informed_fixture, "what a decision tells to be decided below a
 TEST_CASE_FIXTURE(informed_fixture, "who learns returns the mark of the last piece with the next question") {
   decide(3);
   pass(std::chrono::milliseconds{200});
-  CHECK(asked()->getMark() == 77);
+  CHECK(asked()->getAckOffset() == 77);
 }
 
 } // namespace synod::replica_reading_test

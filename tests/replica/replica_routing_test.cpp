@@ -142,13 +142,13 @@ TEST_CASE_FIXTURE(replica_fixture, "credit of the replica that requests go to se
   leads(second_ballot);
   for (uint64_t cid = 1; cid <= 5; ++cid)
     ask(cid, {{"SET", "k", std::string(800, 'x')}});
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   std::vector<uint64_t> cids;
   auto take = [&] {
     while (other->has<forward_atom, message<schema::Request>, uint64_t>()) {
       auto [atom, x, told] = other->take<forward_atom, message<schema::Request>, uint64_t>();
       cids.push_back(x->getCommands().getFirstCid());
-      mark = told;
+      ack_offset = told;
     }
   };
   take();
@@ -157,7 +157,7 @@ TEST_CASE_FIXTURE(replica_fixture, "credit of the replica that requests go to se
     auto before = cids.size();
     builder<schema::Received> received;
     received->setNode(1);
-    received->setMark(mark);
+    received->setAckOffset(ack_offset);
     other.send(subject, received.finish());
     run();
     take();
@@ -183,12 +183,12 @@ TEST_CASE_FIXTURE(replica_fixture, "credit of a leader on another host sends at 
   for (uint64_t cid = 1; cid <= 5; ++cid)
     ask(cid, {{"SET", "k", std::string(800, 'x')}});
   std::vector<slot_number> slots;
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   auto take = [&] {
     while (has_proposal()) {
       auto [atom, pvalue, told] = leader->take<propose_atom, message<schema::Pvalue>, uint64_t>();
       slots.push_back(pvalue->getSlot());
-      mark = told;
+      ack_offset = told;
     }
   };
   take();
@@ -197,7 +197,7 @@ TEST_CASE_FIXTURE(replica_fixture, "credit of a leader on another host sends at 
     auto before = slots.size();
     builder<schema::Received> received;
     received->setNode(7);
-    received->setMark(mark);
+    received->setAckOffset(ack_offset);
     leader.send(subject, received.finish());
     run();
     take();

@@ -60,7 +60,7 @@ TEST_CASE_FIXTURE(replica_fixture, "marks go back to the leader with the next ti
   run();
   CHECK_FALSE(leader->has<message<schema::Received>>());
   pass(std::chrono::milliseconds{60});
-  CHECK(std::get<0>(leader->take<message<schema::Received>>())->getMark() == 500);
+  CHECK(std::get<0>(leader->take<message<schema::Received>>())->getAckOffset() == 500);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "batches are limited in bytes and count, and full ones do not wait for the slot in flight") {

@@ -10,33 +10,33 @@ TEST_CASE("flow control lets through what its limit allows, then a probe a secon
   using std::chrono::milliseconds;
   flow_control to{100};
   auto now = caf::actor_clock::time_point{} + std::chrono::hours{1};
-  uint64_t mark = 0;
-  CHECK(to.admit(60, now, mark));
-  CHECK(to.admit(40, now, mark));
-  CHECK(mark == 100);
-  CHECK(to.admit(10, now, mark));
-  CHECK_FALSE(to.admit(10, now + milliseconds{999}, mark));
-  CHECK(mark == 110);
-  CHECK(to.admit(10, now + milliseconds{1000}, mark));
-  CHECK_FALSE(to.admit(10, now + milliseconds{1500}, mark));
+  uint64_t ack_offset = 0;
+  CHECK(to.admit(60, now, ack_offset));
+  CHECK(to.admit(40, now, ack_offset));
+  CHECK(ack_offset == 100);
+  CHECK(to.admit(10, now, ack_offset));
+  CHECK_FALSE(to.admit(10, now + milliseconds{999}, ack_offset));
+  CHECK(ack_offset == 110);
+  CHECK(to.admit(10, now + milliseconds{1000}, ack_offset));
+  CHECK_FALSE(to.admit(10, now + milliseconds{1500}, ack_offset));
   CHECK(to.owed_bytes() == 120);
   to.received(1000); // More than was sent: not from a peer of ours.
   CHECK(to.owed_bytes() == 120);
-  to.received(mark);
+  to.received(ack_offset);
   to.received(60); // Late.
   CHECK(to.owed_bytes() == 0);
-  CHECK(to.admit(100, now + milliseconds{1500}, mark));
+  CHECK(to.admit(100, now + milliseconds{1500}, ack_offset));
 }
 
 TEST_CASE("beyond twice its limit flow control probes after pauses that double, until something is received") {
   using std::chrono::seconds;
   flow_control to{100};
   auto now = caf::actor_clock::time_point{} + std::chrono::hours{1};
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   auto probes = [&](int for_seconds) {
     int passed = 0;
     for (int i = 0; i < for_seconds; ++i) {
-      passed += to.admit(100, now, mark);
+      passed += to.admit(100, now, ack_offset);
       now += seconds{1};
     }
     return passed;
@@ -44,7 +44,7 @@ TEST_CASE("beyond twice its limit flow control probes after pauses that double, 
   CHECK(probes(2) == 2); // The limit, and a probe up to twice as much.
   CHECK(probes(3600) <= 12);
   CHECK(to.owed_bytes() <= 1400);
-  to.received(mark - 150);
+  to.received(ack_offset - 150);
   CHECK(to.owed_bytes() == 150);
   CHECK(probes(4) >= 2);
 }
@@ -53,7 +53,7 @@ TEST_CASE("a mark is returned once, and is urgent when a mebibyte came since the
   test::actor_world in;
   test::probe sender{in}, other{in};
   constexpr uint64_t mebibyte = 1u << 20;
-  marks subject;
+  pending_acks subject;
   CHECK(subject.empty());
   subject.note(sender.ptr(), mebibyte - 1);
   CHECK_FALSE(subject.urgent());
@@ -75,7 +75,7 @@ TEST_CASE("a mark is returned once, and is urgent when a mebibyte came since the
 TEST_CASE("a sender that counts anew gets its new marks") {
   test::actor_world in;
   test::probe sender{in};
-  marks subject;
+  pending_acks subject;
   subject.note(sender.ptr(), 5'000'000);
   subject.take();
   subject.note(sender.ptr(), 100);
@@ -89,7 +89,7 @@ TEST_CASE("a sender that counts anew gets its new marks") {
 
 TEST_CASE("a sender that is gone gets no mark") {
   test::actor_world in;
-  marks subject;
+  pending_acks subject;
   {
     test::probe sender{in};
     subject.note(sender.ptr(), 5);

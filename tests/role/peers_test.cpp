@@ -15,7 +15,9 @@ struct fixture : actor_world {
   probe first{*this}, second{*this};
   caf::actor_clock::time_point now = caf::actor_clock::time_point{} + std::chrono::hours{1};
 
-  bool admit(node_id node, uint64_t bytes, uint64_t& mark) { return subject.find(node)->flow->admit(bytes, now, mark); }
+  bool admit(node_id node, uint64_t bytes, uint64_t& ack_offset) {
+    return subject.find(node)->flow->admit(bytes, now, ack_offset);
+  }
 };
 
 } // namespace
@@ -45,9 +47,9 @@ TEST_CASE_FIXTURE(fixture, "peers are reached in the order of nodes, each at the
 TEST_CASE_FIXTURE(fixture, "each peer has a flow of its own, and a renewed one owes nothing") {
   subject.renew({1, "acceptor", first.ptr()});
   subject.renew({2, "acceptor", second.ptr()});
-  uint64_t mark = 0;
-  CHECK(admit(1, 80, mark));
-  CHECK(admit(2, 30, mark));
+  uint64_t ack_offset = 0;
+  CHECK(admit(1, 80, ack_offset));
+  CHECK(admit(2, 30, ack_offset));
   CHECK(subject.max_owed_bytes() == 80);
   subject.renew({1, "acceptor", first.ptr()});
   CHECK(subject.max_owed_bytes() == 30);
@@ -56,21 +58,21 @@ TEST_CASE_FIXTURE(fixture, "each peer has a flow of its own, and a renewed one o
 TEST_CASE_FIXTURE(fixture, "copies share what is owed") {
   subject.renew({1, "acceptor", first.ptr()});
   auto copy = subject;
-  uint64_t mark = 0;
-  CHECK(admit(1, 80, mark));
+  uint64_t ack_offset = 0;
+  CHECK(admit(1, 80, ack_offset));
   CHECK(copy.max_owed_bytes() == 80);
 }
 
 TEST_CASE_FIXTURE(fixture, "credit that comes back is told of when something was not admitted") {
   subject.renew({1, "acceptor", first.ptr()});
-  uint64_t mark = 0;
-  CHECK(admit(1, 90, mark));
+  uint64_t ack_offset = 0;
+  CHECK(admit(1, 90, ack_offset));
   CHECK_FALSE(subject.received(1, 0));
-  CHECK(admit(1, 50, mark)); // A probe.
-  CHECK_FALSE(admit(1, 50, mark));
-  CHECK_FALSE(subject.received(7, mark));
-  CHECK(subject.received(1, mark));
-  CHECK_FALSE(subject.received(1, mark));
+  CHECK(admit(1, 50, ack_offset)); // A probe.
+  CHECK_FALSE(admit(1, 50, ack_offset));
+  CHECK_FALSE(subject.received(7, ack_offset));
+  CHECK(subject.received(1, ack_offset));
+  CHECK_FALSE(subject.received(1, ack_offset));
   CHECK(subject.max_owed_bytes() == 0);
 }
 

@@ -41,7 +41,7 @@ struct shape {
   capnp::StructSchema schema;
   std::string prefix; // no stages, no type number, and the names of the types
   const block_ptr& (*block_of)(const void* element);
-  caf::mailbox_element_ptr (*make)(caf::atom_value, block_ptr, uint64_t mark);
+  caf::mailbox_element_ptr (*make)(caf::atom_value, block_ptr, uint64_t ack_offset);
 };
 
 template <class Schema, bool IsMarked = false>
@@ -50,9 +50,9 @@ shape shape_of() {
   std::string name = caf::type_name_by_id<caf::type_id<type>::value>::value;
   auto names = IsMarked ? "@<>+@atom+" + name + "+@u64" : "@<>+" + name;
   auto block_of = [](const void* element) -> const block_ptr& { return static_cast<const type*>(element)->content(); };
-  auto make = []([[maybe_unused]] caf::atom_value atom, block_ptr content, [[maybe_unused]] uint64_t mark) {
+  auto make = []([[maybe_unused]] caf::atom_value atom, block_ptr content, [[maybe_unused]] uint64_t ack_offset) {
     if constexpr (IsMarked)
-      return caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, atom, type{std::move(content)}, mark);
+      return caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, atom, type{std::move(content)}, ack_offset);
     else
       return caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, type{std::move(content)});
   };
@@ -115,10 +115,10 @@ caf::mailbox_element_ptr read_frequent(std::string_view payload, recent_blocks& 
   if (!known || payload.size() < known->prefix.size() + 2 * word_bytes)
     return nullptr;
   payload.remove_prefix(known->prefix.size());
-  uint64_t atom = 0, mark = 0;
+  uint64_t atom = 0, ack_offset = 0;
   if (known->is_marked) {
     atom = load_word(payload.data());
-    mark = load_word(payload.data() + payload.size() - word_bytes);
+    ack_offset = load_word(payload.data() + payload.size() - word_bytes);
     payload = payload.substr(word_bytes, payload.size() - 2 * word_bytes);
   }
   block_transfer repeated{received};
@@ -126,7 +126,7 @@ caf::mailbox_element_ptr read_frequent(std::string_view payload, recent_blocks& 
   block_ptr block;
   if (load_words(source, known->schema, block))
     return nullptr;
-  return known->make(static_cast<caf::atom_value>(atom), std::move(block), mark);
+  return known->make(static_cast<caf::atom_value>(atom), std::move(block), ack_offset);
 }
 
 } // namespace synod::basp_codec

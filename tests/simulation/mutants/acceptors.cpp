@@ -180,7 +180,7 @@ struct p2a {
   explicit p2a(const caf::message& content) {
     if (content.size() == 3 && content.match_element<p2a_atom>(0)) {
       pvalue = part<message<schema::Pvalue>>(content, 1);
-      mark = content.get_as<uint64_t>(2);
+      ack_offset = content.get_as<uint64_t>(2);
     }
     if (pvalue) {
       slot = (*pvalue)->getSlot();
@@ -189,7 +189,7 @@ struct p2a {
   }
 
   const message<schema::Pvalue>* pvalue = nullptr; // null: it is none
-  uint64_t mark = 0;
+  uint64_t ack_offset = 0;
   slot_number slot = 0;
   ballot under;
 };
@@ -199,7 +199,7 @@ void vote_for(const acceptor& self, const p2a& asked, const caf::strong_actor_pt
   builder<schema::P2b> answer;
   answer->setAcceptor(self.limits().node);
   write(asked.under, answer->initBallot());
-  answer->setMark(asked.mark);
+  answer->setAckOffset(asked.ack_offset);
   answer->initSlots(1).set(0, asked.slot);
   caf::anon_send(caf::actor_cast<leader_actor>(leader), answer.finish());
 }
@@ -235,7 +235,7 @@ struct retries_under_another_ballot {
     other.setRoot(**asked.pvalue);
     auto root = other.getRoot<schema::Pvalue>();
     root.getBallot().setIncarnation(asked.under.incarnation + 1);
-    return caf::make_message(p2a_atom_v, other.finish(), asked.mark);
+    return caf::make_message(p2a_atom_v, other.finish(), asked.ack_offset);
   }
 };
 

@@ -29,7 +29,7 @@ struct mixes_replies_up {
     mixed->setSession((*responses)->getSession());
     mixed->setFirstCid((*responses)->getFirstCid());
     mixed->setAnswered((*responses)->getAnswered());
-    mixed->setMark((*responses)->getMark());
+    mixed->setAckOffset((*responses)->getAckOffset());
     auto from = (*responses)->getReplies();
     auto replies = mixed->initReplies(from.size());
     for (unsigned i = 0; i < from.size(); ++i)
@@ -74,7 +74,7 @@ struct answers_with_earlier_reads {
     stale->setNumber((*answers)->getNumber());
     stale->setFirst((*answers)->getFirst());
     stale->setAnswered((*answers)->getAnswered());
-    stale->setMark((*answers)->getMark());
+    stale->setAckOffset((*answers)->getAckOffset());
     stale->setReplies(before->getReplies());
     return caf::make_message(stale.finish());
   }
