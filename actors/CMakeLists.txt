@@ -8,6 +8,7 @@ add_library(synod STATIC
   role/internal/explained.cpp
   role/internal/message_types.cpp
   role/internal/operation_buffer.cpp
+  role/events.cpp
   role/options.cpp
   role/progress.cpp
   role/internal/record.cpp
@@ -122,7 +123,7 @@ set_source_files_properties(node/transport/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HE
 synod_unity(synod 13)
 
 # What users include: the contract of roles and state machines, and what main() calls.
-set(api role/backoff.hpp role/internal/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/flow_control.hpp role/internal/operation_buffer.hpp role/options.hpp
+set(api role/backoff.hpp role/internal/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/events.hpp role/flow_control.hpp role/internal/operation_buffer.hpp role/options.hpp
   role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/remote_actors.hpp role/error_handlers.hpp role/sockets.hpp role/state_machine.hpp role/check_invariant.hpp
   client/client.hpp node/process/built_in.hpp node/process/run.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/actors/)

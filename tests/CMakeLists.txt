@@ -120,6 +120,7 @@ add_executable(unit-tests
   role/internal/durable_message_test.cpp
   role/internal/error_text_test.cpp
   role/internal/explained_test.cpp
+  role/events_test.cpp
   role/flow_control_test.cpp
   role/peers_test.cpp
   role/progress_test.cpp

@@ -1,6 +1,8 @@
 // The environment of a role under test.
 #pragma once
 
+#include "recent_log.hpp"
+
 #include "synod/actors/role/environment.hpp"
 
 #include <spdlog/sinks/ostream_sink.h>
@@ -16,6 +18,8 @@ public:
   /// Without a disk none may be used.
   explicit test_environment(caf::actor_system& system, synod::disk* files = nullptr) : system_{system}, files_{files} {
     log_.set_pattern("%v");
+    if (recent_)
+      log_.sinks().push_back(recent_);
   }
 
   caf::actor_system& system() override { return system_; }
@@ -27,11 +31,22 @@ public:
   caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override { return caf::sec::cannot_open_port; }
   std::unique_ptr<state_machine> make_state_machine() override { return nullptr; }
   spdlog::logger& log() override { return log_; }
+  bool wants_events() override { return true; }
+  void report(const event& x) override {
+    auto line = to_string(x);
+    if (recent_)
+      recent_->log({"test", spdlog::level::debug, line});
+    events += line + '\n';
+  }
   void fatal(const std::string& why) override { ended = why; }
 
   /// All that was logged, a line each.
   std::string logged() const { return text_.str(); }
 
+  /// Returns whether the line of an event contains `text`.
+  bool reported(std::string_view text) const { return events.find(text) != std::string::npos; }
+
+  std::string events; ///< one line for each event
   int64_t wall_clock_ms = 1'000'000;
   std::chrono::nanoseconds boot_time = std::chrono::hours{1};
   std::string ended; ///< why the process would have ended
@@ -41,6 +56,7 @@ private:
   synod::disk* files_;
   uint64_t randoms_ = 0;
   std::filesystem::path directory_ = "/data";
+  spdlog::sink_ptr recent_ = recent_log;
   std::ostringstream text_;
   spdlog::logger log_{"test", std::make_shared<spdlog::sinks::ostream_sink_mt>(text_)};
 };

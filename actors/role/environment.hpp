@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/disk.hpp"
+#include "synod/actors/role/events.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/role/state_machine.hpp"
@@ -59,6 +60,11 @@ public:
   virtual std::unique_ptr<state_machine> make_state_machine() = 0;
 
   virtual spdlog::logger& log() = 0;
+  /// Returns whether roles should report events; by default, whether the log level is debug. Each `event_reporter` asks once.
+  virtual bool wants_events();
+  /// Receives an event from an `event_reporter`. By default, writes it to the debug log.
+  virtual void report(const event& x);
+
   /// Says why and ends the process: nothing more is sent or written. From any thread. Does not return in a process; in a
   /// simulation it does, and nothing that the role does afterwards gets out.
   virtual void fatal(const std::string& why) = 0;

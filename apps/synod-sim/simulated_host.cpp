@@ -40,7 +40,7 @@ simulated_host::simulated_host(stage& on, uint32_t index)
     random_{on.drawn.options.seed, "host", index},
     log_{std::make_shared<spdlog::logger>(description_.name, std::make_shared<trace_sink>(on.time, on.told))},
     disk_times_{on.drawn.options.seed, "disk times", index} {
-  log_->set_level(on.told.on() ? spdlog::level::info : spdlog::level::off);
+  log_->set_level(on.told.on() ? spdlog::level::debug : spdlog::level::off);
 }
 
 simulated_host::~simulated_host() = default;

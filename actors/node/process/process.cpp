@@ -134,6 +134,7 @@ public:
   /// The roles have ended: what they asked of the disk is done.
   void finish() { files_.finish(); }
 
+  void report(const event& x) override { log_->debug(to_string(x, process_.config_.get())); }
   void fatal(const std::string& why) override { end_at_once(why, exit_status::failed); }
 
   /// Nothing more is to be sent or written: what is known to be durable stays as it is.
