@@ -11,7 +11,7 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds client_tick_interval{50};
-constexpr std::chrono::milliseconds max_patience{5000};
+constexpr std::chrono::milliseconds max_replica_timeout{5000};
 constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // A request has its session in addition.
 constexpr auto category = caf::atom("synod");
 
@@ -61,7 +61,7 @@ client::client(caf::actor_config& config, environment_ptr environment, options x
               .max_in_flight = x.session.max_in_flight,
               .seed = environment_->random()}},
     replicas_{x.session.outstanding_limit_bytes},
-    patience_{x.session.patience} {}
+    replica_timeout_{x.session.replica_timeout} {}
 
 client::behavior_type client::make_behavior() {
   install_child_error_handlers(*this, environment_);
@@ -152,7 +152,7 @@ void client::fail(ticket whose, session_failure what, std::string_view why) {
 void client::on_opened(const message<schema::Opened>& opened) {
   auto now = clock().now();
   if (opened->isBehind()) // Another replica will answer sooner.
-    request_answered_ = std::min(request_answered_, now - options_.session.patience);
+    request_answered_ = std::min(request_answered_, now - options_.session.replica_timeout);
   else
     request_answered_ = now;
   session_.on_opened(opened, now, *this);
@@ -176,7 +176,7 @@ void client::on_answers(const message<schema::Answers>& answers) {
 
 void client::note_answer(caf::actor_clock::time_point& last) {
   last = clock().now();
-  patience_ = options_.session.patience;
+  replica_timeout_ = options_.session.replica_timeout;
 }
 
 // -- replicas -------------------------------------------------------------------
@@ -196,7 +196,7 @@ void client::on_peer(const peer& x) {
   if (x.role != "replica")
     return;
   replicas_.renew(x);
-  auto is_beside = x.node == options_.beside && x.handle;
+  auto is_beside = x.node == options_.local_node && x.handle;
   if (used_ && *used_ != x.node && !is_beside)
     return;
   if (is_beside)
@@ -218,10 +218,10 @@ void client::use_replica() {
 /// Returns true if the replica has not replied for too long. Then the next one has more time.
 bool client::gives_up() {
   auto now = clock().now();
-  auto in_vain = (session_.waiting() > 0 && now - request_answered_ >= patience_)
-                 || (session_.reads_wait() && now - query_answered_ >= patience_);
+  auto in_vain = (session_.waiting() > 0 && now - request_answered_ >= replica_timeout_)
+                 || (session_.reads_wait() && now - query_answered_ >= replica_timeout_);
   if (in_vain)
-    patience_ = std::min(2 * patience_, std::max(max_patience, options_.session.patience));
+    replica_timeout_ = std::min(2 * replica_timeout_, std::max(max_replica_timeout, options_.session.replica_timeout));
   return in_vain;
 }
 
@@ -232,13 +232,13 @@ void client::choose_replica() {
     return;
   auto next = std::find_if(replicas_.begin(), replicas_.end(), [&](auto& x) { return before && x.node > *before; });
   auto& chosen = before ? (next == replicas_.end() ? *replicas_.begin() : *next)
-                        : *(replicas_.find(options_.beside) ? replicas_.find(options_.beside) : &*replicas_.begin());
+                        : *(replicas_.find(options_.local_node) ? replicas_.find(options_.local_node) : &*replicas_.begin());
   used_ = chosen.node;
 }
 
 void client::on_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
-  send_acks(*this, acks_, options_.beside);
+  send_acks(*this, acks_, options_.local_node);
   if (gives_up()) {
     choose_replica();
     use_replica();
@@ -253,7 +253,7 @@ void client::note_ack_offset(uint64_t ack_offset) {
     return;
   acks_.note(current_sender(), ack_offset);
   if (acks_.urgent())
-    send_acks(*this, acks_, options_.beside);
+    send_acks(*this, acks_, options_.local_node);
 }
 
 message<schema::RoleStatus> client::status() const {

@@ -41,13 +41,13 @@ class client : public session_actor::base, private recipient {
 public:
   struct session_options {
     /// With a replica that does not reply, before the next one is tried. Doubles each time in vain, up to 5 s.
-    std::chrono::milliseconds patience{1000};
+    std::chrono::milliseconds replica_timeout{1000};
     std::chrono::milliseconds lifetime = std::chrono::hours{1}; ///< `session-lifetime` of [replica]
     size_t outstanding_limit_bytes = 16u << 20;                 ///< at most `waiting-limit` of [replica]
     size_t max_in_flight = 128;                                 ///< operations; one request may have more
   };
   struct options {
-    node_id beside = 0; ///< the replica of this node is used first; 0: any
+    node_id local_node = 0; ///< the replica of this node is used first; 0: any
     session_options session{};
   };
 
@@ -100,7 +100,7 @@ private:
   // The replica may answer requests and not queries, or the other way round.
   caf::actor_clock::time_point request_answered_{}; // or asked for when nothing waited
   caf::actor_clock::time_point query_answered_{};
-  std::chrono::milliseconds patience_;
+  std::chrono::milliseconds replica_timeout_;
 };
 
 /// Operations for a client, or one command.

@@ -393,7 +393,7 @@ void gateway::close_silent(time_point now) {
       options_.idle_timeout.count() > 0 && x.state.pending() == 0 && !x.state.waits_for_room() && silence > options_.idle_timeout;
     auto stuck = x.unsent_bytes > 0 && x.state.paused() && silence >= options_.unread_timeout;
     if (stuck)
-      warn("a client that does not read its replies is disconnected", x.state.remote());
+      warn("disconnected a client that read no replies within unread-timeout", x.state.remote());
     if (idle || stuck || x.state.is_late_to_log_in(now, login_timeout))
       silent.push_back(id);
   }

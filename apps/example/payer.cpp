@@ -79,7 +79,7 @@ synod::role_definition payer_role() {
           [](const synod::role_context& context) -> caf::expected<caf::actor> {
             auto& given = context.options;
             synod::client::options with;
-            with.beside = context.self.node;
+            with.local_node = context.self.node;
             with.session.lifetime = context.self.config->options_of("replica").duration("session-lifetime");
             order what{given.text("from"), given.text("to"), std::to_string(given.number("amount")), given.duration("interval")};
             return synod::spawn_role<payer>(context, context.environment, with, std::move(what));

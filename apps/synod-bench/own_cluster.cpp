@@ -160,7 +160,7 @@ role_definition own_cluster::clients_role() {
             system_ = &system;
             std::vector<session_actor> clients;
             client::options options;
-            options.beside = context.self.node;
+            options.local_node = context.self.node;
             options.session.lifetime = context.self.config->options_of("replica").duration("session-lifetime");
             options.session.max_in_flight = max_operations;
             for (size_t i = 0; context.self.node == config_->nodes.front().id && i < options_.clients; ++i) {

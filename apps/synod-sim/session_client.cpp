@@ -53,7 +53,7 @@ session_client::session_client(stage& on, uint32_t index, record_book& book)
   strand_.process = ++on.processes;
   user_ = make_client_endpoint(on.time, [this](uint64_t number, const caf::message& content) { take(number, content); });
   client::options options;
-  options.session.patience = std::chrono::duration_cast<milliseconds>(on.drawn.client_timeout);
+  options.session.replica_timeout = std::chrono::duration_cast<milliseconds>(on.drawn.client_timeout);
   options.session.lifetime = on.drawn.config->options_of("replica").duration("session-lifetime");
   auto environment = std::make_shared<host_environment>(on, random_stream{on.drawn.options.seed, "client's environment", index});
   on.time.as(strand_, [&] {

@@ -46,7 +46,7 @@ private:
 struct fixture {
   fixture() {
     client::options options;
-    options.beside = 2;
+    options.local_node = 2;
     options.session.lifetime = 60s;
     subject = in.spawn<client>(std::make_shared<test_environment>(in.system), options);
     user = caf::actor_cast<caf::actor>(in.spawn<asking>(subject, heard));

@@ -272,7 +272,7 @@ def bad_bytes_from_clients(cluster):
     except (ConnectionError, socket.timeout) as ended:
         check(not isinstance(ended, socket.timeout), "a client that writes and does not read is blocked for ever")
     flood.close()
-    wait_until(lambda: "a client that does not read its replies is disconnected" in open(cluster.log("a")).read(), "told why")
+    wait_until(lambda: "disconnected a client that read no replies within unread-timeout" in open(cluster.log("a")).read(), "told why")
     check(c("GET", "inline") == b"a b", "others are served")
 
 
