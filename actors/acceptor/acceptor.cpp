@@ -408,7 +408,7 @@ void acceptor::note_room() {
       "acceptor: the disk is full: {} bytes are free, and {} should be; nothing new is begun until there is room", left_bytes,
       options_.reserve_bytes);
   else
-    environment_->log().info("acceptor: the disk has room again: {} bytes are free", left_bytes);
+    environment_->log().info("acceptor: disk space is available again: {} bytes are free", left_bytes);
   tell_leader();
 }
 

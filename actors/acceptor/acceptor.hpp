@@ -63,7 +63,7 @@ public:
   const accepted_pvalues& accepted() const { return accepted_; }
   bool is_durable(const accepted_pvalues::entry& x) const { return x.record <= log_->durable(); }
   uint64_t accepts() const { return accepts_; }
-  uint64_t max_owed_bytes() const { return learners_.max_owed_bytes(); }
+  uint64_t max_unacknowledged_bytes() const { return learners_.max_unacknowledged_bytes(); }
   bool was_cut() const { return !log_->cut().empty(); }
   const options& limits() const { return options_; }
   bool full() const { return disk_space_.full(); }

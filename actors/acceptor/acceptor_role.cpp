@@ -92,13 +92,13 @@ void verify_log(const stored_context& stored) {
   };
   auto found = log_recovery{stored.files, segments, stored.reading("acceptor: the log")}.look(visit);
   if (!found)
-    return stored.tell({"acceptor", text_of(found.error()), true});
-  stored.tell({"acceptor", "segments " + std::to_string(found->first_segment) + " to " + std::to_string(found->last_segment)
-                             + " are whole, up to record " + std::to_string(found->records) + "; promised "
+    return stored.report({"acceptor", text_of(found.error()), true});
+  stored.report({"acceptor", "segments " + std::to_string(found->first_segment) + " to " + std::to_string(found->last_segment)
+                             + " are intact, up to record " + std::to_string(found->records) + "; promised "
                              + to_string(known.promised) + ", first kept slot " + std::to_string(known.first_kept)
                              + ", highest slot " + std::to_string(std::max(highest, known.first_kept - 1))});
   if (!found->cut.empty())
-    stored.tell({"acceptor", found->cut + " (a start does it; nobody was told of what it held)"});
+    stored.report({"acceptor", found->cut + " (a start does it; nobody was told of what it held)"});
 }
 
 /// Writes a log in which every slot below `slot_out` is decided and truncated, because replicas have the state from the snapshot.

@@ -40,10 +40,10 @@ public:
   size_t size() const { return known_.size(); }
 
   /// To the one with the most on its way.
-  uint64_t max_owed_bytes() const {
+  uint64_t max_unacknowledged_bytes() const {
     uint64_t most = 0;
     for (auto& each : known_)
-      most = std::max(most, each.flow.owed_bytes());
+      most = std::max(most, each.flow.unacknowledged_bytes());
     return most;
   }
 

@@ -105,7 +105,7 @@ client::answer_promise client::on_asked(const operations& x, bool is_query) {
   auto now = clock().now();
   auto pack = [&](auto& to) { to.append(*x); };
   const ticket whose{++last_asked_, 0};
-  if (is_query && !session_.reads_wait())
+  if (is_query && !session_.has_pending_reads())
     query_answered_ = now;
   if (!is_query && session_.waiting() == 0)
     request_answered_ = now;
@@ -219,7 +219,7 @@ void client::use_replica() {
 bool client::gives_up() {
   auto now = clock().now();
   auto in_vain = (session_.waiting() > 0 && now - request_answered_ >= replica_timeout_)
-                 || (session_.reads_wait() && now - query_answered_ >= replica_timeout_);
+                 || (session_.has_pending_reads() && now - query_answered_ >= replica_timeout_);
   if (in_vain)
     replica_timeout_ = std::min(2 * replica_timeout_, std::max(max_replica_timeout, options_.session.replica_timeout));
   return in_vain;

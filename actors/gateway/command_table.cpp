@@ -13,14 +13,14 @@ constexpr size_t told_bytes = 128; // of a name or an argument, in errors
 std::string unknown_command(arguments args) {
   std::string list;
   for (size_t i = 1; i < args.size() && list.size() < told_bytes; ++i)
-    list += "'" + redis::told(args[i].substr(0, told_bytes - list.size())) + "' ";
-  return "ERR unknown command '" + redis::told(args[0].substr(0, told_bytes)) + "', with args beginning with: " + list;
+    list += "'" + redis::before_nul(args[i].substr(0, told_bytes - list.size())) + "' ";
+  return "ERR unknown command '" + redis::before_nul(args[0].substr(0, told_bytes)) + "', with args beginning with: " + list;
 }
 
 std::string unknown_subcommand(const command_spec& of, std::string_view name) {
   std::string upper{of.name};
   std::transform(upper.begin(), upper.end(), upper.begin(), [](char x) { return static_cast<char>(std::toupper(x)); });
-  return "ERR unknown subcommand '" + redis::told(name.substr(0, told_bytes)) + "'. Try " + upper + " HELP.";
+  return "ERR unknown subcommand '" + redis::before_nul(name.substr(0, told_bytes)) + "'. Try " + upper + " HELP.";
 }
 
 } // namespace
@@ -67,7 +67,7 @@ const gateway_command* command_table::find(arguments args) const {
 
 command_table::found command_table::look_up(arguments args) const {
   if (auto* command = find(args))
-    return {command, command->spec.takes(args.size()) ? std::string{} : redis::errors::wrong_arity(command->spec.name)};
+    return {command, command->spec.accepts_count(args.size()) ? std::string{} : redis::errors::wrong_arity(command->spec.name)};
   auto* container = args.size() > 1 ? find(args.first(1)) : nullptr;
   return {nullptr, container ? unknown_subcommand(container->spec, args[1]) : unknown_command(args)};
 }

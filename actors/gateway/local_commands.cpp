@@ -60,7 +60,7 @@ bool take_hello_options(local_context& of, arguments options, resp::writer out) 
       of.client.name = options[i + 1];
       i += 2;
     } else {
-      return refuse("ERR Syntax error in HELLO option '" + redis::told(options[i]) + "'");
+      return refuse("ERR Syntax error in HELLO option '" + redis::before_nul(options[i]) + "'");
     }
   }
   return true;
@@ -127,7 +127,7 @@ std::span<const gateway_command> acl_subcommands() {
 }
 
 void select(local_context&, arguments args, resp::writer out) {
-  auto problem = redis::problem_with_database(args[1]);
+  auto problem = redis::check_database_index(args[1]);
   problem.empty() ? out.status("OK") : out.error(problem);
 }
 

@@ -253,12 +253,12 @@ void leader::send_waiting(active& now, node_id acceptor) {
   auto* to = now.waiting.empty() ? nullptr : peers_->acceptors.find(acceptor);
   if (!to)
     return;
-  auto credit_bytes = options_.peer_limit_bytes - std::min(options_.peer_limit_bytes, to->flow->owed_bytes());
+  auto credit_bytes = options_.peer_limit_bytes - std::min(options_.peer_limit_bytes, to->flow->unacknowledged_bytes());
   auto bytes_of = [&](slot_number slot) {
     auto* x = now.proposals.find(slot);
     return x ? x->pvalue.size_bytes() : 0;
   };
-  for (auto slot : now.waiting.take(acceptor, credit_bytes, to->flow->owed_bytes() == 0, bytes_of))
+  for (auto slot : now.waiting.take(acceptor, credit_bytes, to->flow->unacknowledged_bytes() == 0, bytes_of))
     if (auto* x = now.proposals.find(slot))
       send(x->commander, credit{acceptor});
 }

@@ -65,7 +65,7 @@ public:
   bool leads() const { return std::holds_alternative<active>(state_); }
   size_t proposals() const { return leads() ? std::get<active>(state_).proposals.size() : 0; }
   const options& limits() const { return options_; }
-  uint64_t max_owed_bytes() const;
+  uint64_t max_unacknowledged_bytes() const;
 
 private:
   using time_point = caf::actor_clock::time_point;

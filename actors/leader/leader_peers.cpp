@@ -318,8 +318,9 @@ void leader::address(std::shared_ptr<const peer_view> renewed, bool ask_again) {
 }
 
 /// To the one role of another node with the most on the way.
-uint64_t leader::max_owed_bytes() const {
-  return std::max({peers_->acceptors.max_owed_bytes(), peers_->replicas.max_owed_bytes(), leaders_.max_owed_bytes()});
+uint64_t leader::max_unacknowledged_bytes() const {
+  return std::max({peers_->acceptors.max_unacknowledged_bytes(), peers_->replicas.max_unacknowledged_bytes(),
+                   leaders_.max_unacknowledged_bytes()});
 }
 
 message<schema::RoleStatus> leader::status() const {
@@ -345,7 +346,7 @@ message<schema::RoleStatus> leader::status() const {
                                 {"adopted", number(adoptions_)},
                                 {"preempted", number(preemptions_)},
                                 {"timeout ms", number(leadership_.timeout().count())},
-                                {"most bytes owed to a peer", number(max_owed_bytes())}});
+                                {"most bytes owed to a peer", number(max_unacknowledged_bytes())}});
 }
 
 message<schema::RoleStatus> leader::explain(slot_number slot) const {

@@ -103,7 +103,7 @@ public:
 
   bool knows(const client& whom) const { return all_.contains(whom); }
   size_t size() const { return all_.size(); }
-  uint64_t max_owed_bytes() const {
+  uint64_t max_unacknowledged_bytes() const {
     uint64_t found = 0;
     for (auto& [whom, x] : all_)
       found = std::max(found, x.owed());

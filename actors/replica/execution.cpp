@@ -204,8 +204,8 @@ void execution::apply_transaction(const operation& x, reply answer) {
 std::string execution::refusal_of(arguments command) const {
   auto found = command.empty() ? commands_.end() : commands_.find(folded_name{command[0]}.text());
   if (found == commands_.end())
-    return "ERR unknown command '" + redis::told(command.empty() ? "" : command[0].substr(0, 128)) + "'";
-  return found->second.takes(command.size()) ? "" : redis::errors::wrong_arity(command[0]);
+    return "ERR unknown command '" + redis::before_nul(command.empty() ? "" : command[0].substr(0, 128)) + "'";
+  return found->second.accepts_count(command.size()) ? "" : redis::errors::wrong_arity(command[0]);
 }
 
 void execution::apply_command(arguments command, reply answer) {
@@ -226,7 +226,7 @@ template <class Perform>
 bool execution::succeeds(arguments command, reply answer, Perform perform) const {
   auto taken = answer.taken();
   auto describe = [&](const std::string& why) {
-    return fmt::format("slot {}: command '{}' has thrown: {}", slot_out(), redis::told(command[0].substr(0, 128)), why);
+    return fmt::format("slot {}: command '{}' has thrown: {}", slot_out(), redis::before_nul(command[0].substr(0, 128)), why);
   };
   try {
     perform();

@@ -73,9 +73,11 @@ public:
   const request_table& requests() const { return requests_; }
   const read_rounds& reads() const { return reads_; }
   const decisions& ahead() const { return decisions_; }
-  uint64_t max_owed_bytes() const { return std::max(replicas_.max_owed_bytes(), leaders_.max_owed_bytes()); }
+  uint64_t max_unacknowledged_bytes() const {
+    return std::max(replicas_.max_unacknowledged_bytes(), leaders_.max_unacknowledged_bytes());
+  }
   const synod::snapshots& snapshots() const { return snapshots_; }
-  uint64_t max_owed_to_a_client() const { return clients_.max_owed_bytes(); }
+  uint64_t max_owed_to_a_client() const { return clients_.max_unacknowledged_bytes(); }
   const options& limits() const { return options_; }
 
 private:

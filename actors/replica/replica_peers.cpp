@@ -127,7 +127,7 @@ message<schema::RoleStatus> replica::status() const {
                       {"sessions", number(execution_->sessions().size())},
                       {"requests waiting", number(requests_.queued())},
                       {"bytes outstanding", number(requests_.client_bytes())},
-                      {"most bytes owed to a peer", number(max_owed_bytes())},
+                      {"most bytes owed to a peer", number(max_unacknowledged_bytes())},
                       {"most bytes owed to a client", number(max_owed_to_a_client())},
                       {"reads", number(execution_->reads())},
                       {"read rounds", number(reads_.round())},

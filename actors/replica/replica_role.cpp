@@ -21,8 +21,8 @@ replica::options replica_options(const role_context& context) {
           own.bytes("snapshot-rate"),
           own.bytes("snapshot-chunk"),
           // Weak: the replica, which has this, is the environment's.
-          [here = std::weak_ptr{context.environment}, lifetime = own.duration("session-lifetime"), members = config.beginning(),
-           window = static_cast<uint64_t>(own.number("window"))] {
+          [here = std::weak_ptr{context.environment}, lifetime = own.duration("session-lifetime"),
+           members = config.initial_members(), window = static_cast<uint64_t>(own.number("window"))] {
             return replicated_state{here.lock()->make_state_machine(), session_table{lifetime.count()}, 0, 1, members, window};
           }};
 }
@@ -54,15 +54,15 @@ void verify_snapshots(const stored_context& stored) {
   auto directory = stored.data_directory / "replica";
   auto names = stored.files.list(directory);
   if (!names)
-    return stored.tell({"replica", text_of(names.error()), true});
+    return stored.report({"replica", text_of(names.error()), true});
   std::sort(names->begin(), names->end());
   for (auto& name : *names) {
     if (!snapshot_slot(name))
       continue;
     auto found = check_snapshot(stored.files, directory / name, {stored.cluster, {}}, stored.reading("replica: " + name));
-    stored.tell(found ? finding{"replica", name + " is whole: " + std::to_string(found->bytes) + " bytes, every slot below "
-                                             + std::to_string(found->slot_out)}
-                      : finding{"replica", text_of(found.error()), true});
+    stored.report(found ? finding{"replica", name + " is whole: " + std::to_string(found->bytes) + " bytes, every slot below "
+                                               + std::to_string(found->slot_out)}
+                        : finding{"replica", text_of(found.error()), true});
   }
 }
 

@@ -116,7 +116,7 @@ disk_work snapshot_copy::restore(replicated_state fresh) {
   working_ = true;
   return {disk::lane::bulk,
           [&files = files_, whose = options_.whose, what = what_, from = present_.file, into = present_.state]() -> caf::error {
-            auto path = from->so_far();
+            auto path = from->flush();
             if (!path)
               return path.error();
             auto found = restore_snapshot(files, *path, whose, *into);

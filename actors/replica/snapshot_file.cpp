@@ -31,14 +31,14 @@ public:
     : path_{path}, bytes_{file, 0}, progress_{told} {}
 
   /// The next one; none: it is not whole. Its content is valid until the next call.
-  caf::expected<std::optional<found_record>> next() {
+  caf::expected<std::optional<record_view>> next() {
     auto found = bytes_.record(end_);
     if (!found || !*found)
       return found;
     auto& x = **found;
     auto* schema = schema_of(x.kind);
     if (x.sequence != sequence_ + 1 || !schema || !is_sound(x.content, *schema))
-      return std::optional<found_record>{};
+      return std::optional<record_view>{};
     ++sequence_;
     end_ += x.bytes();
     if (progress_)
@@ -155,7 +155,7 @@ private:
     return {};
   }
 
-  bool take(const found_record& found) {
+  bool take(const record_view& found) {
     if (found.kind == record_kind::snapshot_sessions) {
       borrowed<schema::SnapshotSessions> told{found.content};
       sessions_ += told->getSessions().size();

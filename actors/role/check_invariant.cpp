@@ -9,18 +9,18 @@ namespace synod {
 
 namespace {
 
-broken_handler& present_handler() {
-  static broken_handler present;
+violation_handler& present_handler() {
+  static violation_handler present;
   return present;
 }
 
 } // namespace
 
-broken_handler on_broken(broken_handler handler) {
+violation_handler set_violation_handler(violation_handler handler) {
   return std::exchange(present_handler(), std::move(handler));
 }
 
-void broken(std::string_view invariant, const std::string& seen) {
+void fail_invariant(std::string_view invariant, const std::string& seen) {
   if (auto& handler = present_handler())
     handler(invariant, seen);
   auto text = fmt::format("invariant {} does not hold: {}; this process ends\n", invariant, seen);

@@ -10,21 +10,21 @@
 namespace synod {
 
 /// What is done about a broken invariant: gets its name and what was seen.
-using broken_handler = std::function<void(std::string_view invariant, const std::string& seen)>;
+using violation_handler = std::function<void(std::string_view invariant, const std::string& seen)>;
 
 /// Sets what is done from now on, and gives what was done before; empty: the process ends with the reason, status 1.
 /// For one thread, before any role runs: tests and the simulator look at what is broken instead.
-broken_handler on_broken(broken_handler handler);
+violation_handler set_violation_handler(violation_handler handler);
 
 /// An invariant does not hold: a bug, here or in another host. Does not return, but by an exception of the handler's.
-[[noreturn]] void broken(std::string_view invariant, const std::string& seen);
+[[noreturn]] void fail_invariant(std::string_view invariant, const std::string& seen);
 
 /// Ends the process when `holds` is false: nobody goes on with a state that cannot be. `invariant` is its name (A1 to R5 are
 /// the paper's, messages/protocol.md), the rest tells what was seen, as fmt::format takes it. Costs a comparison.
 template <class... Ts>
 void check_invariant(bool holds, std::string_view invariant, fmt::format_string<const Ts&...> seen, const Ts&... xs) {
   if (!holds) [[unlikely]]
-    broken(invariant, fmt::format(seen, xs...));
+    fail_invariant(invariant, fmt::format(seen, xs...));
 }
 
 } // namespace synod

@@ -64,7 +64,7 @@ struct cluster {
   /// What was decided, as far as is known when the node starts; empty: nothing yet, what the file says counts.
   configurations decided;
   /// With which the cluster began, where something was decided since; empty: the node was not there, its state comes from others.
-  configurations begun;
+  configurations first_members;
 
   std::map<std::string, option_values> role_options;
   option_values machine_options;
@@ -78,7 +78,7 @@ struct cluster {
   /// The last configurations that are known.
   configurations members() const;
   /// The one that a state on which nothing was performed begins with; empty: it is not known.
-  configurations beginning() const { return decided.empty() ? members() : begun; }
+  configurations initial_members() const { return decided.empty() ? members() : first_members; }
 };
 
 } // namespace synod

@@ -47,7 +47,7 @@ struct stored_context {
   const std::filesystem::path& data_directory;
   const std::string& cluster;
   const std::string& node;
-  const std::function<void(const finding&)>& tell; ///< takes what is found, as soon as it is
+  const std::function<void(const finding&)>& report; ///< takes what is found, as soon as it is
   /// Makes what is to be told how far the reading of a large thing is; `what` names it.
   const std::function<progress(const std::string& what)>& reading;
 };
@@ -79,7 +79,7 @@ struct role_definition {
   std::function<caf::expected<caf::actor>(const role_context&)> spawn;
   /// What is wrong with its options together, or with those of others, each of which is within its limits: told to whoever wrote
   /// the file. None: nothing.
-  std::function<std::optional<std::string>(const cluster&)> contradiction = {};
+  std::function<std::optional<std::string>(const cluster&)> check_options = {};
   /// Looks at all that the role has stored, and tells what there is and what is wrong with it. Changes nothing; blocks. None: its
   /// files are not looked at.
   std::function<void(const stored_context&)> verify = {};

@@ -9,7 +9,7 @@
 
 namespace synod {
 
-caf::error want_of_room(std::string text) {
+caf::error disk_full_error(std::string text) {
   return caf::make_error(caf::sec::runtime_error, std::move(text), static_cast<int32_t>(ENOSPC));
 }
 
@@ -87,7 +87,7 @@ caf::error unfinished_file::write_gathered() {
   return failure;
 }
 
-caf::expected<std::filesystem::path> unfinished_file::so_far() {
+caf::expected<std::filesystem::path> unfinished_file::flush() {
   if (begun_)
     if (auto failure = write_gathered())
       return failure;
@@ -116,7 +116,7 @@ void unfinished_file::discard() {
   static_cast<void>(files_.remove(temporary_)); // Best effort: a start removes what is left of it.
 }
 
-caf::error write_whole(disk& files, const std::filesystem::path& path, const std::function<std::span<const std::byte>()>& next) {
+caf::error write_atomically(disk& files, const std::filesystem::path& path, const std::function<std::span<const std::byte>()>& next) {
   unfinished_file file{files, path};
   caf::error failure;
   for (auto piece = next(); !piece.empty() && !failure; piece = next())
@@ -128,8 +128,8 @@ caf::error write_whole(disk& files, const std::filesystem::path& path, const std
   return failure;
 }
 
-caf::error write_whole(disk& files, const std::filesystem::path& path, std::span<const std::byte> content) {
-  return write_whole(files, path, [&] { return std::exchange(content, {}); });
+caf::error write_atomically(disk& files, const std::filesystem::path& path, std::span<const std::byte> content) {
+  return write_atomically(files, path, [&] { return std::exchange(content, {}); });
 }
 
 std::string numbered_name(uint64_t number, size_t digits, std::string_view suffix) {

@@ -111,7 +111,7 @@ public:
 
 /// The error of a disk that has no room left, or on which its user may have no more. Nothing is wrong with the disk: what could
 /// not be made may be tried again when there is room.
-caf::error want_of_room(std::string text);
+caf::error disk_full_error(std::string text);
 bool is_disk_full(const caf::error& x);
 
 /// Work that a role submits to its disk (disk::submit).
@@ -137,7 +137,7 @@ public:
   void discard();
 
   /// The name by which all that was appended can be read meanwhile.
-  caf::expected<std::filesystem::path> so_far();
+  caf::expected<std::filesystem::path> flush();
 
 private:
   caf::error begin();
@@ -158,9 +158,9 @@ private:
 
 /// Writes a durable file so that after a crash it is there whole, or as it was before (`unfinished_file`). `next` gives the
 /// content, a piece at a time, and an empty one at its end. Identity, snapshots and segments are written so. Blocks.
-caf::error write_whole(disk& files, const std::filesystem::path& path, const std::function<std::span<const std::byte>()>& next);
+caf::error write_atomically(disk& files, const std::filesystem::path& path, const std::function<std::span<const std::byte>()>& next);
 /// The same for one piece.
-caf::error write_whole(disk& files, const std::filesystem::path& path, std::span<const std::byte> content);
+caf::error write_atomically(disk& files, const std::filesystem::path& path, std::span<const std::byte> content);
 
 /// What a crash left of such a file has a name that ends so; it holds nothing that anybody was told of.
 inline constexpr const char* unfinished_suffix = ".new";

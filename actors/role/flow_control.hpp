@@ -26,7 +26,7 @@ public:
 
   /// True if a message of `bytes` may be sent now; counts it and sets its `ack_offset`.
   bool admit(uint64_t bytes, time_point now, uint64_t& ack_offset) {
-    auto owed = owed_bytes();
+    auto owed = unacknowledged_bytes();
     // Whatever its size, a message passes when nothing else is on its way.
     if (owed > 0 && owed + bytes > limit_bytes_ && !may_probe(owed + bytes, now)) {
       held_back_.store(true, std::memory_order_relaxed);
@@ -43,10 +43,10 @@ public:
       received_.store(ack_offset, std::memory_order_relaxed);
       probe_pause_.store(first_pause, std::memory_order_relaxed);
     }
-    return owed_bytes() < limit_bytes_ && held_back_.exchange(false, std::memory_order_relaxed);
+    return unacknowledged_bytes() < limit_bytes_ && held_back_.exchange(false, std::memory_order_relaxed);
   }
 
-  uint64_t owed_bytes() const { return sent_.load(std::memory_order_relaxed) - received_.load(std::memory_order_relaxed); }
+  uint64_t unacknowledged_bytes() const { return sent_.load(std::memory_order_relaxed) - received_.load(std::memory_order_relaxed); }
 
 private:
   static constexpr time_point::duration first_pause = std::chrono::seconds{1};

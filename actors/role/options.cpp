@@ -29,12 +29,12 @@ std::optional<int64_t> parse_with_unit(const std::string& text, const units& kno
 }
 
 int64_t max_of(const option_spec& spec) {
-  return spec.type == option_spec::kind::duration ? std::min(spec.most, max_duration) : spec.most;
+  return spec.type == option_spec::kind::duration ? std::min(spec.max_value, max_duration) : spec.max_value;
 }
 
 std::string range(const option_spec& spec) {
-  auto most = max_of(spec) == INT64_MAX ? std::string{"no limit"} : std::to_string(max_of(spec));
-  return std::to_string(spec.least) + " to " + most;
+  auto max_value = max_of(spec) == INT64_MAX ? std::string{"no limit"} : std::to_string(max_of(spec));
+  return std::to_string(spec.min_value) + " to " + max_value;
 }
 
 } // namespace
@@ -75,7 +75,7 @@ std::optional<std::string> option_values::parse(const option_spec& spec, const s
   }
   if (!number)
     return "expected " + expected + ", found '" + text + "'";
-  if (*number < spec.least || *number > max_of(spec))
+  if (*number < spec.min_value || *number > max_of(spec))
     return "'" + text + "' is out of range (" + range(spec) + (spec.type == option_spec::kind::duration ? " ms)" : ")");
   value = *number;
   return std::nullopt;

@@ -12,7 +12,7 @@
 namespace synod {
 
 /// One option that a role or state machine declares. In a cluster file a duration is written "250ms", "5s", "2min" or "1h", and
-/// is ten years at most, whatever `most` says; a size is written "64KiB", "1MiB" or as a number of bytes.
+/// is ten years at most, whatever `max_value` says; a size is written "64KiB", "1MiB" or as a number of bytes.
 struct option_spec {
   enum class kind { duration, bytes, number, flag, text };
 
@@ -20,8 +20,8 @@ struct option_spec {
   kind type;
   std::string initial; ///< as written in a cluster file
   std::string help;
-  int64_t least = 0;
-  int64_t most = INT64_MAX;
+  int64_t min_value = 0;
+  int64_t max_value = INT64_MAX;
 };
 
 /// The values in force: the defaults, overwritten by the cluster file's.

@@ -11,7 +11,7 @@
 namespace synod {
 
 /// Whoever sends messages with marks. They are returned with `send`, not anonymously: it looks at who returns them.
-using sender_of_marks = caf::typed_actor<caf::reacts_to<message<schema::Received>>>;
+using ack_receiver = caf::typed_actor<caf::reacts_to<message<schema::Received>>>;
 
 /// Returns the marks that a role has noted to those who sent them; `node` is its own.
 template <class Role>
@@ -20,7 +20,7 @@ void send_acks(Role& self, pending_acks& noted, node_id node) {
     builder<schema::Received> received;
     received->setNode(node);
     received->setAckOffset(ack_offset);
-    self.send(caf::actor_cast<sender_of_marks>(sender), received.finish());
+    self.send(caf::actor_cast<ack_receiver>(sender), received.finish());
   }
 }
 
@@ -81,10 +81,10 @@ public:
   }
 
   /// To the one with the most on its way.
-  uint64_t max_owed_bytes() const {
+  uint64_t max_unacknowledged_bytes() const {
     uint64_t most = 0;
     for (auto& each : entries_)
-      most = std::max(most, each.flow->owed_bytes());
+      most = std::max(most, each.flow->unacknowledged_bytes());
     return most;
   }
 

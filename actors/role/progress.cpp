@@ -8,7 +8,7 @@
 
 namespace synod {
 
-void progress_teller::operator()(uint64_t bytes, uint64_t of_bytes) {
+void progress_reporter::operator()(uint64_t bytes, uint64_t of_bytes) {
   auto now = now_();
   if (now - told_at_ < interval.count() && now >= told_at_)
     return;
@@ -19,7 +19,7 @@ void progress_teller::operator()(uint64_t bytes, uint64_t of_bytes) {
 }
 
 progress log_progress(environment& here, std::string what) {
-  return progress_teller{std::move(what), [&here] { return here.wall_clock_us(); },
+  return progress_reporter{std::move(what), [&here] { return here.wall_clock_us(); },
                          [&here](const std::string& text) { here.log().info("{}", text); }};
 }
 

@@ -144,7 +144,7 @@ bool matches(std::string_view pattern, std::string_view text, uint64_t& bytes_le
   return false;
 }
 
-std::string problem_with_database(std::string_view number) {
+std::string check_database_index(std::string_view number) {
   auto parsed = parse_integer(number);
   if (!parsed)
     return errors::not_an_integer;

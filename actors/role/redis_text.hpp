@@ -52,13 +52,13 @@ inline bool matches(std::string_view pattern, std::string_view text) {
 }
 
 /// What is wrong with the number of a database, if anything: there is one, 0.
-std::string problem_with_database(std::string_view number);
+std::string check_database_index(std::string_view number);
 
 /// Whether INFO with these arguments, behind its name, tells a section; `section` in lower case.
 bool wants_section(std::span<const std::string_view> sections, std::string_view section);
 
 /// What an error tells of a client's text: Redis ends it at a zero.
-inline std::string told(std::string_view text) {
+inline std::string before_nul(std::string_view text) {
   return std::string{text.substr(0, text.find('\0'))};
 }
 

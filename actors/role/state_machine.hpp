@@ -124,7 +124,7 @@ struct command_spec {
   int key_step = 0;
 
   /// `arguments`: with the name.
-  bool takes(size_t arguments) const {
+  bool accepts_count(size_t arguments) const {
     auto count = static_cast<int>(arguments);
     return arity >= 0 ? count == arity : count >= -arity;
   }

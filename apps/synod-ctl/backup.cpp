@@ -184,7 +184,7 @@ int show(const std::filesystem::path& path, const snapshot_description& x, const
 
 /// The file is there, under another name; looks at what has come, and gives it its own.
 ending finish(disk& files, unfinished_file& there, const std::filesystem::path& to, terminal_progress& shown, bool json) {
-  auto path = there.so_far();
+  auto path = there.flush();
   if (!path)
     return {synod::text_of(path.error()), true};
   auto checked = check_backup(files, *path, shown);

@@ -12,7 +12,7 @@ namespace synod::ctl {
 
 namespace {
 
-constexpr auto remembered = recent_slots<int>::most;
+constexpr auto remembered = recent_slots<int>::max_entries;
 
 /// What is known of the slot's decided value.
 struct chosen_value {

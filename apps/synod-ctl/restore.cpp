@@ -219,7 +219,7 @@ cluster alone(const cluster& file, const std::string& name, const std::vector<st
   std::erase_if(x.nodes, [&](auto& each) { return each.name != name; });
   auto members = x.members().latest().nodes();
   members.front().since = 1;
-  x.decided = x.begun = configurations{configuration{1, members}};
+  x.decided = x.first_members = configurations{configuration{1, members}};
   x.origin = fmt::format("surviving data of {}, {:016x}", fmt::join(from, ", "), random_number());
   return x;
 }

@@ -49,7 +49,7 @@ void invariants::look_at_acceptor(uint32_t node) {
     check_collected(node, role.accepted().first_kept());
   bound(node, "durable values in the acceptor's memory, bytes",
         role.accepted().cached_bytes() - role.accepted().not_durable_bytes(), role.accepted().cache_limit_bytes());
-  bound(node, "learned slots on the way to a replica, bytes", role.max_owed_bytes(),
+  bound(node, "learned slots on the way to a replica, bytes", role.max_unacknowledged_bytes(),
         role.limits().peer_limit_bytes + max_probes * (role.limits().piece_bytes + max_message_));
 }
 
@@ -124,7 +124,7 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
 void invariants::look_at_leader(uint32_t node) {
   auto& view = leaders_[node];
   auto& role = *view.role;
-  bound(node, "bytes on the way to an acceptor, replica or leader", role.max_owed_bytes(),
+  bound(node, "bytes on the way to an acceptor, replica or leader", role.max_unacknowledged_bytes(),
         role.limits().peer_limit_bytes + max_probes * max_message_);
   bound(node, "the leader's proposals", role.proposals(), role.limits().max_proposals());
   if (role.leads() == view.active && role.own_ballot() == view.own)
@@ -164,7 +164,7 @@ void invariants::look_at_replica(uint32_t node) {
   if (last_proposed >= role.slot_out() + limits.window)
     fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
                            role.slot_out(), limits.window));
-  bound(node, "bytes on the way to another replica or leader", role.max_owed_bytes(),
+  bound(node, "bytes on the way to another replica or leader", role.max_unacknowledged_bytes(),
         limits.peer_limit_bytes + max_probes * max_message_);
   bound(node, "requests of clients, bytes", role.requests().client_bytes(), limits.waiting_limit_bytes);
   bound(node, "requests, bytes", role.requests().bytes(),

@@ -19,7 +19,7 @@ caf::error io_error(const fs::path& path, const char* what) {
 }
 
 caf::error full(const fs::path& path, const char* what) {
-  return want_of_room(path.string() + ": " + what + ": No space left on device (simulated)");
+  return disk_full_error(path.string() + ": " + what + ": No space left on device (simulated)");
 }
 
 } // namespace

@@ -29,16 +29,16 @@ struct role_gave_up : std::runtime_error {
 class listens_to_roles {
 public:
   explicit listens_to_roles(invariants& checks)
-    : before_{on_broken([&checks](std::string_view invariant, const std::string& seen) {
+    : before_{set_violation_handler([&checks](std::string_view invariant, const std::string& seen) {
         checks.fail(std::string{invariant}, "a role found: " + seen);
         throw role_gave_up{std::string{invariant}};
       })} {}
-  ~listens_to_roles() { on_broken(std::move(before_)); }
+  ~listens_to_roles() { set_violation_handler(std::move(before_)); }
   listens_to_roles(const listens_to_roles&) = delete;
   listens_to_roles& operator=(const listens_to_roles&) = delete;
 
 private:
-  broken_handler before_;
+  violation_handler before_;
 };
 
 /// Everything of one run, in the order in which it has to go away again.

@@ -45,10 +45,10 @@ TEST_CASE_FIXTURE(fixture, "state reduction: of a slot the pvalue with the highe
 }
 
 TEST_CASE_FIXTURE(fixture, "A3: a slot's ballot never goes down") {
-  auto before = on_broken([](auto invariant, auto&) { throw std::runtime_error{std::string{invariant}}; });
+  auto before = set_violation_handler([](auto invariant, auto&) { throw std::runtime_error{std::string{invariant}}; });
   accept(high, 1);
   CHECK_THROWS_WITH(accept(low, 1), "A3");
-  on_broken(before);
+  set_violation_handler(before);
 }
 
 TEST_CASE_FIXTURE(fixture, "the highest durable slot grows with what is durable, not with what is accepted") {

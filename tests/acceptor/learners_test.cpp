@@ -34,7 +34,7 @@ TEST_CASE_FIXTURE(fixture, "a replica is sent no more than the limit until it as
   CHECK(admit(600));
   subject.asks(address(one), last);
   CHECK(admit(600, std::chrono::milliseconds{1}));
-  CHECK(subject.max_owed_bytes() == 600);
+  CHECK(subject.max_unacknowledged_bytes() == 600);
 }
 
 TEST_CASE_FIXTURE(fixture, "so many replicas are known; the one that asked least recently is forgotten") {
@@ -44,11 +44,11 @@ TEST_CASE_FIXTURE(fixture, "so many replicas are known; the one that asked least
   for (size_t i = 1; i < learners::max_learners; ++i)
     subject.asks(address(many.emplace_back(*this)), 0);
   subject.asks(address(one), 0);
-  CHECK(subject.max_owed_bytes() == 700);
+  CHECK(subject.max_unacknowledged_bytes() == 700);
   for (size_t i = 0; i < 3; ++i)
     subject.asks(address(many.emplace_back(*this)), 0);
   CHECK(subject.size() == learners::max_learners);
-  CHECK(subject.max_owed_bytes() == 700);
+  CHECK(subject.max_unacknowledged_bytes() == 700);
 }
 
 } // namespace synod::learners_test

@@ -134,9 +134,9 @@ TEST_CASE_FIXTURE(fixture, "A1: the ballot that may be told follows what is dura
   subject.release(5);
   CHECK(subject.durable_ballot() == higher);
   CHECK(subject.ballot_waits_for() == 0);
-  auto before = on_broken([](auto invariant, auto&) { throw std::runtime_error{std::string{invariant}}; });
+  auto before = set_violation_handler([](auto invariant, auto&) { throw std::runtime_error{std::string{invariant}}; });
   CHECK_THROWS_WITH(subject.raise(high, 6), "A1");
-  on_broken(before);
+  set_violation_handler(before);
 }
 
 TEST_CASE_FIXTURE(fixture, "a piece waits for its record") {

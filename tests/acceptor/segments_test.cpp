@@ -13,7 +13,7 @@ using namespace synod::test;
 namespace {
 
 struct fixture {
-  void make(const std::string& name) { REQUIRE(!write_whole(*files, "/log/" + name, std::vector<std::byte>(4096))); }
+  void make(const std::string& name) { REQUIRE(!write_atomically(*files, "/log/" + name, std::vector<std::byte>(4096))); }
 
   simulation::platter on{1, 0};
   std::unique_ptr<disk> files = on.plug();

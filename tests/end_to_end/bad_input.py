@@ -369,7 +369,7 @@ def few_threads():
             _, err = process.communicate(timeout=20)
             refusals += not started
             check(process.returncode == (0 if started else 1), "%d threads: status %d: %s" % (count, process.returncode, err))
-            check(started or ("node a: " in err and "cannot make a thread: Resource temporarily unavailable" in err),
+            check(started or ("node a: " in err and "cannot create a thread: Resource temporarily unavailable" in err),
                   "%d threads: it does not say why: %s" % (count, err))
         check(0 < refusals < 23, "some were too few, others enough: %d" % refusals)
 

@@ -202,12 +202,12 @@ def full_and_free(cluster):
 
     # There is room.
     for name in cluster.layout:
-        check(cluster.told(name, "the disk has room again") == 0, "%s took its disk for one with room" % name)
+        check(cluster.told(name, "disk space is available again") == 0, "%s took its disk for one with room" % name)
         cluster.free(name)
     took = cluster.wait_for_service(limit=20)
     for name in cluster.layout:
         wait_until(lambda: cluster.acceptor(name)["full"] == "no", "room at %s" % name)
-        check(cluster.told(name, "the disk has room again") == 1, "%s does not tell once that there is room" % name)
+        check(cluster.told(name, "disk space is available again") == 1, "%s does not tell once that there is room" % name)
     for name, each in counts.items():
         value = int(cluster.client(name)("GET", "counter:" + name))
         check(each["acknowledged"] <= value <= each["acknowledged"] + each["unknown"],

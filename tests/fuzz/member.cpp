@@ -130,7 +130,7 @@ public:
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   FuzzedDataProvider input{data, size};
-  on_broken([](std::string_view, const std::string&) { throw std::runtime_error{broken_invariant}; });
+  set_violation_handler([](std::string_view, const std::string&) { throw std::runtime_error{broken_invariant}; });
   auto config = std::make_shared<cluster>(local_cluster(3, 1, known));
   config->role_options["acceptor"].set("segment-size", int64_t{64 << 10});
   config->role_options["leader"].set("lease", int64_t{input.ConsumeBool() ? 500 : 0});

@@ -45,11 +45,11 @@ TEST_CASE("commands are listed by their names") {
 
 TEST_CASE("an arity is a number of arguments, or the least one") {
   command_table table{{}, of_machine};
-  CHECK(table.find("get")->spec.takes(2));
-  CHECK_FALSE(table.find("get")->spec.takes(3));
-  CHECK_FALSE(table.find("add")->spec.takes(1));
-  CHECK(table.find("add")->spec.takes(2));
-  CHECK(table.find("add")->spec.takes(7));
+  CHECK(table.find("get")->spec.accepts_count(2));
+  CHECK_FALSE(table.find("get")->spec.accepts_count(3));
+  CHECK_FALSE(table.find("add")->spec.accepts_count(1));
+  CHECK(table.find("add")->spec.accepts_count(2));
+  CHECK(table.find("add")->spec.accepts_count(7));
 }
 
 TEST_CASE("every command that the gateway answers has a function, or subcommands that have") {

@@ -214,7 +214,7 @@ TEST_CASE_FIXTURE(fixture, "of clients that are disconnected alike the log tells
   clients->connect(9);
   receive(9, "Host: here\r\n");
   CHECK(count("speaks HTTP") == 2);
-  CHECK(count("127.0.0.1:1 (3 more since the last one that was told)") == 1);
+  CHECK(count("127.0.0.1:1 (3 similar messages were suppressed)") == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "marks go back to the replica they came from: with the next tick, or at once when much came") {

@@ -226,7 +226,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a decision for a slot that has no proposa
   start();
   become_active();
   std::string broken;
-  auto before = on_broken([&](std::string_view invariant, const std::string&) {
+  auto before = set_violation_handler([&](std::string_view invariant, const std::string&) {
     broken = invariant;
     throw std::runtime_error{"broken"};
   });
@@ -235,7 +235,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a decision for a slot that has no proposa
   CHECK(broken.empty());
   caf::anon_send(subject, decided{1, mine});
   run();
-  on_broken(before);
+  set_violation_handler(before);
   CHECK(broken == "C1");
 }
 

@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a candidate does not take what an earlier
   vote(1, {4, 1, 1}, {});
   ping({}, true); // It stands again.
   std::string broken;
-  auto before = on_broken([&](std::string_view invariant, const std::string&) {
+  auto before = set_violation_handler([&](std::string_view invariant, const std::string&) {
     broken = invariant;
     throw std::runtime_error{"broken"};
   });
@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a candidate does not take what an earlier
   late.promised = ballot_of(request->getBallot());
   caf::anon_send(subject, late);
   run();
-  on_broken(before);
+  set_violation_handler(before);
   CHECK(broken.empty());
   CHECK_FALSE(active());
 }

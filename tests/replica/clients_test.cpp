@@ -31,7 +31,7 @@ TEST_CASE_FIXTURE(fixture, "a client that is owed its limit is not sent answers,
   CHECK(subject.has_room_for_responses(one.ptr()));
   subject.received(one.ptr(), first.ack_offset, now);
   CHECK(subject.has_room_for_answers(one.ptr(), now));
-  CHECK(subject.max_owed_bytes() == 600);
+  CHECK(subject.max_unacknowledged_bytes() == 600);
 }
 
 TEST_CASE_FIXTURE(fixture, "one whose marks were lost is sent an answer a second") {
@@ -53,7 +53,7 @@ TEST_CASE_FIXTURE(fixture, "above eight times the limit nothing is taken from a 
 TEST_CASE_FIXTURE(fixture, "a mark that was never sent does not count") {
   subject.sent(one.ptr(), 1500, now);
   subject.received(one.ptr(), 9000, now);
-  CHECK(subject.max_owed_bytes() == 1500);
+  CHECK(subject.max_unacknowledged_bytes() == 1500);
 }
 
 TEST_CASE_FIXTURE(fixture, "who is owed nothing is forgotten at the second look") {

@@ -52,12 +52,12 @@ TEST_CASE("a slot that is decided twice is decided the same") {
   CHECK(subject.take(decision(3), 1));
   CHECK(subject.all().size() == 1);
   std::string found;
-  auto before = on_broken([&](std::string_view invariant, const std::string&) {
+  auto before = set_violation_handler([&](std::string_view invariant, const std::string&) {
     found = invariant;
     throw std::runtime_error{"broken"};
   });
   CHECK_THROWS_AS(subject.take(decision(3, 10), 1), std::runtime_error);
-  on_broken(before);
+  set_violation_handler(before);
   CHECK(found == "R1");
 }
 

@@ -116,14 +116,14 @@ TEST_CASE_FIXTURE(replica_fixture, "R1: a second, different decision for a slot 
   start();
   leads(first_ballot);
   std::string found;
-  auto before = on_broken([&](std::string_view invariant, const std::string& seen) {
+  auto before = set_violation_handler([&](std::string_view invariant, const std::string& seen) {
     found = invariant;
     throw std::runtime_error{seen};
   });
   decide(4, {request_of(session, 2, {{"SET", "k", "third"}})});
   CHECK(found.empty());
   decide(4, {request_of(session, 2, {{"SET", "k", "fourth"}})}, 0, second_ballot);
-  on_broken(before);
+  set_violation_handler(before);
   CHECK(found == "R1");
   CHECK(outside->ended.find("slot 4") != std::string::npos);
 }

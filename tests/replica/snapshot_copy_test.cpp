@@ -312,7 +312,7 @@ TEST_CASE_FIXTURE(fixture, "as long as there is no room for a snapshot's beginni
       if (auto question = to_ask())
         work = subject.on_chunk(*answer(*question));
     CHECK(now - before < milliseconds{15'000});
-    CHECK(subject.done(want_of_room("the disk is full"), now) == snapshot_copy::outcome::failed);
+    CHECK(subject.done(disk_full_error("the disk is full"), now) == snapshot_copy::outcome::failed);
   }
 }
 

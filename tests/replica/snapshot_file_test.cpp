@@ -58,7 +58,7 @@ struct fixture {
     return all;
   }
 
-  void write(std::span<const std::byte> all) { REQUIRE(!write_whole(*files, path, all)); }
+  void write(std::span<const std::byte> all) { REQUIRE(!write_atomically(*files, path, all)); }
 
   simulation::platter on{1, 0};
   std::unique_ptr<disk> files = on.plug();

@@ -18,14 +18,14 @@ struct gives_up : std::runtime_error {
 /// Takes down what is found broken while it lives.
 struct broken_book {
   broken_book()
-    : before{on_broken([this](std::string_view invariant, const std::string& seen) {
+    : before{set_violation_handler([this](std::string_view invariant, const std::string& seen) {
         all.emplace_back(invariant, seen);
         throw gives_up{seen};
       })} {}
-  ~broken_book() { on_broken(before); }
+  ~broken_book() { set_violation_handler(before); }
 
   std::vector<std::pair<std::string, std::string>> all;
-  broken_handler before;
+  violation_handler before;
 };
 
 } // namespace
@@ -48,11 +48,11 @@ TEST_CASE("a handler of what is broken gives way to another and comes back") {
   broken_book outer;
   {
     broken_book inner;
-    CHECK_THROWS_AS(broken("A1", "inner"), gives_up);
+    CHECK_THROWS_AS(fail_invariant("A1", "inner"), gives_up);
     CHECK(inner.all.size() == 1);
   }
   CHECK(outer.all.empty());
-  CHECK_THROWS_AS(broken("A1", "outer"), gives_up);
+  CHECK_THROWS_AS(fail_invariant("A1", "outer"), gives_up);
   CHECK(outer.all.size() == 1);
 }
 

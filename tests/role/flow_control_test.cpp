@@ -19,12 +19,12 @@ TEST_CASE("flow control lets through what its limit allows, then a probe a secon
   CHECK(ack_offset == 110);
   CHECK(to.admit(10, now + milliseconds{1000}, ack_offset));
   CHECK_FALSE(to.admit(10, now + milliseconds{1500}, ack_offset));
-  CHECK(to.owed_bytes() == 120);
+  CHECK(to.unacknowledged_bytes() == 120);
   to.received(1000); // More than was sent: not from a peer of ours.
-  CHECK(to.owed_bytes() == 120);
+  CHECK(to.unacknowledged_bytes() == 120);
   to.received(ack_offset);
   to.received(60); // Late.
-  CHECK(to.owed_bytes() == 0);
+  CHECK(to.unacknowledged_bytes() == 0);
   CHECK(to.admit(100, now + milliseconds{1500}, ack_offset));
 }
 
@@ -43,9 +43,9 @@ TEST_CASE("beyond twice its limit flow control probes after pauses that double, 
   };
   CHECK(probes(2) == 2); // The limit, and a probe up to twice as much.
   CHECK(probes(3600) <= 12);
-  CHECK(to.owed_bytes() <= 1400);
+  CHECK(to.unacknowledged_bytes() <= 1400);
   to.received(ack_offset - 150);
-  CHECK(to.owed_bytes() == 150);
+  CHECK(to.unacknowledged_bytes() == 150);
   CHECK(probes(4) >= 2);
 }
 

@@ -50,9 +50,9 @@ TEST_CASE_FIXTURE(fixture, "each peer has a flow of its own, and a renewed one o
   uint64_t ack_offset = 0;
   CHECK(admit(1, 80, ack_offset));
   CHECK(admit(2, 30, ack_offset));
-  CHECK(subject.max_owed_bytes() == 80);
+  CHECK(subject.max_unacknowledged_bytes() == 80);
   subject.renew({1, "acceptor", first.ptr()});
-  CHECK(subject.max_owed_bytes() == 30);
+  CHECK(subject.max_unacknowledged_bytes() == 30);
 }
 
 TEST_CASE_FIXTURE(fixture, "copies share what is owed") {
@@ -60,7 +60,7 @@ TEST_CASE_FIXTURE(fixture, "copies share what is owed") {
   auto copy = subject;
   uint64_t ack_offset = 0;
   CHECK(admit(1, 80, ack_offset));
-  CHECK(copy.max_owed_bytes() == 80);
+  CHECK(copy.max_unacknowledged_bytes() == 80);
 }
 
 TEST_CASE_FIXTURE(fixture, "credit that comes back is told of when something was not admitted") {
@@ -73,7 +73,7 @@ TEST_CASE_FIXTURE(fixture, "credit that comes back is told of when something was
   CHECK_FALSE(subject.received(7, ack_offset));
   CHECK(subject.received(1, ack_offset));
   CHECK_FALSE(subject.received(1, ack_offset));
-  CHECK(subject.max_owed_bytes() == 0);
+  CHECK(subject.max_unacknowledged_bytes() == 0);
 }
 
 } // namespace synod::peers_test

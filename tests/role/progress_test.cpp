@@ -9,7 +9,7 @@ namespace synod::progress_test {
 TEST_CASE("progress is told once a second, whatever the clock does") {
   int64_t now = 5'000'000;
   std::vector<std::string> told;
-  progress_teller subject{"reads", [&] { return now; }, [&](const std::string& text) { told.push_back(text); }};
+  progress_reporter subject{"reads", [&] { return now; }, [&](const std::string& text) { told.push_back(text); }};
   subject(1 << 20, 4 << 20);
   now += 999'999;
   subject(1 << 20, 4 << 20);

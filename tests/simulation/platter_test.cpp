@@ -135,7 +135,7 @@ TEST_CASE("a platter loses in a power cut what was not synced, and in a failed s
     auto files = subject.plug();
     return (*files->open("/f"))->sync();
   };
-  REQUIRE(!write_whole(*subject.plug(), "/f", std::vector<std::byte>(2 * platter::sector_bytes)));
+  REQUIRE(!write_atomically(*subject.plug(), "/f", std::vector<std::byte>(2 * platter::sector_bytes)));
   REQUIRE(!write('a', true));
   subject.cut_power();
   CHECK(read() == std::pair{'a', 'a'});
@@ -227,10 +227,10 @@ TEST_CASE("a file is written whole or not at all, whenever the power goes") {
     CAPTURE(seed);
     platter subject{seed, 0};
     subject.behaviour().torn = seed % 2 == 0;
-    REQUIRE(!write_whole(*subject.plug(), "/d/f", content('a')));
+    REQUIRE(!write_atomically(*subject.plug(), "/d/f", content('a')));
     auto files = subject.plug();
     subject.unplug_after(seed % 7);
-    static_cast<void>(write_whole(*files, "/d/f", content('b')));
+    static_cast<void>(write_atomically(*files, "/d/f", content('b')));
     auto told = subject.plugged();
     subject.cut_power();
     auto next = subject.plug();
@@ -253,7 +253,7 @@ TEST_CASE("a file that grew and was not synced has its old size after a power cu
   int grown = 0;
   for (uint64_t seed = 0; seed < 50; ++seed) {
     platter subject{seed, 0};
-    REQUIRE(!write_whole(*subject.plug(), "/f", std::vector<std::byte>(100, std::byte{1})));
+    REQUIRE(!write_atomically(*subject.plug(), "/f", std::vector<std::byte>(100, std::byte{1})));
     std::vector<std::byte> more(2000, std::byte{2});
     std::span<const std::byte> parts[]{more};
     auto files = subject.plug();
@@ -293,11 +293,11 @@ TEST_CASE("on a disk that is full nothing grows, and what is there is still writ
   std::vector<std::byte> bytes(1000, std::byte{1});
   std::span<const std::byte> part{bytes};
   CHECK(*files->free_bytes("/d") == platter::plenty_bytes);
-  REQUIRE(!write_whole(*files, "/d/one", part));
+  REQUIRE(!write_atomically(*files, "/d/one", part));
   on.fill(1500);
   CHECK(*files->free_bytes("/d") == 1500);
-  REQUIRE(!write_whole(*files, "/d/two", part));
-  auto failure = write_whole(*files, "/d/three", part);
+  REQUIRE(!write_atomically(*files, "/d/two", part));
+  auto failure = write_atomically(*files, "/d/three", part);
   CHECK(is_disk_full(failure));
   CHECK(caf::to_string(failure).find("No space left on device (simulated)") != std::string::npos);
   CHECK(*files->free_bytes("/d") == 500); // What there was of it was removed.
@@ -306,11 +306,11 @@ TEST_CASE("on a disk that is full nothing grows, and what is there is still writ
   CHECK(!(*file)->write(0, {&part, 1}));
   CHECK(!(*file)->sync());
   REQUIRE(!files->remove("/d/one"));
-  CHECK(!write_whole(*files, "/d/three", part));
+  CHECK(!write_atomically(*files, "/d/three", part));
   on.fill(0);
   CHECK(is_disk_full(files->create("/d/four").error()));
   on.fill(std::nullopt);
-  CHECK(!write_whole(*files, "/d/four", part));
+  CHECK(!write_atomically(*files, "/d/four", part));
 }
 
 } // namespace synod::platter_test

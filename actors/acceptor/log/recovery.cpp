@@ -145,7 +145,7 @@ caf::expected<bool> log_recovery::replay_segment(const visitor& visit, size_t in
 }
 
 /// The next record of the log.
-caf::error log_recovery::take(const found_record& found, place where, size_t file_bytes, const visitor& visit) {
+caf::error log_recovery::take(const record_view& found, place where, size_t file_bytes, const visitor& visit) {
   auto number = numbers_[where.index];
   auto path = segments_.path_of(number);
   auto* expected = schema_of(found.kind);
@@ -194,7 +194,7 @@ caf::error log_recovery::find_segments() {
   extent_ = **extent;
   if ((*extent)->last > last)
     return log_part_missing(segments_.path_of(std::max(last + 1, (*extent)->first)),
-                            "the log went on to segment " + std::to_string((*extent)->last));
+                            "the log extends to segment " + std::to_string((*extent)->last));
   if (last > 0 && numbers_.front() > (*extent)->first)
     return log_part_missing(segments_.path_of((*extent)->first), "there are later segments");
   return caf::none;

@@ -71,7 +71,7 @@ private:
 
   caf::error replay(const visitor& visit);
   caf::expected<bool> replay_segment(const visitor& visit, size_t index);
-  caf::error take(const found_record& found, place at, size_t file_bytes, const visitor& visit);
+  caf::error take(const record_view& found, place at, size_t file_bytes, const visitor& visit);
   caf::error find_segments();
   caf::error begin_log();
   caf::error look_behind();

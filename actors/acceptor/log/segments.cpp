@@ -109,7 +109,7 @@ caf::error log_segments::prepare(disk& files, uint64_t number, size_t bytes, uin
 caf::error log_segments::write_zeros(disk& files, uint64_t number, size_t bytes) const {
   static const std::vector<std::byte> zeros(1u << 20);
   auto left = std::max(bytes, smallest_bytes);
-  return write_whole(files, path_of(number), [&] {
+  return write_atomically(files, path_of(number), [&] {
     auto piece = std::span{zeros}.first(std::min(left, zeros.size()));
     left -= piece.size();
     return piece;

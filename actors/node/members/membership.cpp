@@ -88,7 +88,7 @@ bool follows(const configurations& later, const configurations& earlier) {
 cluster membership::now(const cluster& file, node_id self) const {
   auto x = file;
   x.decided = all_;
-  x.begun = begun_;
+  x.first_members = begun_;
   if (number() == 0 && !begun_.empty())
     return x; // The addresses are those that this file gives.
   x.nodes.clear();

@@ -197,7 +197,7 @@ private:
 
   void check_contradictions(const toml::table& document) const {
     for (auto& [name, role] : known_.roles()) {
-      auto problem = role.contradiction ? role.contradiction(result_) : std::nullopt;
+      auto problem = role.check_options ? role.check_options(result_) : std::nullopt;
       if (!problem)
         continue;
       auto* table = document.get(name);

@@ -22,7 +22,7 @@ synod::progress terminal_progress::of(const std::string& what) {
   if (!on_)
     return {};
   show(what);
-  return progress_teller{what, steady_us, [this](const std::string& text) { show(text); }};
+  return progress_reporter{what, steady_us, [this](const std::string& text) { show(text); }};
 }
 
 void terminal_progress::show(const std::string& text) {

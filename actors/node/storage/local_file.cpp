@@ -40,7 +40,7 @@ std::span<std::byte> fill_last(std::span<std::byte> staged) {
 
 caf::error file_problem(const fs::path& path, const std::string& doing, int why) {
   auto text = path.string() + ": " + doing + ": " + std::generic_category().message(why);
-  return why == ENOSPC || why == EDQUOT ? want_of_room(std::move(text))
+  return why == ENOSPC || why == EDQUOT ? disk_full_error(std::move(text))
                                         : caf::make_error(caf::sec::runtime_error, std::move(text));
 }
 

@@ -72,7 +72,7 @@ void copy(machine& m, arguments args, reply answer) {
     if (equals_ignoring_case(args[i], "replace")) {
       replace = true;
     } else if (equals_ignoring_case(args[i], "db") && i + 1 < args.size()) {
-      if (auto problem = problem_with_database(args[++i]); !problem.empty())
+      if (auto problem = check_database_index(args[++i]); !problem.empty())
         return answer.error(problem);
     } else {
       return answer.error(errors::syntax);

@@ -41,7 +41,7 @@ const command* checked(arguments args, reply& answer) {
   if (!found)
     answer.error("ERR unknown command '" + std::string{args.empty() ? "" : args[0].substr(0, 128)}
                  + "', with args beginning with: ");
-  else if (!found->spec.takes(args.size()))
+  else if (!found->spec.accepts_count(args.size()))
     answer.error(errors::wrong_arity(args[0]));
   else
     return found;

@@ -138,8 +138,8 @@ public:
   uint64_t submitted() const { return submitted_; }
   /// Submissions to be decided that have no reply.
   size_t waiting() const { return submissions_.size(); }
-  bool reads_wait() const { return !reading_.empty() || !queries_.empty(); }
-  bool idle() const { return submissions_.empty() && !reads_wait(); }
+  bool has_pending_reads() const { return !reading_.empty() || !queries_.empty(); }
+  bool idle() const { return submissions_.empty() && !has_pending_reads(); }
   /// Operations that were sent and have no reply.
   size_t in_flight() const { return next_cid_ - first_waiting_cid_; }
   size_t bytes_at_replica() const { return sent_bytes_; }

@@ -18,7 +18,7 @@ caf::error write_message(disk& files, const std::filesystem::path& path, const b
                            path.string() + ": would be larger than " + std::to_string(durable_message_limit_bytes) + " bytes");
   std::vector<uint64_t> words{XXH3_64bits(content->words().data(), content->size_bytes())};
   words.insert(words.end(), content->words().begin(), content->words().end());
-  return write_whole(files, path, std::as_bytes(std::span{words}));
+  return write_atomically(files, path, std::as_bytes(std::span{words}));
 }
 
 namespace {
@@ -88,7 +88,7 @@ caf::error write_in_place(disk& files, const std::filesystem::path& path, const 
   auto both = laid_out(words, copy_words);
   auto bytes = std::as_bytes(std::span{both});
   if (!is_in_place)
-    return write_whole(files, path, bytes);
+    return write_atomically(files, path, bytes);
   for (auto offset : {size_t{0}, bytes.size() / 2}) {
     auto copy = bytes.subspan(offset, bytes.size() / 2);
     if (auto failure = (*file)->write(offset, {&copy, 1}))

@@ -9,7 +9,7 @@ namespace synod {
 /// Largest file of this kind.
 constexpr size_t durable_message_limit_bytes = 64u << 10;
 
-/// Writes one Cap'n Proto message behind its XXH3 checksum (8 bytes, little-endian), whole or not at all (`write_whole`). Blocks.
+/// Writes one Cap'n Proto message behind its XXH3 checksum (8 bytes, little-endian), whole or not at all (`write_atomically`). Blocks.
 caf::error write_message(disk& files, const std::filesystem::path& path, const block_ptr& content);
 
 /// The same, but in place once the file is there: then it needs no room, and so can be written on a full disk.

@@ -38,16 +38,16 @@ std::string text_of(const std::exception_ptr& thrown) {
   try {
     std::rethrow_exception(thrown);
   } catch (const std::bad_alloc&) {
-    return "there is no memory left";
+    return "out of memory";
   } catch (const std::system_error& x) {
     if (x.code() != std::errc::resource_unavailable_try_again)
       return x.what();
-    return std::string{"cannot make a thread: "} + x.what()
+    return std::string{"cannot create a thread: "} + x.what()
            + ": do the limits on processes (ulimit -u, TasksMax of a service) and on memory (ulimit -v) allow so many?";
   } catch (const std::exception& x) {
     return x.what();
   } catch (...) {
-    return "an exception of an unknown kind";
+    return "unknown exception";
   }
 }
 

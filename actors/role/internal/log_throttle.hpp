@@ -24,7 +24,7 @@ public:
     }
     last_ = now;
     if (auto others = std::exchange(untold_, 0); others > 0)
-      text += " (" + std::to_string(others) + " more since the last one that was told)";
+      text += " (" + std::to_string(others) + " similar messages were suppressed)";
     return text;
   }
 

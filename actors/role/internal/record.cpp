@@ -43,7 +43,7 @@ record_header header_of(record_number sequence, record_number durable, record_ki
   return header;
 }
 
-std::optional<found_record> record_in(std::span<const std::byte> bytes, log_token token) {
+std::optional<record_view> record_in(std::span<const std::byte> bytes, log_token token) {
   if (bytes.size() < record_header_bytes)
     return std::nullopt;
   record_header header;
@@ -54,7 +54,7 @@ std::optional<found_record> record_in(std::span<const std::byte> bytes, log_toke
   auto content = bytes.subspan(record_header_bytes, size);
   if (header.checksum != checksum_of(header, content, token))
     return std::nullopt;
-  return found_record{
+  return record_view{
     header.sequence, header.durable, header.kind, {reinterpret_cast<const uint64_t*>(content.data()), header.words}};
 }
 

@@ -74,7 +74,7 @@ using log_token = uint64_t;
 record_header header_of(record_number sequence, record_number durable, record_kind kind, const block_ptr& content,
                         log_token token);
 
-struct found_record {
+struct record_view {
   record_number sequence;
   record_number durable;
   record_kind kind;
@@ -84,7 +84,7 @@ struct found_record {
 };
 
 /// The record at the beginning of `bytes`, if it is whole; `bytes` lie at an address that is a multiple of 8.
-std::optional<found_record> record_in(std::span<const std::byte> bytes, log_token token);
+std::optional<record_view> record_in(std::span<const std::byte> bytes, log_token token);
 
 /// Reads a record's content back; an error if it is not what was written there. Blocks.
 caf::expected<block_ptr> read_record(const disk::file& from, const std::filesystem::path& path, const record_position& where,

@@ -23,15 +23,15 @@ caf::expected<std::span<const std::byte>> record_window::from(size_t offset, siz
   return std::as_bytes(std::span{words_}).first(bytes_).subspan(offset - begin_);
 }
 
-caf::expected<std::optional<found_record>> record_window::record(size_t offset) {
+caf::expected<std::optional<record_view>> record_window::record(size_t offset) {
   auto header = from(offset, record_header_bytes);
   if (!header)
     return header.error();
   if (header->size() < record_header_bytes)
-    return std::optional<found_record>{};
+    return std::optional<record_view>{};
   auto size = record_header_bytes + content_bytes(*header);
   if (size > file_.size() - offset || size > record_header_bytes + record_limit_bytes)
-    return std::optional<found_record>{};
+    return std::optional<record_view>{};
   auto bytes = from(offset, size);
   if (!bytes)
     return bytes.error();

@@ -23,7 +23,7 @@ public:
   caf::expected<std::span<const std::byte>> from(size_t offset, size_t least);
 
   /// The record at `offset`, if it is whole; its content is valid until the next call. Blocks.
-  caf::expected<std::optional<found_record>> record(size_t offset);
+  caf::expected<std::optional<record_view>> record(size_t offset);
 
 private:
   static constexpr size_t usual_bytes = 1u << 20;

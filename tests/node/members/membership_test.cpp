@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "one that joined has no beginning of its own") {
   CHECK(joined.is_to_be_kept());
   REQUIRE(!joined.remember(*files, "/data")());
   CHECK(read().all() == file.members());
-  CHECK(read().now(file, id("a")).beginning().empty());
+  CHECK(read().now(file, id("a")).initial_members().empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "the cluster is what was decided, and the node itself what its file says") {
@@ -90,7 +90,7 @@ TEST_CASE_FIXTURE(fixture, "the cluster is what was decided, and the node itself
   CHECK_FALSE(now.find("c"));
   CHECK(now.find("a")->resp);
   CHECK(now.members() == later());
-  CHECK(now.beginning() == file.members());
+  CHECK(now.initial_members() == file.members());
   CHECK(subject.now(file, id("c")).find("c")); // It is no member, and knows itself.
 }
 

@@ -167,7 +167,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   std::vector<uint64_t> words{XXH3_64bits(content.words().data(), content.size_bytes())};
   words.insert(words.end(), content.words().begin(), content.words().end());
   files = on.plug();
-  REQUIRE(!write_whole(*files, "/data/identity", std::as_bytes(std::span{words})));
+  REQUIRE(!write_atomically(*files, "/data/identity", std::as_bytes(std::span{words})));
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
@@ -258,9 +258,9 @@ TEST_CASE("a lock is the directory's, whatever becomes of the files in it") {
 
 TEST_CASE_FIXTURE(fixture, "a start is counted on a full disk, too") {
   REQUIRE(!open());
-  REQUIRE(!write_whole(*files, "/data/nodes", std::vector<std::byte>(8)));
+  REQUIRE(!write_atomically(*files, "/data/nodes", std::vector<std::byte>(8)));
   REQUIRE(!subject.seal(*files, {}));
-  REQUIRE(!write_whole(*files, "/data/replica/snapshot", std::vector<std::byte>(100)));
+  REQUIRE(!write_atomically(*files, "/data/replica/snapshot", std::vector<std::byte>(100)));
   on.fill(0);
   for (uint32_t start = 2; start <= 4; ++start) {
     REQUIRE(!open());

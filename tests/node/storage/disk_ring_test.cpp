@@ -22,7 +22,7 @@ struct fixture {
   static constexpr size_t file_bytes = 4u << 20;
 
   fixture() {
-    REQUIRE(!write_whole(files, path, std::vector<std::byte>(file_bytes, std::byte{'-'})));
+    REQUIRE(!write_atomically(files, path, std::vector<std::byte>(file_bytes, std::byte{'-'})));
     file = std::move(*files.open_to_append(path));
   }
 

@@ -118,7 +118,7 @@ TEST_CASE_FIXTURE(fixture, "a new file holds what was written in order, in piece
 }
 
 TEST_CASE_FIXTURE(fixture, "records take the place of what was there, and of the rest of their last block") {
-  REQUIRE(!write_whole(files, path("f"), std::vector<std::byte>(3 * disk::block_bytes + 100, std::byte{'-'})));
+  REQUIRE(!write_atomically(files, path("f"), std::vector<std::byte>(3 * disk::block_bytes + 100, std::byte{'-'})));
   auto expected = content_of(files, path("f"));
   auto write = [&](disk::file& to, size_t offset, const std::string& record) {
     auto bytes = bytes_of(record);
@@ -159,7 +159,7 @@ TEST_CASE_FIXTURE(fixture, "an unfinished file can be read so far, and goes on")
   };
   for (int i = 0; i < 1000; ++i)
     append(std::string(static_cast<size_t>(i), static_cast<char>('a' + i % 23)));
-  auto so_far = subject.so_far();
+  auto so_far = subject.flush();
   REQUIRE(so_far);
   CHECK(content_of(files, *so_far) == expected);
   append("the end");
@@ -172,8 +172,8 @@ TEST_CASE_FIXTURE(fixture, "names come and go") {
   REQUIRE(!files.make_directory(inner));
   REQUIRE(!files.make_directory(inner));
   REQUIRE(!files.make_directory(inner / ""));
-  REQUIRE(!write_whole(files, inner / "a", bytes_of("a")));
-  REQUIRE(!write_whole(files, inner / "a", bytes_of("b")));
+  REQUIRE(!write_atomically(files, inner / "a", bytes_of("a")));
+  REQUIRE(!write_atomically(files, inner / "a", bytes_of("b")));
   CHECK(content_of(files, inner / "a") == "b");
   CHECK(*files.list(inner) == std::vector<std::string>{"a"});
   REQUIRE(!files.rename(inner / "a", inner / "c"));
@@ -199,10 +199,10 @@ TEST_CASE_FIXTURE(fixture, "an error names the file and what could not be done w
 }
 
 TEST_CASE_FIXTURE(fixture, "a file that cannot be written leaves no remains, and what was there stays") {
-  REQUIRE(!write_whole(files, path("f"), bytes_of("before")));
-  CHECK(write_whole(files, "/dev/full/f", bytes_of("x")));
+  REQUIRE(!write_atomically(files, path("f"), bytes_of("before")));
+  CHECK(write_atomically(files, "/dev/full/f", bytes_of("x")));
   REQUIRE(!files.make_directory(path("f.new")));
-  CHECK(write_whole(files, path("f"), bytes_of("after")));
+  CHECK(write_atomically(files, path("f"), bytes_of("after")));
   CHECK(content_of(files, path("f")) == "before");
 }
 

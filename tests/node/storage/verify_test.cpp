@@ -78,7 +78,7 @@ TEST_CASE_FIXTURE(fixture, "a whole data directory is told in parts, and not cha
   CHECK(problems.empty());
   CHECK(all.find("identity: of node 'a' (id 1) of cluster 'test'") != std::string::npos);
   CHECK(all.find("incarnation: started 1 times") != std::string::npos);
-  CHECK(all.find("acceptor: segments 1 to 1 are whole, up to record 21") != std::string::npos);
+  CHECK(all.find("acceptor: segments 1 to 1 are intact, up to record 21") != std::string::npos);
   CHECK(names() == before);
 }
 
@@ -129,7 +129,7 @@ TEST_CASE_FIXTURE(fixture, "what is missing is told") {
   SUBCASE("the last segment") {
     fs::remove(path / "acceptor" / "000000000002.log");
     CHECK_FALSE(verify());
-    CHECK(problems.at(0).find("is missing, although the log went on to segment 2") != std::string::npos);
+    CHECK(problems.at(0).find("is missing, although the log extends to segment 2") != std::string::npos);
   }
   SUBCASE("identity") {
     fs::remove(path / "identity");

@@ -36,7 +36,7 @@ TEST_CASE_FIXTURE(fixture, "the log is not flooded, and says how many it did not
   for (int i = 0; i < 1000; ++i)
     CHECK(!subject->refused("x", "", "no", now + std::chrono::seconds{4}));
   auto told = subject->refused("y", "", "never", now + log_throttle::interval);
-  CHECK(told == "a connection from y is refused: never (1000 more since the last one that was told)");
+  CHECK(told == "a connection from y is refused: never (1000 similar messages were suppressed)");
   CHECK(!subject->refused("y", "", "never", now + log_throttle::interval));
   CHECK(subject->refused("y", "b", "never", now + log_throttle::interval)); // Strangers do not keep that from being told.
 }

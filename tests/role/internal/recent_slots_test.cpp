@@ -6,7 +6,7 @@ namespace synod::recent_slots_test {
 
 TEST_CASE("a slot's entry is there until a slot that many later has its place") {
   recent_slots<int> subject;
-  constexpr auto most = recent_slots<int>::most;
+  constexpr auto most = recent_slots<int>::max_entries;
   CHECK(subject.find(1) == nullptr);
   *subject.at(1) = 10;
   *subject.at(2) = 20;
