@@ -91,7 +91,7 @@ void write(const configuration& x, schema::Configuration::Builder to) {
     removed.set(i++, each);
 }
 
-const configuration& configurations::ruling(slot_number slot) const {
+const configuration& configurations::for_slot(slot_number slot) const {
   auto later = std::find_if(all_.rbegin(), all_.rend(), [slot](auto& x) { return x.from <= slot; });
   return later == all_.rend() ? all_.front().what : later->what;
 }
@@ -121,7 +121,7 @@ node_set configurations::acceptors(slot_number first, slot_number end) const {
 
 void configurations::add(configuration next, slot_number from) {
   all_.push_back({from, std::move(next)});
-  if (all_.size() > most)
+  if (all_.size() > max_size)
     all_.erase(all_.begin());
 }
 

@@ -156,11 +156,11 @@ std::string refusal_of(const configuration& next, const configuration& now);
 configuration configuration_of(schema::Configuration::Reader x);
 void write(const configuration& x, schema::Configuration::Builder to);
 
-/// The configurations that rule slots: the last `most`, which all who have performed as many slots know alike. Everything that
-/// counts votes asks here, with the slot at hand. Slots before those that the first of them rules are long decided.
+/// The configurations that rule slots: the last `max_size`, which all who have performed as many slots know alike. Everything
+/// that counts votes asks here, with the slot at hand. Slots before those that the first of them rules are long decided.
 class configurations {
 public:
-  static constexpr size_t most = 8;
+  static constexpr size_t max_size = 8;
   static constexpr slot_number no_end = std::numeric_limits<slot_number>::max();
 
   configurations() = default;
@@ -168,8 +168,8 @@ public:
 
   bool empty() const { return all_.empty(); }
   /// The one that rules this slot. There must be one.
-  const configuration& ruling(slot_number slot) const;
-  synod::quorum quorum(phase which, slot_number slot) const { return ruling(slot).quorum(which); }
+  const configuration& for_slot(slot_number slot) const;
+  synod::quorum quorum(phase which, slot_number slot) const { return for_slot(slot).quorum(which); }
   /// The first slot that may be asked about here.
   slot_number first_slot() const { return all_.empty() ? no_end : all_.front().from; }
 

@@ -2,7 +2,7 @@
 
 namespace synod {
 
-void know_messages(caf::actor_system_config& config) {
+void register_message_types(caf::actor_system_config& config) {
   config.add_message_types<caf::id_block::synod>();
   config.add_message_type<std::vector<caf::strong_actor_ptr>>("std::vector<caf::strong_actor_ptr>");
 }

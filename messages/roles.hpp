@@ -228,7 +228,7 @@ using node_actor =
                    caf::replies_to<caf::get_atom>::with<message<schema::Hello>>>; // from a node that joins, from synod-ctl
 
 /// Tells an actor system that is about to be made what its actors send to each other.
-void know_messages(caf::actor_system_config& config);
+void register_message_types(caf::actor_system_config& config);
 
 } // namespace synod
 

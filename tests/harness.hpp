@@ -15,7 +15,7 @@ namespace synod::test {
 
 struct config : caf::actor_system_config {
   config() {
-    know_messages(*this);
+    register_message_types(*this);
     set("scheduler.policy", caf::atom("testing"));
   }
 };

@@ -29,7 +29,7 @@ private:
   void send_p2a_but(const node_set& later);
   void send_p2a(const peers<acceptor_actor>::entry& to);
   void send_decision();
-  const configuration& members() const { return reached_->members.ruling(pvalue_->getSlot()); }
+  const configuration& members() const { return reached_->members.for_slot(pvalue_->getSlot()); }
 
   leader_actor leader_;
   peer_view_ptr reached_;

@@ -146,7 +146,7 @@ private:
   void send_again(scouting& x, time_point now);
   void send_waiting(active& now, node_id acceptor);
   bool may_propose(const active& now, slot_number slot) const;
-  uint64_t configuration_of(slot_number slot) const { return peers_->members.ruling(slot).number(); }
+  uint64_t configuration_of(slot_number slot) const { return peers_->members.for_slot(slot).number(); }
   bool may_lead() const { return peers_->members.latest().leaders().contains(options_.node); }
   void reconfigure(const configurations& members);
   void address(std::shared_ptr<const peer_view> renewed, bool ask_again);

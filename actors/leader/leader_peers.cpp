@@ -149,7 +149,7 @@ void leader::look_at_room(active& now) {
 /// Those that are slow, or of no use for a quorum, are asked later.
 void leader::look_who_is_prompt(active& now) {
   auto time = clock().now();
-  auto& ruling = peers_->members.ruling(now.free_slot());
+  auto& ruling = peers_->members.for_slot(now.free_slot());
   auto waits = now.proposals.empty() ? time_point::duration{0} : time - now.proposals.begin()->second.since;
   if (!peers_->spared.empty() || ruling.number() != peers_->members.latest().number())
     now.prompt.forget(time);
@@ -199,7 +199,7 @@ void leader::ask_for_room(active& now) {
   auto time = clock().now();
   auto slot = now.free_slot();
   if (now.blocking.empty() || leaders_.empty() || !now.hand_over.due(time)
-      || !full_.others_may_have_room(options_.members.ruling(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
+      || !full_.others_may_have_room(options_.members.for_slot(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
     return;
   now.hand_over.tried(time);
   auto next = std::find_if(leaders_.begin(), leaders_.end(), [this](auto& x) { return x.node > options_.node; });

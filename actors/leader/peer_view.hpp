@@ -18,7 +18,7 @@ struct peer_view {
 
   /// For that slot: it is one of those that rule it, and not full.
   bool asks(node_id acceptor, slot_number slot) const {
-    return members.ruling(slot).acceptors().contains(acceptor) && !spared.contains(acceptor);
+    return members.for_slot(slot).acceptors().contains(acceptor) && !spared.contains(acceptor);
   }
   /// Those that are reached can give enough promises for all slots from this one on.
   bool reaches_promises(slot_number first) const { return members.promised(first, configurations::no_end, acceptors.nodes()); }

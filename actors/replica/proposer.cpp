@@ -85,7 +85,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
   write(present.active, pvalue->initBallot()); // The active leader's: it sends this very block on.
   pvalue->setSlot(slot_in_);
   pvalue->setDecidedBelow(present.performed.slot_out()); // R2
-  pvalue->setConfiguration(present.performed.members().ruling(slot_in_).number());
+  pvalue->setConfiguration(present.performed.members().for_slot(slot_in_).number());
   pvalue->setProposer(present.self);
   auto value = pvalue->initValue();
   value.setTime(present.time);

@@ -120,7 +120,7 @@ void replica::on_peer(const peer& x) {
 bool replica::proposes() const {
   auto& members = execution_->members();
   return active_ && !members.empty()
-         && (active_->leader == options_.node || !members.ruling(proposer_.slot_in()).replicas().contains(active_->leader));
+         && (active_->leader == options_.node || !members.for_slot(proposer_.slot_in()).replicas().contains(active_->leader));
 }
 
 const peers<leader_actor>::entry* replica::leader_to_ask() const {

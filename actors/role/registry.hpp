@@ -43,7 +43,7 @@ public:
 
   /// Registers Synod's message types and those of `add_messages`, before an actor system is created.
   void add_messages_to(caf::actor_system_config& config) const {
-    know_messages(config);
+    register_message_types(config);
     for (auto& each : message_types_)
       each(config);
   }

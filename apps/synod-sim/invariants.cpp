@@ -271,7 +271,7 @@ void invariants::on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue) {
 /// are decided again a scout of its own asks.)
 void invariants::check_promises(uint32_t from, const message<schema::Pvalue>& pvalue) {
   auto slot = pvalue->getSlot();
-  auto& members = reference_.ruling(slot);
+  auto& members = reference_.for_slot(slot);
   if (pvalue->getConfiguration() != members.number())
     fail("members", fmt::format("leader {} proposes slot {} for configuration {}, and {} rules it", name(from), slot,
                                 pvalue->getConfiguration(), members.number()));
@@ -386,7 +386,7 @@ void invariants::on_told(uint32_t acceptor, slot_number slot, ballot under) {
     return fail("A4", fmt::format("acceptor {} tells that it accepted slot {} under ballot {}, which nobody proposed",
                                   name(acceptor), slot, to_string(under)));
   found->voters |= uint64_t{1} << acceptor;
-  if (!is_majority(reference_.ruling(slot), found->voters))
+  if (!is_majority(reference_.for_slot(slot), found->voters))
     return;
   if (view.chosen == SIZE_MAX) {
     view.chosen = static_cast<size_t>(found - view.values.begin());

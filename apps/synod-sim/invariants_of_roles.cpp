@@ -61,7 +61,7 @@ void invariants::check_collected(uint32_t node, slot_number first_kept) {
                                   view.first_kept));
   // It may not know the latest configuration yet: then as many of the one before have to hold it, which stay until these do.
   auto& latest = reference_.latest();
-  auto& before = reference_.ruling(std::max<slot_number>(1, reference_.latest_from() - 1));
+  auto& before = reference_.for_slot(std::max<slot_number>(1, reference_.latest_from() - 1));
   auto enough = [&](const configuration& x) { return holders(x, first_kept) >= durable_needed(x); };
   if (first_kept > collected_ && !enough(latest) && !enough(before))
     fail("collected", fmt::format("acceptor {} has collected slots below {}, which {} replicas hold durably", name(node),

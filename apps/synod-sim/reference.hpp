@@ -111,7 +111,7 @@ public:
   std::set<std::string> end_read(uint64_t number);
 
   /// Those that rule slots below slot_out + WINDOW.
-  const configuration& ruling(slot_number slot) const { return std::prev(members_.upper_bound(slot))->second; }
+  const configuration& for_slot(slot_number slot) const { return std::prev(members_.upper_bound(slot))->second; }
   const configuration& latest() const { return members_.rbegin()->second; }
   slot_number latest_from() const { return members_.rbegin()->first; }
   /// All that were decided, by the first slot that each rules.

@@ -49,9 +49,9 @@ TEST_CASE("the two phases may have quorums of other sizes") {
 TEST_CASE("a first configuration rules all slots") {
   configurations subject{configuration{node_set{1, 2}, node_set{3}, node_set{4, 5, 6}}};
   for (slot_number slot : {1u, 1000u}) {
-    CHECK(subject.ruling(slot).replicas() == node_set{1, 2});
-    CHECK(subject.ruling(slot).leaders() == node_set{3});
-    CHECK(subject.ruling(slot).acceptors() == node_set{4, 5, 6});
+    CHECK(subject.for_slot(slot).replicas() == node_set{1, 2});
+    CHECK(subject.for_slot(slot).leaders() == node_set{3});
+    CHECK(subject.for_slot(slot).acceptors() == node_set{4, 5, 6});
     CHECK(subject.quorum(phase::accept, slot).satisfied_by({4, 6}));
   }
 }
@@ -60,12 +60,12 @@ TEST_CASE("each slot is ruled by the latest configuration that begins at it or b
   configurations subject{configuration{node_set{}, node_set{}, node_set{1, 2, 3}}};
   subject.add(configuration{node_set{}, node_set{}, node_set{2, 3, 4}, 1}, 10);
   subject.add(configuration{node_set{}, node_set{}, node_set{4, 5, 6}, 2}, 20);
-  CHECK(subject.ruling(1).number() == 0);
-  CHECK(subject.ruling(9).number() == 0);
-  CHECK(subject.ruling(10).number() == 1);
-  CHECK(subject.ruling(19).number() == 1);
-  CHECK(subject.ruling(20).number() == 2);
-  CHECK(subject.ruling(1000).number() == 2);
+  CHECK(subject.for_slot(1).number() == 0);
+  CHECK(subject.for_slot(9).number() == 0);
+  CHECK(subject.for_slot(10).number() == 1);
+  CHECK(subject.for_slot(19).number() == 1);
+  CHECK(subject.for_slot(20).number() == 2);
+  CHECK(subject.for_slot(1000).number() == 2);
   CHECK(subject.latest_from() == 20);
   CHECK(subject.acceptors(1, 10) == node_set{1, 2, 3});
   CHECK(subject.acceptors(9, 11) == node_set{1, 2, 3, 4});
@@ -85,7 +85,7 @@ TEST_CASE("a range of slots is known of when a quorum of each configuration that
 
 TEST_CASE("the last configurations are kept: of slots before nobody can be asked") {
   configurations subject{configuration{node_set{}, node_set{}, node_set{1}}};
-  for (uint64_t number = 1; number <= configurations::most; ++number)
+  for (uint64_t number = 1; number <= configurations::max_size; ++number)
     subject.add(configuration{node_set{}, node_set{}, node_set{1}, number}, 100 * number);
   CHECK(subject.first_slot() == 100);
   CHECK_FALSE(subject.promised(99, configurations::no_end, {1}));

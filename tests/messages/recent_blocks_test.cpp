@@ -16,7 +16,7 @@ using namespace synod::test;
 namespace {
 
 struct config : caf::actor_system_config {
-  config() { know_messages(*this); }
+  config() { register_message_types(*this); }
 };
 
 using pvalue = message<schema::Pvalue>;

@@ -43,8 +43,8 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(number("configuration") == 1);
   auto members = told();
   CHECK(members.latest_from() == 2 + 256);
-  CHECK(members.ruling(257) == nodes_of({0, 1, 2}));
-  CHECK(members.ruling(258) == nodes_of({0, 1, 2, 3}, 1));
+  CHECK(members.for_slot(257) == nodes_of({0, 1, 2}));
+  CHECK(members.for_slot(258) == nodes_of({0, 1, 2, 3}, 1));
   message<schema::Durable> durable;
   while (acceptors[0]->has<message<schema::Durable>>())
     durable = std::get<0>(acceptors[0]->take<message<schema::Durable>>());

@@ -82,7 +82,7 @@ bool follows(const configurations& later, const configurations& earlier) {
   auto from = earlier.latest_from();
   if (later.first_slot() > from)
     return true; // Nobody knows any more.
-  return deciding_lines(later.ruling(from)) == deciding_lines(earlier.latest());
+  return deciding_lines(later.for_slot(from)) == deciding_lines(earlier.latest());
 }
 
 cluster membership::now(const cluster& file, node_id self) const {

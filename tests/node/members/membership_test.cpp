@@ -129,7 +129,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
 
 TEST_CASE_FIXTURE(fixture, "what another cluster of that name has decided is told apart") {
   auto others = later();
-  auto nodes = others.ruling(1).nodes();
+  auto nodes = others.for_slot(1).nodes();
   nodes[0].id = 12345;
   configurations foreign{configuration{0, nodes}};
   foreign.add(others.latest(), 300);
@@ -153,7 +153,7 @@ TEST_CASE_FIXTURE(fixture, "a node does not start with other roles that decide t
 TEST_CASE_FIXTURE(fixture, "who was a member long ago was removed all the same") {
   subject.learn(later());
   auto all = subject.all();
-  for (uint64_t number = 2; number <= configurations::most + 2; ++number)
+  for (uint64_t number = 2; number <= configurations::max_size + 2; ++number)
     all.add({number, all.latest().nodes(), {id("c")}}, 300 * number);
   CHECK_FALSE(all.knows(id("c")));
   subject.learn(all);

@@ -198,7 +198,7 @@ struct as_if_the_latest_ruled_all {
 
 struct with_the_acceptors_before {
   configurations operator()(const configurations& members) {
-    auto& before = members.ruling(members.latest_from() - 1);
+    auto& before = members.for_slot(members.latest_from() - 1);
     configurations wrong{before};
     wrong.add({members.latest().number(), before.nodes()}, members.latest_from());
     return wrong;
