@@ -1,11 +1,11 @@
 if(SYNOD_APPS OR SYNOD_TESTS)
-  # What synod-ctl asks and shows, as a library: for its tests.
+  # The logic of synod-ctl is a library, so that unit tests can link it.
   find_package(nlohmann_json REQUIRED)
   add_library(synod_ctl STATIC synod-ctl/asking.cpp synod-ctl/download.cpp synod-ctl/explain.cpp synod-ctl/status.cpp synod-ctl/table.cpp)
   target_link_libraries(synod_ctl PUBLIC synod nlohmann_json::nlohmann_json)
   target_precompile_headers(synod_ctl REUSE_FROM synod_messages)
   synod_unity(synod_ctl 13)
-  # What synod-bench draws, measures and reports, for the same reason.
+  # The same for synod-bench.
   find_package(Boost REQUIRED)
   synod_import(synod::hiredis hiredis hiredis/hiredis.h)
   add_library(synod_bench STATIC synod-bench/client_connection.cpp synod-bench/command_source.cpp synod-bench/latencies.cpp synod-bench/load.cpp synod-bench/own_cluster.cpp synod-bench/report.cpp synod-bench/resp_connection.cpp synod-bench/stages.cpp)

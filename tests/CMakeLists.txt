@@ -140,7 +140,7 @@ target_link_libraries(unit-tests PRIVATE mutants synod_ctl synod_bench doctest::
 target_compile_options(unit-tests PRIVATE -O0)
 target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp>)
 synod_unity(unit-tests 13)
-# In three parts, which run at the same time.
+# Three parts that can run in parallel.
 add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*)
 add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/*)
 add_test(NAME unit-roles COMMAND unit-tests --source-file-exclude=*/node/*,*/simulation/*)
@@ -150,8 +150,8 @@ target_link_libraries(find-mutants PRIVATE mutants)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/simulation/mutants.md)
 add_test(NAME simulation COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/check $<TARGET_FILE:synod-sim>)
-add_test(NAME edits-apply COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/edits --check) # They are tried by hand.
-# For builds that take ten times as long: the same, and seeds that nobody has seen.
+add_test(NAME edits-apply COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/edits --check) # The edits themselves are run manually.
+# A short simulation with new seeds, for builds that run ten times slower.
 add_test(NAME short-simulation COMMAND synod-sim --runs=30 --virtual-seconds=20)
 set_tests_properties(mutants simulation PROPERTIES TIMEOUT 900 RUN_SERIAL ON) # Each uses all processors.
 
@@ -169,7 +169,7 @@ if(SYNOD_FUZZERS)
 endif()
 
 find_package(PkgConfig REQUIRED)
-# tests/run installs what these need; a plain build goes without.
+# tests/run installs the dependencies of the end-to-end tests. A build without them skips these tests.
 find_program(SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 pkg_check_modules(hiredis IMPORTED_TARGET hiredis)
 if(SYSTEM_PYTHON AND hiredis_FOUND)
@@ -179,7 +179,7 @@ if(SYSTEM_PYTHON AND hiredis_FOUND)
   add_executable(flooding-node end_to_end/flooding_node.cpp)
   target_link_libraries(flooding-node PRIVATE synod)
   target_precompile_headers(flooding-node REUSE_FROM synod_messages)
-  # They run at the same time, with ports of their own. Those that take longest start first.
+  # These tests run in parallel, each on its own ports. The slowest ones start first.
   add_test(NAME end-to-end-soak COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/soak/run --minutes=1)
   set(end_to_end identity returns backup survivors old_copies lost_cache network members restarts bench clients threads bad_input faults full_disks leases readme simulator
     links secret_change logins placement clocks differential strangers snapshots large_replies look)
@@ -194,7 +194,7 @@ if(SYSTEM_PYTHON AND hiredis_FOUND)
   add_test(NAME installed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/end_to_end/installed ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
   set_tests_properties(installed PROPERTIES LABELS installed TIMEOUT 900 RUN_SERIAL ON)
 else()
-  message(STATUS "end-to-end tests are left out: python3 or hiredis is missing (tests/run installs them)")
+  message(STATUS "skipping end-to-end tests: python3 or hiredis is missing (tests/run installs them)")
 endif()
 
 find_program(SPIN spin)
@@ -202,7 +202,7 @@ if(SPIN)
   add_test(NAME model COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/check)
   set_tests_properties(model PROPERTIES TIMEOUT 600)
 else()
-  message(STATUS "the model of the Synod part is left out: spin is missing (tests/run installs it)")
+  message(STATUS "skipping the model check of the Synod protocol: spin is missing (tests/run installs it)")
 endif()
 
 # Benchmarks are built with the tests and run by hand.
@@ -210,6 +210,6 @@ add_executable(log-benchmark benchmarks/log_benchmark.cpp)
 target_include_directories(log-benchmark PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(log-benchmark PRIVATE synod)
 
-add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # Not `format`: sources include <format>, and this folder.
+add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A script named `format` would shadow <format>.
 set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)
 add_test(NAME layers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/layers)

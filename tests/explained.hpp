@@ -1,4 +1,4 @@
-// What a role tells of a slot, to look at.
+// Asks a role for its state of one slot, and returns the reply as text.
 #pragma once
 
 #include "harness.hpp"
@@ -7,11 +7,11 @@
 
 namespace synod::test {
 
-/// "role: name value, name value".
-inline std::string as_text(const message<schema::RoleStatus>& told) {
-  std::string all = told->getRole().cStr();
+/// Formats `status` as "role: name value, name value".
+inline std::string as_text(const message<schema::RoleStatus>& status) {
+  std::string all = status->getRole().cStr();
   const char* separator = ": ";
-  for (auto each : told->getEntries()) {
+  for (auto each : status->getEntries()) {
     all += separator + std::string{each.getName().cStr()} + " "
            + (each.isNumber() ? std::to_string(each.getNumber()) : std::string{each.getText().cStr()});
     separator = ", ";
@@ -19,7 +19,7 @@ inline std::string as_text(const message<schema::RoleStatus>& told) {
   return all;
 }
 
-/// What it tells of that slot now.
+/// Sends `explain` for `slot` to `role` and returns the formatted reply.
 template <class Role>
 std::string explained(actor_world& in, const Role& role, slot_number slot) {
   probe asker{in};

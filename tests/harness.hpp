@@ -1,4 +1,4 @@
-// What role tests share: an actor system with CAF's test coordinator and a virtual clock.
+// Shared by the role tests: an actor system with CAF's test coordinator and a virtual clock, probes, and message builders.
 #pragma once
 
 #include "synod/messages/batch.hpp"
@@ -20,7 +20,7 @@ struct config : caf::actor_system_config {
   }
 };
 
-/// Actors run when the test says so; time passes when the test says so.
+/// A single-threaded actor system. The test decides when actors run and when time advances.
 class actor_world {
 public:
   actor_world() : scheduler_{dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler())} {}
@@ -30,13 +30,13 @@ public:
     run();
   }
 
-  /// Runs everything that can run now.
+  /// Runs actors until all mailboxes are empty.
   void run() {
     while (scheduler_.has_job())
       scheduler_.run();
   }
 
-  /// Lets time pass, running what comes due on the way.
+  /// Advances the clock in small steps and runs the actors after each step.
   void pass(std::chrono::milliseconds time) {
     constexpr std::chrono::milliseconds step{5};
     for (; time.count() > 0; time -= step) {
@@ -45,7 +45,7 @@ public:
     }
   }
 
-  /// Time passes while nothing runs, as on a machine that was suspended.
+  /// Advances the clock in one jump, as on a machine that was suspended. Then runs the actors.
   void stand_still(std::chrono::milliseconds time) {
     scheduler_.advance_time(time);
     run();
@@ -71,7 +71,7 @@ private:
   std::vector<caf::actor> alive_;
 };
 
-/// Stands for any role: remembers the messages it gets, and who sent them.
+/// The messages that a probe has received, with their senders.
 class probe_state {
 public:
   struct received {
@@ -79,7 +79,7 @@ public:
     caf::strong_actor_ptr sender;
   };
 
-  /// Takes out the oldest message of the given types; fails the test if there is none.
+  /// Removes and returns the oldest message of the given types. Fails the test if there is none.
   template <class... Ts>
   std::tuple<Ts...> take() {
     for (auto i = inbox.begin(); i != inbox.end(); ++i)
@@ -89,10 +89,10 @@ public:
         last_sender = found.sender;
         return get<Ts...>(found.content, std::index_sequence_for<Ts...>{});
       }
-    throw std::runtime_error{"the expected message did not come"};
+    throw std::runtime_error{"the expected message did not arrive"};
   }
 
-  /// True if a message of the given types waits.
+  /// Returns whether the inbox contains a message of the given types.
   template <class... Ts>
   bool has() const {
     return count<Ts...>() > 0;
@@ -114,7 +114,7 @@ private:
   }
 };
 
-/// The actor behind a probe.
+/// The actor that fills a probe's inbox.
 class probe_actor : public caf::event_based_actor {
 public:
   probe_actor(caf::actor_config& config, std::shared_ptr<probe_state> state)
@@ -133,7 +133,7 @@ private:
   std::shared_ptr<probe_state> state_;
 };
 
-/// An actor that puts everything into a probe_state, and can send as itself.
+/// Plays any role in a test: records all messages that it receives, and sends messages on behalf of the test.
 class probe {
 public:
   explicit probe(actor_world& in) : state_{std::make_shared<probe_state>()} {
@@ -181,7 +181,7 @@ inline message<schema::Request> request_of(uint64_t session, uint64_t first_cid,
   return built.finish();
 }
 
-/// The operation at `index`, which is there, and the message lasts.
+/// Returns the operation at `index`, which must exist. The result refers to the message's memory.
 inline operation operation_of(schema::Operations::Reader operations, unsigned index) {
   operation_reader reader{operations};
   for (auto i = 0u; i <= index; ++i)
@@ -231,7 +231,7 @@ inline message<schema::Pvalue> pvalue_of(ballot under, slot_number slot, std::ve
   return built.finish();
 }
 
-/// What an acceptor answers to who learns.
+/// Builds an acceptor's reply to `Learn`.
 inline message<schema::Learned> learned(node_id acceptor, slot_number first, const std::vector<message<schema::Pvalue>>& accepted,
                                         bool with_values, slot_number decided_below, uint64_t ack_offset = 0) {
   builder<schema::Learned> answer;
@@ -251,7 +251,7 @@ inline message<schema::Learned> learned(node_id acceptor, slot_number first, con
   return answer.finish();
 }
 
-/// Nodes with every role each.
+/// Returns a configuration in which every node is acceptor, leader and replica.
 inline configuration nodes_of(std::initializer_list<node_id> ids, uint64_t number = 0) {
   std::vector<member> all;
   for (auto id : ids)
@@ -260,18 +260,19 @@ inline configuration nodes_of(std::initializer_list<node_id> ids, uint64_t numbe
   return {number, std::move(all)};
 }
 
+/// Builds a request to change the configuration to `next`.
 inline message<schema::Request> to_become(const configuration& next) {
   builder<schema::Request> request{4096};
   write(next, request->initConfiguration());
   return request.finish();
 }
 
-/// A cluster of nodes 0, 1, 2 with every role each.
+/// Returns a cluster of the nodes 0, 1 and 2, each with all three roles.
 inline configurations three_members() {
   return configurations{nodes_of({0, 1, 2})};
 }
 
-/// A value that differs from others by its time, for roles that do not look into values.
+/// Builds a pvalue with an empty batch whose time is `which`. For roles that compare values but do not perform them.
 inline message<schema::Pvalue> value_of(ballot under, slot_number slot, int64_t which, slot_number decided_below = 1) {
   return pvalue_of(under, slot, {}, which, decided_below);
 }

@@ -1,4 +1,4 @@
-// A directory that lives as long as a test.
+// A temporary directory that the destructor deletes.
 #pragma once
 
 #include <cstdlib>
@@ -13,11 +13,11 @@ public:
   temporary_directory() {
     std::string pattern = (std::filesystem::temp_directory_path() / "synod-test-XXXXXX").string();
     if (!::mkdtemp(pattern.data()))
-      throw std::runtime_error{"cannot make " + pattern};
+      throw std::runtime_error{"cannot create " + pattern};
     path_ = pattern;
   }
   ~temporary_directory() {
-    std::error_code ignored; // Nothing depends on what is left.
+    std::error_code ignored; // Leftover files do not affect other tests.
     std::filesystem::remove_all(path_, ignored);
   }
   temporary_directory(const temporary_directory&) = delete;

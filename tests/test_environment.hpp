@@ -12,10 +12,10 @@
 
 namespace synod::test {
 
-/// A clock that the test sets, a log that it reads. What a role under test does not need is not there.
+/// Provides clocks that the test sets, and records the log and the events. Has no sockets and no state machine.
 class test_environment : public environment {
 public:
-  /// Without a disk none may be used.
+  /// `files` may be null if the role does not use the disk.
   explicit test_environment(caf::actor_system& system, synod::disk* files = nullptr) : system_{system}, files_{files} {
     log_.set_pattern("%v");
     if (recent_)
@@ -40,7 +40,7 @@ public:
   }
   void fatal(const std::string& why) override { ended = why; }
 
-  /// All that was logged, a line each.
+  /// Returns all log lines so far.
   std::string logged() const { return text_.str(); }
 
   /// Returns whether the line of an event contains `text`.
@@ -49,7 +49,7 @@ public:
   std::string events; ///< one line for each event
   int64_t wall_clock_ms = 1'000'000;
   std::chrono::nanoseconds boot_time = std::chrono::hours{1};
-  std::string ended; ///< why the process would have ended
+  std::string ended; ///< the reason passed to `fatal`; empty if it was not called
 
 private:
   caf::actor_system& system_;

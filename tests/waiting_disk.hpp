@@ -1,4 +1,4 @@
-// A disk whose submitted work is done when the test says so.
+// A disk whose jobs complete when the test decides.
 #pragma once
 
 #include "harness.hpp"
@@ -8,7 +8,7 @@
 
 namespace synod::test {
 
-/// The simulator's platter, without faults. Submitted work is done at once, or waits while `waits`.
+/// The simulator's disk without faults. Jobs complete immediately, unless `waits` is set: then they queue up in `asked`.
 class waiting_disk {
 public:
   struct job {
@@ -19,7 +19,7 @@ public:
 
   waiting_disk() { plug(); }
 
-  /// As a new process finds it.
+  /// Simulates a process restart: drops the queued jobs and reopens the disk.
   void plug() {
     asked.clear();
     files_ = platter.plug([this](disk::lane lane, std::function<caf::error()> work, disk::completion done) {
@@ -31,11 +31,11 @@ public:
 
   disk& files() { return *files_; }
 
-  /// Does what was asked for first, of one lane or of any.
+  /// Completes the oldest queued job, optionally of one lane only.
   void finish_one(std::optional<disk::lane> of = std::nullopt) {
     auto found = std::find_if(asked.begin(), asked.end(), [&](auto& x) { return !of || x.lane == *of; });
     if (found == asked.end())
-      throw std::runtime_error{"nothing was asked of the disk"};
+      throw std::runtime_error{"no disk job is queued"};
     auto next = std::move(*found);
     asked.erase(found);
     next.done.notify(next.work());

@@ -1,7 +1,7 @@
--- What wrk sends to etcd's JSON gateway: a put of one of 100,000 keys, with a value of 64 bytes.
+-- wrk script for etcd's JSON gateway: each request puts a 64-byte value under one of 100,000 keys.
 local digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 
-local function in_base64(text) -- of a length that three divides
+local function in_base64(text) -- The length must be a multiple of three.
   return (text:gsub('...', function(three)
     local a, b, c = three:byte(1, 3)
     local bits = a * 65536 + b * 256 + c

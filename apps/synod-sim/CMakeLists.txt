@@ -1,4 +1,4 @@
-# The simulator as a library: its tests run it with roles of their own, and so do users.
+# The simulator is a library, so that tests and users can run it with their own roles.
 add_library(synod_simulation STATIC client_endpoint.cpp end_checks.cpp history.cpp invariants.cpp invariants_of_roles.cpp linearizability.cpp model.cpp nemesis.cpp
   network.cpp plan.cpp platter.cpp processes.cpp random.cpp reference.cpp resp_client.cpp run.cpp session_client.cpp shrink.cpp simulated_host.cpp simulator.cpp steady_client.cpp tcp.cpp
   timeline.cpp trace.cpp wire_copy.cpp workload_client.cpp)
@@ -9,7 +9,7 @@ target_link_libraries(synod_simulation PUBLIC synod PRIVATE synod::xxhash $<BUIL
 target_precompile_headers(synod_simulation REUSE_FROM synod_messages)
 synod_unity(synod_simulation 13)
 
-# What users include: the entry, and what their workload is told.
+# Installed headers: the entry point and the interface for workloads.
 set(api random.hpp simulator.hpp workload.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/simulation/)
 target_sources(synod_simulation PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${api})

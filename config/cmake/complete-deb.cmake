@@ -1,8 +1,8 @@
-# What a Debian package has beside what `cmake --install` installs; cpack runs this before it packs.
+# Adds the Debian-specific files to the result of `cmake --install`. cpack runs this script before packing.
 set(root ${CPACK_TEMPORARY_INSTALL_DIRECTORY})
 if(EXISTS ${root}/usr)
   set(usr ${root}/usr)
-else() # the package's root is what lies under usr/
+else()
   message(FATAL_ERROR "nothing is installed in ${root}/usr")
 endif()
 set(readable OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)

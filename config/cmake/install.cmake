@@ -1,4 +1,4 @@
-# What `cmake --install` puts where, and what `cpack` makes of it.
+# Rules for `cmake --install` and for the Debian package (`cpack`).
 include(CMakePackageConfigHelpers)
 set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/synod)
 
@@ -19,8 +19,8 @@ install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cm
 
 if(SYNOD_APPS)
   set(programs synod-bench synod-ctl synod-dev synod-node synod-sim)
-  set(synod-bench_is "put load on a Synod cluster and measure")
-  set(synod-ctl_is "look at a Synod cluster")
+  set(synod-bench_is "measure the throughput and latency of a Synod cluster")
+  set(synod-ctl_is "inspect and administer a Synod cluster")
   set(synod-dev_is "a whole Synod cluster in one process")
   set(synod-node_is "one node of a Synod cluster")
   set(synod-sim_is "simulate Synod clusters under faults")
@@ -28,7 +28,7 @@ if(SYNOD_APPS)
   install(FILES README.md config/three-nodes.conf config/separate-acceptors.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
   install(FILES config/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
 
-  # Man pages are what --help says.
+  # Man pages are generated from --help.
   find_program(HELP2MAN help2man)
   if(HELP2MAN)
     foreach(program ${programs})
@@ -42,10 +42,10 @@ if(SYNOD_APPS)
     add_dependencies(installed-files man)
     install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
   else()
-    message(STATUS "man pages are left out: help2man is missing (config/install-packages installs it)")
+    message(STATUS "skipping man pages: help2man is missing (config/install-packages installs it)")
   endif()
 
-  # cpack: a package for the Debian that it is made on.
+  # The package targets the Debian release on which it is built.
   set(CPACK_GENERATOR DEB)
   set(CPACK_PACKAGE_NAME synod)
   set(CPACK_PACKAGE_CONTACT "Synod's maintainers <synod@localhost>")
@@ -57,7 +57,7 @@ if(SYNOD_APPS)
   set(CPACK_DEBIAN_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd
-  # What programs are built with that use the library, and who speaks to a node.
+  # Packages for building programs with the library, and a command-line client.
   set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libcaf-dev, libcapnp-dev, libspdlog-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
   file(WRITE ${PROJECT_BINARY_DIR}/conffiles "/etc/synod/cluster.conf\n")
   set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${PROJECT_BINARY_DIR}/conffiles

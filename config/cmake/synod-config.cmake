@@ -1,3 +1,4 @@
-# find_package(synod): synod::synod, the library; synod::simulation, the simulator for a user's own roles and state machines.
+# find_package(synod) provides the library, synod::synod, and the simulator for custom roles and state machines,
+# synod::simulation.
 include(${CMAKE_CURRENT_LIST_DIR}/synod-dependencies.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/synod-targets.cmake)

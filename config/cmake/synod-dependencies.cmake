@@ -1,5 +1,6 @@
-# What Synod's libraries need, for its own build and, installed beside synod-config.cmake, for those who use them.
-# Debian's packages of these have no CMake files of their own.
+# Finds the dependencies of Synod's libraries. Used by Synod's own build and by the installed synod-config.cmake.
+
+# Defines an imported target for a library whose Debian package has no CMake files.
 function(synod_import target library header)
   if(TARGET ${target})
     return()
@@ -13,7 +14,7 @@ function(synod_import target library header)
     INTERFACE_INCLUDE_DIRECTORIES ${${variable}_INCLUDE})
 endfunction()
 
-# Cap'n Proto's package asks the linker for libatomic by way of a C program.
+# Cap'n Proto's CMake package checks for libatomic by linking a C program.
 if(NOT CMAKE_C_COMPILER_LOADED)
   enable_language(C)
 endif()

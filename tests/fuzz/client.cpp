@@ -1,4 +1,4 @@
-// Fuzzes what a client sends: the parser, logins, the gateway's own commands and transactions.
+// Fuzzes client input: the parser, logins, the gateway's own commands and transactions.
 #include "gateway/connection_fixture.hpp"
 
 #include <cstdlib>
@@ -10,10 +10,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   x.services_.connections = {&x.subject};
   if (data[0] % 2 == 1)
     x.services_.known_users = *synod::user_table::parse("default read " + synod::user_table::hash("secret"), "users");
-  size_t piece = 1 + data[0] / 2, answered = 0;
+  size_t chunk_size = 1 + data[0] / 2, answered = 0;
   std::string_view bytes{reinterpret_cast<const char*>(data) + 1, size - 1};
-  for (size_t at = 0; at < bytes.size(); at += piece) {
-    x.subject.receive(bytes.substr(at, piece), {});
+  for (size_t at = 0; at < bytes.size(); at += chunk_size) {
+    x.subject.receive(bytes.substr(at, chunk_size), {});
     do {
       for (; answered < x.services_.all.size(); ++answered)
         at % 3 == 0 ? x.answer_list(answered, {1, 2}) : x.answer(answered, "OK");

@@ -1,4 +1,4 @@
-// Fuzzes what a link reads: the handshake of a stranger, and the frames of a member.
+// Fuzzes the input of a link: the handshake of an unauthenticated peer, and the frames of a member.
 #include "synod/actors/node/transport/basp_link.hpp"
 #include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/system_config.hpp"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The soak's checker beside a search through all orders: both say the same of small random histories, right ones and wrong ones."""
+"""The soak test's checker agrees with an exhaustive search on small random histories, both valid and invalid."""
 
 import random
 
@@ -8,8 +8,8 @@ from checker import UNKNOWN, Operation, check_client_order, check_counter, check
 HISTORIES = 6000
 
 
-def explained(operations, state, step):
-    """Is there any order? `step(state, operation)` gives the next state; None: the reply does not fit."""
+def is_linearizable(operations, state, step):
+    """Searches for a valid order. `step(state, operation)` returns the next state, or None if the reply contradicts the state."""
     seen = set()
 
     def search(left, state):
@@ -48,78 +48,78 @@ def list_step(state, each):
     return state if state == each.saw else None
 
 
-def random_history(chance, play, lost):
-    """Operations at random times; what they saw is what they would have seen at a moment between, but for some that are altered;
-    a share `lost` was performed with a result that nobody knows."""
+def random_history(rng, play, lost):
+    """Returns operations at random times. `play` fills in the results and falsifies some. A fraction `lost` of writes has no
+    result."""
     operations, moments = [], []
-    for i in range(chance.randint(3, 8)):
-        call = chance.random()
-        end = call + chance.uniform(0.05, 0.4)
-        moments.append((chance.uniform(call, end), i))
-        operations.append(Operation("c%d" % i, call, end, "v%d" % i if chance.random() < 0.6 else None))
-    play(chance, [operations[i] for _, i in sorted(moments)])
+    for i in range(rng.randint(3, 8)):
+        call = rng.random()
+        end = call + rng.uniform(0.05, 0.4)
+        moments.append((rng.uniform(call, end), i))
+        operations.append(Operation("c%d" % i, call, end, "v%d" % i if rng.random() < 0.6 else None))
+    play(rng, [operations[i] for _, i in sorted(moments)])
     for each in operations:
-        if each.wrote is not None and chance.random() < 0.2:
+        if each.wrote is not None and rng.random() < 0.2:
             each.end, each.saw = UNKNOWN, None  # Reads of unknown outcome are left out of a history.
-        elif each.wrote is not None and chance.random() < lost:
+        elif each.wrote is not None and rng.random() < lost:
             each.saw = None
     return operations
 
 
-def play_register(chance, operations):
+def play_register(rng, operations):
     written = [None]
-    future = [each.wrote for each in operations if each.wrote is not None] + ["nobody's"]
+    future = [each.wrote for each in operations if each.wrote is not None] + ["never written"]
     for each in operations:
         if each.wrote is not None:
-            if chance.random() < 0.9:
+            if rng.random() < 0.9:
                 written.append(each.wrote)
         else:
-            each.saw = chance.choice(written[-3:] if chance.random() < 0.95 else future)
+            each.saw = rng.choice(written[-3:] if rng.random() < 0.95 else future)
 
 
-def play_counter(chance, operations):
+def play_counter(rng, operations):
     count = 0
     for each in operations:
         count += each.wrote is not None
-        each.saw = max(count + chance.choice([0, 0, 0, 0, 0, 1, -1]), 1 if each.wrote is not None else 0)
+        each.saw = max(count + rng.choice([0, 0, 0, 0, 0, 1, -1]), 1 if each.wrote is not None else 0)
 
 
-def play_list(chance, operations):
+def play_list(rng, operations):
     items = ()
     for each in operations:
         if each.wrote is not None:
-            items += chance.choice([(each.wrote,)] * 9 + [(each.wrote, each.wrote), ("nobody's",)])
-            each.saw = max(1, len(items) + chance.choice([0] * 9 + [-1]))
+            items += rng.choice([(each.wrote,)] * 9 + [(each.wrote, each.wrote), ("never written",)])
+            each.saw = max(1, len(items) + rng.choice([0] * 9 + [-1]))
         else:
-            each.saw = items if chance.random() < 0.9 else tuple(chance.sample(items, len(items)))[:chance.randint(0, 3)]
+            each.saw = items if rng.random() < 0.9 else tuple(rng.sample(items, len(items)))[:rng.randint(0, 3)]
 
 
 def compare(name, play, check, state, step, lost=0.0):
-    chance = random.Random(name)
-    right = overlooked = 0
+    rng = random.Random(name)
+    valid = overlooked = 0
     for _ in range(HISTORIES):
-        operations = random_history(chance, play, lost)
-        said, found = check(operations), explained(operations, state, step)
-        overlooked += said is None and not found
-        assert said is None or not found, "%s: the checker says %s, a search finds an order, of %s" % (name, said, operations)
-        assert lost or said is not None or found, "%s: the checker says nothing, a search finds no order, of %s" % (name, operations)
-        right += found
-    assert HISTORIES / 5 < right < HISTORIES * 4 / 5, "%s: %d of %d histories are right ones" % (name, right, HISTORIES)
-    assert overlooked < (HISTORIES - right) / 10, "%s: %d of %d wrong histories are overlooked" % (name, overlooked, HISTORIES - right)
+        operations = random_history(rng, play, lost)
+        problem, found = check(operations), is_linearizable(operations, state, step)
+        overlooked += problem is None and not found
+        assert problem is None or not found, "%s: the checker reports '%s', but the search finds an order for %s" % (name, problem, operations)
+        assert lost or problem is not None or found, "%s: the checker accepts, but the search finds no order for %s" % (name, operations)
+        valid += found
+    assert HISTORIES / 5 < valid < HISTORIES * 4 / 5, "%s: %d of %d histories are valid" % (name, valid, HISTORIES)
+    assert overlooked < (HISTORIES - valid) / 10, "%s: the checker accepts %d of %d invalid histories" % (name, overlooked, HISTORIES - valid)
 
 
 def single_cases():
-    """Pipelines have one call time, so that times say nothing of their order."""
-    right = [Operation("c", 1, 5, "x", 1), Operation("c", 1, 6, None, 1), Operation("c", 1, 7, "x", 2)]
-    assert check_counter(right) is None
+    """Handwritten cases. The commands of a pipeline share one call time, so the times do not show their order."""
+    valid = [Operation("c", 1, 5, "x", 1), Operation("c", 1, 6, None, 1), Operation("c", 1, 7, "x", 2)]
+    assert check_counter(valid) is None
     swapped = [Operation("c", 1, 5, "x", 2), Operation("c", 1, 6, "x", 1)]
     assert check_sequence(swapped) is None and check_client_order(swapped) is not None and check_counter(swapped) is not None
     stale = [Operation("c", 1, 5, "x", 1), Operation("c", 1, 6, None, 0)]
     assert check_sequence(stale) is None and check_counter(stale) is not None
     forgotten = [Operation("c", 1, 2, "x"), Operation("d", 3, 4, None, 0)]
-    assert check_counter(forgotten) is not None, "what was performed has to be there, also when its result is lost"
+    assert check_counter(forgotten) is not None, "a performed write must be visible even if its result is lost"
     late = [Operation("c", 1, UNKNOWN, "x"), Operation("c", 2, 3, "y", 1), Operation("d", 4, 5, None, ("y", "x"))]
-    assert check_list(late) is None, "what is of unknown outcome may be performed later"
+    assert check_list(late) is None, "a write of unknown outcome may be performed later"
 
 
 compare("register", play_register, check_register, (None,), register_step)
@@ -128,4 +128,4 @@ compare("list", play_list, check_list, (), list_step)
 compare("counter with lost results", play_counter, check_sequence, 0, counter_step, 0.3)
 compare("list with lost results", play_list, check_list, (), list_step, 0.3)
 single_cases()
-print("soak-checker: it agrees with a search on %d histories of each kind" % HISTORIES)
+print("soak-checker: agrees with an exhaustive search on %d histories of each kind" % HISTORIES)

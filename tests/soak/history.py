@@ -1,13 +1,11 @@
-"""What clients did and saw, in windows, each checked and forgotten when it is over.
+"""Records the clients' operations in time windows. Each window is checked and then discarded.
 
-A window has keys of its own: its number is part of their names. So all that ever happens to these keys is in this window's history,
-which begins with keys that are not there, and ends with reads of all of them through every node that answers: nothing is carried from
-one window to the next, and checking each key of each window alone is as good as checking everything at once. The reads come two windows
-later, so what was acknowledged has lived through further faults. What is of unknown outcome and performed later still is seen by
-nobody.
+Key names contain the window's number, so a window holds the complete history of its keys and can be checked alone. The history
+starts with absent keys and ends with reads of all keys through every available node. These reads happen two windows later, so
+that acknowledged writes must survive further faults. A write of unknown outcome that is performed even later is never read.
 
-Bound: the operations of `KEPT` windows, the one under way and one that is being checked. A window that cannot be read within
-`PATIENCE` is a failure; until then it is the clients' pace that bounds the one under way."""
+Memory is bounded by `KEPT` windows, the current one, and the one being checked. The current window grows while an old one cannot
+be read; after `PATIENCE` the test fails."""
 
 import threading
 import time
@@ -17,20 +15,20 @@ from cluster import ReplyError, check
 
 WINDOW = 5.0  # seconds
 KEPT = 2
-PATIENCE = 30.0  # seconds until some node answers
-READ_TIMEOUT = 4.0  # seconds that a node has for a window's keys
-ITEM = 16  # bytes of an item of a list
+PATIENCE = 30.0  # seconds to wait for any node to answer
+READ_TIMEOUT = 4.0  # seconds for one node to return a window's keys
+ITEM = 16  # bytes per list item
 REGISTERS, COUNTERS, LISTS = 250, 4, 4
 CHECKS = {"r": check_register, "c": check_counter, "l": check_list}
 
 
 def value_of(name, size):
-    """Of a register: a name that no other value has, filled up to a size that it tells."""
+    """Returns a register value: a unique name and the size, padded to that size."""
     return ("%s/%d/" % (name, size)).ljust(size, "x")
 
 
 def seen_value(kind, reply):
-    """What a read of a key of that kind has seen, as the checker wants it."""
+    """Converts the reply to a GET into the form that the checker expects for this kind of key."""
     if kind == "c":
         return int(reply or 0)
     if kind == "l":
@@ -41,7 +39,7 @@ def seen_value(kind, reply):
     text = reply.decode()
     fields = text.split("/")
     whole = len(fields) == 3 and fields[1].isdigit() and text == value_of(fields[0], int(fields[1]))
-    return fields[0] if whole else text  # What is not whole is a value that nobody has written.
+    return fields[0] if whole else text  # The checker reports a damaged value as never written.
 
 
 class Window:
@@ -50,7 +48,7 @@ class Window:
         self.begin = time.monotonic()
         self.lock = threading.Lock()
         self.operations = {self.key(kind, i): [] for kind, count in (("r", REGISTERS), ("c", COUNTERS), ("l", LISTS)) for i in range(count)}
-        self.under_way = 0
+        self.active_clients = 0
 
     def key(self, kind, i):
         return "%s:%d:%d" % (kind, self.number, i)
@@ -61,28 +59,28 @@ class Window:
 
     def enter(self):
         with self.lock:
-            self.under_way += 1
+            self.active_clients += 1
 
     def leave(self):
         with self.lock:
-            self.under_way -= 1
+            self.active_clients -= 1
 
 
 class History:
     def __init__(self, cluster):
         self.cluster = cluster
         self.lock = threading.Lock()
-        self.windows = [Window(1)]  # the earliest first; the last one is under way
+        self.windows = [Window(1)]  # oldest first; the last one is current
         self.checked = {"windows": 0, "operations": 0, "of unknown outcome": 0}
 
     def enter(self):
-        """The window under way; it is not checked before who has entered it has left."""
+        """Returns the current window, which is not checked until the caller has called leave()."""
         with self.lock:
             self.windows[-1].enter()
             return self.windows[-1]
 
     def follow(self, load):
-        """Begins windows and checks earlier ones, until the load ends."""
+        """Starts new windows and checks old ones until the load stops."""
         while not load.stopping.wait(max(0.0, self.windows[-1].begin + WINDOW - time.monotonic())):
             with self.lock:
                 self.windows.append(Window(self.windows[-1].number + 1))
@@ -90,20 +88,20 @@ class History:
                 self.retire(load.stopping)
 
     def finish(self):
-        """Checks what is left, when no client is there any more. Every node has to answer."""
+        """Checks the remaining windows after all clients have stopped. Every node must answer."""
         while self.windows:
             window = self.windows[0]
-            check(window.under_way == 0, "a client is still there")
+            check(window.active_clients == 0, "a client is still running")
             answered = self.read(window)
             check(answered == len(self.cluster.layout), "only %d nodes answer" % answered)
             self.check(self.windows.pop(0))
 
     def retire(self, stopping):
-        """The earliest window, unless the load ends meanwhile."""
+        """Reads, checks and deletes the oldest window. Returns early if the load stops."""
         window = self.windows[0]
         deadline = time.monotonic() + PATIENCE
-        while window.under_way > 0 or not self.read(window):
-            check(time.monotonic() < deadline, "window %d cannot be read: %d clients are in it" % (window.number, window.under_way))
+        while window.active_clients > 0 or not self.read(window):
+            check(time.monotonic() < deadline, "window %d cannot be read: %d clients still use it" % (window.number, window.active_clients))
             if stopping.wait(0.1):
                 return
         self.check(window)
@@ -114,7 +112,7 @@ class History:
         self.windows.pop(0)
 
     def read(self, window):
-        """All keys, through every node; how many have answered."""
+        """Reads all keys through every node. Returns the number of nodes that answered."""
         return sum(self.read_at(window, node) for node in self.cluster.layout)
 
     def read_at(self, window, node):
@@ -144,7 +142,7 @@ class History:
                 if not isinstance(self.ask(node, [["DEL", *window.operations]])[0], ReplyError):
                     return True
             except OSError:
-                pass  # The next one, then.
+                pass  # Try the next node.
         return False
 
     def check(self, window):

@@ -1,7 +1,7 @@
-"""Faults, drawn from a seed, with pauses between them: one at a time, or two of which a majority of nodes is left alone.
+"""Injects random faults with pauses between them. Two faults may coincide if together they leave a majority intact.
 
-To add one: a class below, which says how many nodes it takes away and what happens at its begin and its end, and its name in FAULTS.
-What a log or a disk has promised is never taken back: no cut log, no emptied directory, no snapshot but the newest of two."""
+To add a fault, derive a class from Fault and list it in FAULTS. Faults never destroy durable state: they do not shorten a log or
+wipe a directory, and they delete only the newer of two snapshots."""
 
 import contextlib
 import os
@@ -17,14 +17,14 @@ from cluster import Failure, check
 from watch import DISK_RESERVE
 
 PAUSE = (0.5, 4.0)  # seconds between two faults
-TWO_SHARE = 0.35  # of faults that do not come alone
-START_LIMIT = 60  # seconds for starting nodes, or ending them
+TWO_SHARE = 0.35  # probability that a second fault is added
+START_LIMIT = 60  # seconds for starting or stopping nodes
 SERVICE_LIMIT = 30.0  # seconds until every node acknowledges writes again
 
 
 @contextlib.contextmanager
-def limited(seconds, what):
-    """Raises when the block takes longer. In the main thread."""
+def time_limit(seconds, what):
+    """Raises Failure if the block takes longer than `seconds`. Works only in the main thread."""
     def late(*_):
         raise Failure("%s takes longer than %d s" % (what, seconds))
     before = signal.signal(signal.SIGALRM, late)
@@ -37,25 +37,25 @@ def limited(seconds, what):
 
 
 class Fault:
-    """Happens to some nodes, or to none in particular, from begin() to end()."""
+    """A fault that lasts from begin() to end(). `nodes` is empty if it targets no particular node."""
 
     name = ""
-    takes = 0  # so many nodes are away meanwhile
-    serves = False  # yet their clients are to notice nothing
-    restarts = False  # their processes end
-    lasts = (0.2, 3.0)  # seconds
+    affected = 0  # the number of nodes that the fault targets
+    serves = False  # whether these nodes must still serve their clients
+    restarts = False  # whether their processes exit
+    duration = (0.2, 3.0)  # seconds
 
     def __init__(self, nemesis, nodes):
         self.cluster, self.resets, self.nodes = nemesis.cluster, nemesis.resets, nodes
 
     @classmethod
     def possible(cls, cluster):
-        """What it needs is there."""
+        """Returns whether this machine supports the fault."""
         return True
 
     @classmethod
     def used_up(cls, cluster):
-        """It has happened as often as it can."""
+        """Returns whether the fault has reached its maximum number of repetitions."""
         return False
 
     def begin(self):
@@ -66,7 +66,7 @@ class Fault:
 
 
 class Kill(Fault):
-    name, takes, restarts = "killed", 1, True
+    name, affected, restarts = "killed", 1, True
 
     def begin(self):
         self.cluster.kill(*self.nodes)
@@ -76,21 +76,21 @@ class Kill(Fault):
 
 
 class KillAll(Kill):
-    name, takes = "all killed", 3
-    lasts = (0.0, 1.0)
+    name, affected = "all killed", 3
+    duration = (0.0, 1.0)
 
 
 class Terminate(Kill):
-    name = "ended in order"
+    name = "terminated"
 
     def begin(self):
         for node in self.nodes:
             status = self.cluster.terminate(node, START_LIMIT)
-            check(status == 0, "node %s ends in order with status %s" % (node, status))
+            check(status == 0, "node %s exited with status %s after SIGTERM" % (node, status))
 
 
 class LoseSnapshot(Kill):
-    """The newest, of two: what the earlier one holds is all that counts as durable."""
+    """Deletes the newer of two snapshots. This is allowed because only the older one counts as durable."""
 
     name = "lost its newest snapshot"
 
@@ -98,14 +98,14 @@ class LoseSnapshot(Kill):
         super().begin()
         for node in self.nodes:
             folder = os.path.join(self.cluster.data(node), "replica")
-            there = sorted(each for each in os.listdir(folder) if each.endswith(".snapshot"))
-            if len(there) > 1:
-                os.remove(os.path.join(folder, there[-1]))
+            stored = sorted(each for each in os.listdir(folder) if each.endswith(".snapshot"))
+            if len(stored) > 1:
+                os.remove(os.path.join(folder, stored[-1]))
 
 
 class Stop(Fault):
-    name, takes = "stopped", 1
-    lasts = (0.5, 8.0)
+    name, affected = "stopped", 1
+    duration = (0.5, 8.0)
 
     def begin(self):
         self.signal(signal.SIGSTOP)
@@ -119,10 +119,10 @@ class Stop(Fault):
 
 
 class ResetClients(Fault):
-    """By the clients themselves, behind what they have just sent."""
+    """The clients reset their own connections right after sending commands."""
 
     name = "clients reset"
-    lasts = (0.2, 2.0)
+    duration = (0.2, 2.0)
 
     def begin(self):
         self.resets.ask()
@@ -132,14 +132,14 @@ class ResetClients(Fault):
 
 
 class ResetLinks(Fault):
-    """All connections between nodes."""
+    """Resets all connections between nodes."""
 
     name = "links reset"
-    lasts = (0.2, 2.0)
+    duration = (0.2, 2.0)
 
     @classmethod
     def possible(cls, cluster):
-        """Root may do that, where the kernel can."""
+        """Needs root and kernel support for `ss -K`."""
         if not shutil.which("ss"):
             return False
         with socket.create_server(("127.0.0.1", 0)) as server:
@@ -152,7 +152,7 @@ class ResetLinks(Fault):
                 except TimeoutError:
                     return False
                 except ConnectionError:
-                    pass  # As it should.
+                    pass  # The reset worked.
                 return True
 
     def begin(self):
@@ -169,23 +169,24 @@ def reset_connections(port):
 
 
 class ReplaceNode(Fault):
-    """By one of another name, with an empty data directory. The old one is gone for good, or lives, and then leaves by itself; now and
-    then it has the active leader."""
+    """Replaces a node by one with a new name and an empty data directory.
 
-    name, takes, restarts = "replaced", 1, True
+    The old node is either killed first or exits after its removal. Sometimes it runs the active leader."""
+
+    name, affected, restarts = "replaced", 1, True
     DEAD_SHARE, LEADER_SHARE = 0.5, 0.4
-    MOST = 1000  # of 1024 that a cluster removes in its life
+    MAX_REPLACEMENTS = 1000  # A cluster can remove at most 1024 nodes in its lifetime.
 
     def __init__(self, nemesis, nodes):
         super().__init__(nemesis, nodes)
-        self.dead, self.leads = nemesis.chance.random() < self.DEAD_SHARE, nemesis.chance.random() < self.LEADER_SHARE
+        self.dead, self.leads = nemesis.rng.random() < self.DEAD_SHARE, nemesis.rng.random() < self.LEADER_SHARE
         self.serves = not self.dead
         self.name = ("leader " if self.leads else "") + ("killed and " if self.dead else "") + self.name
         self.by = {}
 
     @classmethod
     def used_up(cls, cluster):
-        return cluster.replaced >= cls.MOST
+        return cluster.replaced >= cls.MAX_REPLACEMENTS
 
     def begin(self):
         for node in self.nodes:
@@ -201,15 +202,16 @@ class ReplaceNode(Fault):
 
 
 class FullDisk(Fault):
-    """To the brim, or not much below the reserve. The node notices that, and by itself that there is room again. It counts as away, for
-    it takes nothing new; but the others do, so writes go on at all nodes."""
+    """Fills a disk completely, or until slightly less than the reserve is free. The node must detect this, and later recover.
 
-    name, takes, serves = "disk full", 1, True
-    lasts = (0.5, 6.0)
+    The node counts as affected because it accepts no new values. The other acceptors do, so writes continue at all nodes."""
+
+    name, affected, serves = "disk full", 1, True
+    duration = (0.5, 6.0)
 
     def __init__(self, nemesis, nodes):
         super().__init__(nemesis, nodes)
-        self.left = nemesis.chance.choice((0, DISK_RESERVE * 3 // 4))
+        self.left = nemesis.rng.choice((0, DISK_RESERVE * 3 // 4))
 
     @classmethod
     def possible(cls, cluster):
@@ -223,84 +225,86 @@ class FullDisk(Fault):
 
 
 class AllDisksFull(FullDisk):
-    """Writes are refused at once, and did not happen; reads go on."""
+    """Writes are refused immediately and have no effect. Reads continue."""
 
-    name, takes, serves = "all disks full", 3, False
+    name, affected, serves = "all disks full", 3, False
 
 
 FAULTS = (Kill, KillAll, Terminate, LoseSnapshot, Stop, ResetClients, ResetLinks, ReplaceNode, FullDisk, AllDisksFull)
 
 
 class Nemesis:
-    """Deals its faults like cards, so that each kind comes as often as any other. In each third of the run one node is spared from
-    faults that restart it, and all nodes are killed at once only in the third's first half: so processes live long enough to show
-    what grows in them."""
+    """Draws faults from a shuffled deck, so that all kinds are equally frequent.
+
+    Processes must live long enough to reveal leaks. In each third of the run, one node is therefore spared from individual
+    restarts, and all nodes are killed together only in the first half."""
 
     def __init__(self, cluster, resets, pauses, seed, seconds):
         self.cluster, self.resets, self.pauses = cluster, resets, pauses
-        self.chance = random.Random("faults %s" % seed)
+        self.rng = random.Random("faults %s" % seed)
         self.begin, self.seconds = time.monotonic(), seconds
         self.nodes = list(cluster.layout)
         self.minority = (len(self.nodes) - 1) // 2
-        self.spared = [self.chance.choice(self.nodes) for _ in range(3)]
+        self.spared = [self.rng.choice(self.nodes) for _ in range(3)]
         self.possible = [each for each in FAULTS if each.possible(cluster)]
-        self.left_out = [each.name for each in FAULTS if each not in self.possible]
+        self.unsupported = [each.name for each in FAULTS if each not in self.possible]
         self.deck = []
         self.done = Counter()
-        self.told = deque(maxlen=20)  # the last ones, for whoever looks for the reason of a failure
+        self.recent = deque(maxlen=20)  # printed if the test fails
 
     def part(self):
-        """Of the run: 0 at its begin, 3 at its end."""
+        """Returns the progress of the run in thirds, from 0 to just below 3."""
         return min(2.999, 3 * (time.monotonic() - self.begin) / self.seconds)
 
     def follow(self, load):
-        """Until the time is over, or a client has found something."""
-        while time.monotonic() < self.begin + self.seconds and not load.stopping.wait(self.chance.uniform(*PAUSE)):
+        """Injects faults until the time is up or a check has failed."""
+        while time.monotonic() < self.begin + self.seconds and not load.stopping.wait(self.rng.uniform(*PAUSE)):
             self.round(load)
 
     def round(self, load):
         faults = self.draw()
         name = " and ".join(sorted(each.name for each in faults))
         self.pauses.begin_fault(name, [node for each in faults for node in each.nodes if not each.serves])
-        self.tell("%s: %s" % (name, ", ".join(self.cluster.called(node) for each in faults for node in each.nodes) or "-"))
-        with limited(START_LIMIT + 10, name):
+        self.log("%s: %s" % (name, ", ".join(self.cluster.called(node) for each in faults for node in each.nodes) or "-"))
+        with time_limit(START_LIMIT + 10, name):
             for each in faults:
                 each.begin()
-            load.stopping.wait(self.chance.uniform(*faults[0].lasts))
+            load.stopping.wait(self.rng.uniform(*faults[0].duration))
             for each in faults:
                 each.end()
         took = self.cluster.wait_for_service(limit=SERVICE_LIMIT)
         self.pauses.end_fault()
-        self.tell("all nodes serve, after %.2f s" % took)
+        self.log("all nodes serve, after %.2f s" % took)
         self.done.update(each.name for each in faults)
 
     def draw(self):
         first = self.deal(len(self.nodes))
-        if first.takes > self.minority or self.chance.random() > TWO_SHARE:
+        if first.affected > self.minority or self.rng.random() > TWO_SHARE:
             return [first]
-        return [first, self.deal(self.minority - first.takes, besides=first)]
+        return [first, self.deal(self.minority - first.affected, besides=first)]
 
-    def deal(self, most, besides=None):
-        """The first card that fits; those that end all nodes first, for they fit seldom."""
+    def deal(self, max_nodes, besides=None):
+        """Returns the first fault in the deck that is allowed now. Prefers those that kill all nodes, which are rarely
+        allowed."""
         while True:
-            for kind in sorted(self.deck, key=lambda kind: not self.ends_all(kind)):
-                if kind.takes <= most and self.fits(kind) and (besides is None or kind is not type(besides)):
+            for kind in sorted(self.deck, key=lambda kind: not self.kills_all(kind)):
+                if kind.affected <= max_nodes and self.fits(kind) and (besides is None or kind is not type(besides)):
                     self.deck.remove(kind)
-                    return kind(self, self.chance.sample(self.candidates(kind), kind.takes))
-            self.deck += self.chance.sample(self.possible, len(self.possible))
+                    return kind(self, self.rng.sample(self.candidates(kind), kind.affected))
+            self.deck += self.rng.sample(self.possible, len(self.possible))
 
     def fits(self, kind):
-        return not kind.used_up(self.cluster) and (not self.ends_all(kind) or self.part() % 1 < 0.5)
+        return not kind.used_up(self.cluster) and (not self.kills_all(kind) or self.part() % 1 < 0.5)
 
-    def ends_all(self, kind):
-        return kind.restarts and kind.takes > self.minority
+    def kills_all(self, kind):
+        return kind.restarts and kind.affected > self.minority
 
     def candidates(self, kind):
-        if not kind.restarts or kind.takes > self.minority:
+        if not kind.restarts or kind.affected > self.minority:
             return self.nodes
         return [node for node in self.nodes if node != self.spared[int(self.part())]]
 
-    def tell(self, text):
-        self.told.append("at %.2f s %s" % (time.monotonic() - self.begin, text))
+    def log(self, text):
+        self.recent.append("at %.2f s %s" % (time.monotonic() - self.begin, text))
         with open(os.path.join(self.cluster.dir, "faults"), "a") as f:
-            print(time.strftime("%H:%M:%S"), self.told[-1], file=f)
+            print(time.strftime("%H:%M:%S"), self.recent[-1], file=f)

@@ -1,35 +1,36 @@
-"""How long no write was acknowledged, outside of faults and during each kind."""
+"""Measures pauses in which no write was acknowledged, for each kind of fault and outside of faults."""
 
 import threading
 import time
 
 OUTSIDE = "outside of faults"
-EVERYWHERE = "every node"  # as a place: there was no acknowledged write at any
-NOTABLE = 0.1  # seconds: what is shorter is not remembered
+EVERYWHERE = "every node"  # pseudo node that pauses only while no node acknowledges writes
+MIN_PAUSE = 0.1  # seconds; shorter pauses are not recorded
 
 
-class Place:
-    """A node, or all together. What has happened since its last acknowledged write is what its pause is put down to."""
+class CurrentPause:
+    """The time of the last acknowledged write at one node (or at any node), and the faults since then."""
 
     def __init__(self, now):
         self.last = now
         self.faults = set()
-        self.away = False
+        self.down = False
 
 
 class Pauses:
-    """A fault lasts from its begin until there is service at all nodes again. A pause that begins or ends within one is put down to
-    it; that of a node which the fault itself has taken away is not counted."""
+    """Attributes each pause to the faults that it overlaps. A fault lasts until all nodes serve again.
+
+    The pause of a node that the fault itself has taken down is not counted."""
 
     def __init__(self, nodes):
         self.lock = threading.Lock()
         now = time.monotonic()
         self.begin = now
-        self.places = {place: Place(now) for place in (*nodes, EVERYWHERE)}
-        self.under_way = None
-        self.away = ()
-        self.total = set()  # faults that leave no node alone
-        self.notable = []  # (when it ended, what it is put down to, place, seconds)
+        self.current = {pause: CurrentPause(now) for pause in (*nodes, EVERYWHERE)}
+        self.active_fault = None
+        self.down = ()
+        self.total_outages = set()  # faults that take down all nodes
+        self.notable = []  # (end time, fault, node, seconds)
 
     def acknowledged(self, node):
         with self.lock:
@@ -38,42 +39,44 @@ class Pauses:
                 self.end_pause(name, now)
 
     def end_pause(self, name, now):
-        place = self.places[name]
-        seconds = now - place.last
-        if seconds > NOTABLE and not place.away:
-            for fault in place.faults or {OUTSIDE}:
+        pause = self.current[name]
+        seconds = now - pause.last
+        if seconds > MIN_PAUSE and not pause.down:
+            for fault in pause.faults or {OUTSIDE}:
                 self.notable.append((now, fault, name, seconds))
-        place.last = now
-        place.faults = {self.under_way} - {None}
-        place.away = name in self.away
+        pause.last = now
+        pause.faults = {self.active_fault} - {None}
+        pause.down = name in self.down
 
-    def begin_fault(self, name, away):
+    def begin_fault(self, name, down):
         with self.lock:
-            self.under_way, self.away = name, away
-            if len(away) == len(self.places) - 1:
-                self.total.add(name)
-            for each, place in self.places.items():
-                place.faults.add(name)
-                place.away |= each in away
+            self.active_fault, self.down = name, down
+            if len(down) == len(self.current) - 1:
+                self.total_outages.add(name)
+            for each, pause in self.current.items():
+                pause.faults.add(name)
+                pause.down |= each in down
 
     def end_fault(self):
         with self.lock:
-            self.under_way, self.away = None, ()
+            self.active_fault, self.down = None, ()
 
     def longest(self, fault, begin=0.0, end=float("inf")):
-        """Of those that ended between two moments: at all nodes together, and at any one that was left alone; 0: none was
-        notable; None: none was left alone."""
-        with self.lock:
-            those = [each for each in self.notable if each[1] == fault and begin <= each[0] < end]
-        everywhere = max((each[3] for each in those if each[2] == EVERYWHERE), default=0.0)
-        anywhere = max((each[3] for each in those if each[2] != EVERYWHERE), default=0.0)
-        return everywhere, None if fault in self.total else anywhere
+        """Returns the longest pause of the whole cluster and of any single node, among those that ended between `begin` and
+        `end`.
 
-    def when(self, fault):
-        """Seconds from the beginning to the longest one's end; None: none was notable."""
+        A value is 0 if no pause was recorded. The second value is None if the fault takes down all nodes."""
         with self.lock:
-            those = [each for each in self.notable if each[1] == fault]
-        return max(those, key=lambda each: each[3])[0] - self.begin if those else None
+            selected = [each for each in self.notable if each[1] == fault and begin <= each[0] < end]
+        everywhere = max((each[3] for each in selected if each[2] == EVERYWHERE), default=0.0)
+        anywhere = max((each[3] for each in selected if each[2] != EVERYWHERE), default=0.0)
+        return everywhere, None if fault in self.total_outages else anywhere
+
+    def longest_end(self, fault):
+        """Returns when the longest pause ended, in seconds since the start, or None if no pause was recorded."""
+        with self.lock:
+            selected = [each for each in self.notable if each[1] == fault]
+        return max(selected, key=lambda each: each[3])[0] - self.begin if selected else None
 
     def faults(self):
         with self.lock:

@@ -1,4 +1,4 @@
-"""Clients of all nodes that read and write each window's keys, in pipelines, and tell the history what they saw."""
+"""Clients that send pipelines of reads and writes to all nodes, and record the results in the history."""
 
 import random
 import socket
@@ -12,12 +12,12 @@ from history import COUNTERS, ITEM, LISTS, REGISTERS, seen_value, value_of
 
 PER_NODE = 4
 TIMEOUT = 4.0  # seconds for a reply: longer than request-timeout
-MOST_PIPELINED = 6
-PAUSE = 0.04  # seconds between two pipelines, at most: the machine is others', too
+MAX_PIPELINED = 6
+PAUSE = 0.04  # maximum seconds between two pipelines; leaves processor time for other tests
 SIZES = (30, 1500)  # bytes of a register's value
-# Registers that all clients meet at, and how often.
+# The number of contended registers, and their share of the accesses.
 HOT, HOT_SHARE = 4, 0.5
-# What is done, how often.
+# Relative frequencies of the operations.
 MIX = {"SET": 35, "GET": 30, "INCR": 12, "APPEND": 12, "count": 6, "list": 5}
 
 
@@ -25,7 +25,7 @@ RESULT_LOST = "ERR the command was performed, its result is no longer kept"
 
 
 class Resets:
-    """Asks clients to reset their connections, in the middle of what they are about."""
+    """Asks clients to reset their connections while commands are in flight."""
 
     def __init__(self):
         self.number = 0
@@ -50,13 +50,13 @@ class Counts:
 
 
 class Command:
-    """On a key of a window: what is sent, and what comes of it."""
+    """A command on one key. Records its outcome in the key's window."""
 
     def __init__(self, client, window, key, words, wrote):
         self.client, self.window, self.key, self.words, self.wrote = client, window, key, words, wrote
 
     def answered(self, call, reply):
-        """True: a write was acknowledged."""
+        """Records the reply. Returns whether it acknowledges a write."""
         if isinstance(reply, ReplyError):
             return self.refused(call, str(reply))
         saw = self.saw(reply)
@@ -68,38 +68,39 @@ class Command:
         if self.words[0] == "GET":
             return seen_value(self.key[0], reply)
         if self.words[0] == "SET":
-            check(reply == "OK", "SET is answered %r" % reply)
+            check(reply == "OK", "SET returned %r" % reply)
             return None
-        check(isinstance(reply, int), "%s is answered %r" % (self.words[0], reply))
+        check(isinstance(reply, int), "%s returned %r" % (self.words[0], reply))
         if self.words[0] == "INCR":
             return reply
-        check(reply % ITEM == 0, "APPEND of %d bytes is answered %r" % (ITEM, reply))
+        check(reply % ITEM == 0, "APPEND of %d bytes returned %r" % (ITEM, reply))
         return reply // ITEM
 
     def refused(self, call, text):
         if text == RESULT_LOST:
             self.performed(call)
-        elif text.startswith("UNKNOWN"):  # Reads behind writes that are under way are performed as commands, too.
+        elif text.startswith("UNKNOWN"):  # Also for reads: those that follow a write in flight go through the log.
             self.lost(call)
         elif text.startswith("DISKFULL the command was not performed: "):
             full = self.client.cluster.full_disks(call)
-            check(full > 0, "%s is answered %s, and all disks have room" % (self.words[:2], text))
-            # With one full disk only where another node is away for the one that leads.
+            check(full > 0, "%s returned %s, but no disk is full" % (self.words[:2], text))
+            # A single full disk causes refusals only if the leader also cannot reach another node.
             self.client.counts.add("refused by full disks" if full > 1 else "refused by one full disk")
         else:
             fits = text.startswith("TRYAGAIN") or (self.wrote is None and text.startswith("TIMEOUT"))
-            check(fits, "%s is answered %s" % (self.words[:2], text))
+            check(fits, "%s returned %s" % (self.words[:2], text))
             self.client.counts.add("not performed")
         return False
 
     def performed(self, call):
-        """What its reply was is not known any more: its replica has gone on from a snapshot that holds it already."""
+        """Records a write that was performed but has no result, because the replica loaded a snapshot that already contains
+        it."""
         if self.wrote is not None:
             self.window.add(self.key, Operation(self.client.name, call, time.monotonic_ns(), self.wrote))
             self.client.counts.add("performed with a lost result")
 
     def lost(self, call):
-        """No reply will come."""
+        """Records a write of unknown outcome."""
         if self.wrote is None:
             return
         self.window.add(self.key, Operation(self.client.name, call, UNKNOWN, self.wrote))
@@ -107,12 +108,12 @@ class Command:
 
 
 class Client:
-    """Stays at its node, and connects again whenever the connection is lost."""
+    """A client of one node. Reconnects whenever the connection is lost."""
 
     def __init__(self, number, node, cluster, history, counts, pauses, resets, seed):
         self.name, self.node = "c%d" % number, node
         self.cluster, self.history, self.counts, self.pauses, self.resets = cluster, history, counts, pauses, resets
-        self.chance = random.Random("%s %d" % (seed, number))
+        self.rng = random.Random("%s %d" % (seed, number))
         self.connection = None
         self.resets_seen = 0
         self.written = 0
@@ -125,10 +126,10 @@ class Client:
                     continue
                 window = self.history.enter()
                 try:
-                    self.pipeline([self.draw(window) for _ in range(self.chance.randint(1, MOST_PIPELINED))])
+                    self.pipeline([self.draw(window) for _ in range(self.rng.randint(1, MAX_PIPELINED))])
                 finally:
                     window.leave()
-                load.stopping.wait(self.chance.uniform(0, PAUSE))
+                load.stopping.wait(self.rng.uniform(0, PAUSE))
         finally:
             self.drop()
 
@@ -145,16 +146,16 @@ class Client:
         self.connection = None
 
     def draw(self, window):
-        what = self.chance.choices(list(MIX), MIX.values())[0]
+        what = self.rng.choices(list(MIX), MIX.values())[0]
         if what in ("SET", "GET"):
-            hot = self.chance.random() < HOT_SHARE
-            key = window.key("r", self.chance.randrange(HOT) if hot else self.chance.randrange(HOT, REGISTERS))
+            hot = self.rng.random() < HOT_SHARE
+            key = window.key("r", self.rng.randrange(HOT) if hot else self.rng.randrange(HOT, REGISTERS))
         else:
             kind, count = ("l", LISTS) if what in ("APPEND", "list") else ("c", COUNTERS)
-            key = window.key(kind, self.chance.randrange(count))
+            key = window.key(kind, self.rng.randrange(count))
         if what == "SET":
             name = self.fresh_name()
-            return Command(self, window, key, ["SET", key, value_of(name, self.chance.randint(*SIZES))], name)
+            return Command(self, window, key, ["SET", key, value_of(name, self.rng.randint(*SIZES))], name)
         if what == "APPEND":
             item = self.fresh_name().ljust(ITEM, ".")
             return Command(self, window, key, ["APPEND", key, item], item)
@@ -185,7 +186,7 @@ class Client:
             raise Failure("a reply is damaged: %s" % problem) from problem
 
     def reset_if_asked(self):
-        """What was sent may have been read by the node, or be thrown away with the connection."""
+        """Resets the connection on request. The node may or may not have read the commands just sent."""
         if self.resets_seen != self.resets.number:
             self.resets_seen = self.resets.number
             self.connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -193,7 +194,7 @@ class Client:
 
 
 def spawn(load, cluster, history, counts, pauses, resets, seed):
-    """So many for each node, numbered."""
+    """Starts PER_NODE clients for each node."""
     nodes = [node for node in cluster.resp for _ in range(PER_NODE)]
     for number, node in enumerate(nodes):
         load.run(Client(number, node, cluster, history, counts, pauses, resets, seed).run, load)
