@@ -251,7 +251,7 @@ def in_one_process(path, scratch):
     start = [os.path.join(BIN, "synod-dev"), "--config-file=" + file, "--data-dir=" + data]
     good("--config-file=" + file, "--node=a", "restore", path, os.path.join(data, "a"))
     done = subprocess.run(start, capture_output=True, text=True, timeout=30)
-    check(done.returncode == 2 and "all nodes of a cluster begin with the same" in done.stderr, done.stderr)
+    check(done.returncode == 2 and "all nodes must be restored from the same backup" in done.stderr, done.stderr)
     shutil.rmtree(data)
     good("--config-file=" + file, "restore", path, data)
     dev = subprocess.Popen(start, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
@@ -276,7 +276,7 @@ def of_a_user(path, scratch):
         text = f.read()
     with open(file, "w") as f:
         f.write('state-machine = "counter"\n' + text)
-    refused("is of state machine 'key-value', and the cluster file says 'counter'", "--config-file=" + file, "--node=a", "restore",
+    refused("was written by state machine 'key-value', but the cluster file says 'counter'", "--config-file=" + file, "--node=a", "restore",
             path, os.path.join(scratch, "other"))
 
 

@@ -45,7 +45,7 @@ def bad_options():
     refused(2, "--nodes", "--nodes=0", program="synod-dev")
     refused(2, "subcommand", "--config-file=" + conf, program="synod-ctl")
     refused(2, "no command 'frobnicate'", "--config-file=" + conf, "frobnicate", program="synod-ctl")
-    refused(1, "cannot make a temporary directory", program="synod-dev", environment={"TMPDIR": "/none"})
+    refused(1, "cannot create a temporary directory", program="synod-dev", environment={"TMPDIR": "/none"})
     for program in ("synod-node", "synod-dev", "synod-ctl"):
         code, out, _ = run("--help", program=program)
         check(code == 0 and program in out, "%s --help" % program)
@@ -323,7 +323,7 @@ def hardly_any_descriptors():
             refusals += not started
             check(process.returncode == 0 if started else process.returncode in (1, 127),  # 127: its libraries are not found.
                   "%d descriptors: status %d: %s" % (count, process.returncode, err))
-            check(started or "oo many open files" in err or process.returncode == 127, "%d descriptors: it does not say why: %s" % (count, err))
+            check(started or "oo many open files" in err or "open files is too low" in err or process.returncode == 127, "%d descriptors: it does not say why: %s" % (count, err))
         check(0 < refusals < 57, "some were too few, others enough: %d" % refusals)
 
 

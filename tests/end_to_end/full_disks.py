@@ -255,7 +255,7 @@ def failing(cluster, fails, why):
     check(process.wait(10) == 1, "its process has ended with %s" % process.returncode)
     process.stdout.close()
     said = open(cluster.log(victim)).read()  # Which file fails first is chance.
-    check((why in said or "Input/output error" in said) and "this process ends" in said, "it does not say why it has ended")
+    check((why in said or "Input/output error" in said) and "; exiting" in said, "it does not say why it has ended")
     os.remove(fails[victim])
     cluster.start(victim)
     cluster.wait_for_service([victim], limit=20)

@@ -56,9 +56,9 @@ def two_directories_emptied():
         write_keys(cluster, "a", "new", 20)
         cluster.start("c")
         for other in "ab":
-            wait_until(lambda: "data directory of node '%s' is another one" % other in cluster.refusal("c", other),
+            wait_until(lambda: "data directory of node '%s' was wiped or replaced" % other in cluster.refusal("c", other),
                        "node c takes node %s, which has forgotten everything" % other)
-        check("bring its old data directory back" in log_of(cluster, "c"), "what to do is told")
+        check("Put its original data directory back" in log_of(cluster, "c"), "what to do is told")
         a = cluster.client("a")
         check([a("GET", "new%d" % i) for i in range(20)] == [b"%d" % i for i in range(20)], "what a and b have acknowledged stays")
         check(a("GET", "old0") is None, "what c holds does not come back at a majority that has acknowledged something else")
@@ -66,7 +66,7 @@ def two_directories_emptied():
 
 def is_other(cluster, at, of):
     """Node `at` shows that node `of` has another data directory."""
-    return "data directory of node '%s' is another one" % of in cluster.refusal(at, of)
+    return "data directory of node '%s' was wiped or replaced" % of in cluster.refusal(at, of)
 
 
 def one_directory_emptied():
@@ -122,7 +122,7 @@ def mended_with_wrong_addresses():
         cluster.launch("a", config=wrong)
         check(cluster.processes["a"].stdout.readline().startswith("ready"), "node a starts")
         for other in "bc":
-            wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a").split("not taken")[-1],
+            wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a").split("rejected node ")[-1],
                        "node %s does not connect with a" % other, 40)
         wait_until(lambda: not any(cluster.refusal(at, of) for at, of in ("ab", "ac", "ba", "ca")), "no problem is told any more")
         check(cluster.client("a", timeout=20)("SET", "k", "v") == "OK", "node a serves again")
@@ -227,7 +227,7 @@ def other_members():
             wait_until(lambda: "the cluster files differ" in cluster.refusal(at, other), "nodes %s and %s connect" % (at, other))
         for at in "ac":
             text = log_of(cluster, at)
-            check("nothing beyond" in text and "node " in text, "both values are told at %s: %s" % (at, text[-500:]))
+            check("(not set)" in text and "node " in text, "both values are told at %s: %s" % (at, text[-500:]))
     except BaseException:
         cluster.__exit__(*sys.exc_info())
         raise
@@ -289,7 +289,7 @@ def in_one_process():
                 dev.terminate()
             _, text = dev.communicate(timeout=20)
             check(dev.returncode == (2 if emptied else 0), "exit status %d: %s" % (dev.returncode, text))
-        check("data directory of node 'b' is another one" in text, text)
+        check("data directory of node 'b' was wiped or replaced" in text, text)
     finally:
         cluster.__exit__(None, None, None)
 

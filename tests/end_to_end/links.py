@@ -38,7 +38,7 @@ def flood(hosts):
         return print("links: this kernel cannot slow down a link")
     leader = hosts.leader()
     follower = next(each for each in HOSTS if each != leader)
-    events = lambda: (hosts.told("leader is active"), hosts.told("is not connected any more"))
+    events = lambda: (hosts.told("leader is active"), hosts.told("lost connection to node"))
     before = events()
 
     def serves_until_all_is_sent():

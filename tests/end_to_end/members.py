@@ -33,7 +33,7 @@ def change_when_connected(cluster, *args):
     """After a start a node refuses changes until it has connected to a majority."""
     def changed():
         status, out, said = ctl(cluster, *args)
-        check(status == 0 or "are reached" in said, "%s: %s%s" % (" ".join(args), out, said))
+        check(status == 0 or "are reachable" in said, "%s: %s%s" % (" ".join(args), out, said))
         return status == 0
     wait_until(changed, "%s: a majority is reached" % " ".join(args))
 
@@ -186,11 +186,11 @@ def refusals(cluster):
     client = Client(cluster.resp["a"])
     client("SET", "k", "v")
     refused(cluster, "node 'd' has not joined", "add-node", "d")
-    refused(cluster, "node 'a' is a member already", "add-node", "a")
+    refused(cluster, "node 'a' is already a member", "add-node", "a")
     refused(cluster, "unknown node 'q'; members are: ", "remove-node", "q")
-    refused(cluster, "is at 127.0.0.1:%d already" % cluster.address["b"], "set-address", "b", "127.0.0.1:%d" % cluster.address["b"])
+    refused(cluster, "is already at 127.0.0.1:%d" % cluster.address["b"], "set-address", "b", "127.0.0.1:%d" % cluster.address["b"])
     cluster.signal("b", signal.SIGSTOP)  # It stays connected, but would answer nothing.
-    refused(cluster, "no majority would be left: of its 2 acceptors 1 are reached, and 2 are needed", "remove-node", "c", "--node=a")
+    refused(cluster, "no majority would be left: 1 of 2 acceptors are reachable, but 2 are needed", "remove-node", "c", "--node=a")
     cluster.signal("b", signal.SIGCONT)
     client("SET", "k", "u")
     join(cluster, "d", "a")
@@ -200,7 +200,7 @@ def refusals(cluster):
     client("SET", "k", "w")
     cluster.kill("b")
     for change_of_b in ("set-address", "b", "127.0.0.1:1"), ("remove-node", "b"):
-        refused(cluster, "the present members cannot decide it: of its 2 acceptors 1 are reached, and 2 are needed", *change_of_b,
+        refused(cluster, "the current members cannot decide the change: 1 of 2 acceptors are reachable, but 2 are needed", *change_of_b,
                 "--node=a")
     cluster.start("b")
     cluster.wait_for_service(["a", "b"])
@@ -210,11 +210,11 @@ def refusals(cluster):
     leaves(cluster, "c")
     again = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=c", "--data-dir=" + cluster.data("c")],
                            capture_output=True, text=True, timeout=20)
-    check(again.returncode == 2 and "was removed from the cluster, and has left" in again.stderr, "c: %r" % again.stderr)
+    check(again.returncode == 2 and "was removed from the cluster and has left" in again.stderr, "c: %r" % again.stderr)
     shutil.rmtree(cluster.data("c"))
     joined = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=c", "--data-dir=" + cluster.data("c"), "--join"],
                             capture_output=True, text=True, timeout=20)
-    check(joined.returncode == 2 and "are given once" in joined.stderr, "c: %r" % joined.stderr)
+    check(joined.returncode == 2 and "choose a new name and id" in joined.stderr, "c: %r" % joined.stderr)
     check(client("GET", "k") == b"w", "a value is gone")
     client.close()
 
@@ -287,7 +287,7 @@ def all_moved(cluster):
     cluster.write_config(cluster.config, cluster.layout)
     cluster.start(*"abc")
     time_to_write = cluster.wait_for_service()
-    check("others look for it at" in open(cluster.log("a")).read(), "a does not tell that it is looked for elsewhere")
+    check("other nodes first try" in open(cluster.log("a")).read(), "a does not tell that it is looked for elsewhere")
     return "writes after %.1f s" % time_to_write
 
 

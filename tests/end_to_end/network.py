@@ -28,7 +28,7 @@ def wait_until(condition, text, limit):
 
 def large_value(hosts):
     """Links that take seconds for one message are slow, and not cut."""
-    lost = hosts.told("is not connected any more")
+    lost = hosts.told("lost connection to node")
     value = os.path.join(hosts.dir, "value")
     with open(value, "wb") as f:
         f.write(os.urandom(LARGEST_VALUE))
@@ -42,7 +42,7 @@ def large_value(hosts):
     out = set_at_a()
     check(out == "OK" or "may or may not" in out, "SET of a large value: %s" % out)  # Longer than request-timeout.
     time.sleep(10)  # It is still on its way to some; nothing is to happen.
-    check(hosts.told("is not connected any more") == lost, "a link that is slow is taken for one that is cut")
+    check(hosts.told("lost connection to node") == lost, "a link that is slow is taken for one that is cut")
     hosts.speed_up()
     wait_until(lambda: set_at_a() == "OK", "a large value is not taken", 30)  # What is still under way goes first.
     check(hosts.command("b", "STRLEN", "large")[0] == str(LARGEST_VALUE), "a large value is not there")
@@ -70,7 +70,7 @@ with Hosts() as hosts:
     out, _ = hosts.command(victim, "SET", "n", "100")
     check("may or may not" in out or "was not performed" in out, "nor does it acknowledge: %s" % out)
     # Until both sides have given the connections up: the harder case of healing.
-    wait_until(lambda: hosts.told("is not connected any more") == 4, "a cut link is not found by both sides", 20)
+    wait_until(lambda: hosts.told("lost connection to node") == 4, "a cut link is not found by both sides", 20)
     hosts.heal(victim)
     wait_for(hosts, victim, 30)
     value = int(hosts.command(victim, "GET", "n")[0])
@@ -99,11 +99,11 @@ with Hosts(extra='[leader]\nsmallest-timeout = "4s"\nping-interval = "1s"\n') as
         wait_for(hosts, name, 60)
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
-    leads, lost = hosts.told("leader is active"), hosts.told("is not connected any more")
+    leads, lost = hosts.told("leader is active"), hosts.told("lost connection to node")
     for i in range(1, 9):
         hosts.reset(victim, other)
         hosts.increment("abc"[i % 3], i, 15)
-    if hosts.told("is not connected any more") == lost:
+    if hosts.told("lost connection to node") == lost:
         print("network: this kernel resets no connections")
     else:
         check(hosts.told("leader is active") == leads, "a reset connection is no silence: the leader keeps its lead")

@@ -17,19 +17,16 @@ public:
 
   std::string add(const std::string& name, const guest_finder& guests) {
     if (find(name) != nodes_.end())
-      return fmt::format("node '{}' is a member already", name);
+      return fmt::format("node '{}' is already a member", name);
     auto* joined = guests(name);
     lacks_guest_ = !joined;
     if (!joined)
-      return fmt::format(
-        "node '{}' has not joined: start it with --join, and the address of this node or of another member in its "
-        "cluster file",
-        name);
+      return fmt::format("node '{}' has not joined: start it with --join and a cluster file that lists a running member", name);
     auto added = *joined;
     added.since = number_;
     auto same_id = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.id == added.id; });
     if (same_id != nodes_.end())
-      return fmt::format("node '{}' has id {}, like node '{}': ids are given once", name, added.id, same_id->name);
+      return fmt::format("node '{}' has id {}, like node '{}': ids must be unique", name, added.id, same_id->name);
     if (auto wrong = wrong_address(added.name, added.host, added.port); !wrong.empty())
       return wrong;
     nodes_.push_back(std::move(added));
@@ -50,7 +47,7 @@ public:
     if (found == nodes_.end())
       return unknown(name);
     if (found->host == host && found->port == port)
-      return fmt::format("node '{}' is at {}:{} already", name, host, port);
+      return fmt::format("node '{}' is already at {}:{}", name, host, port);
     if (auto wrong = wrong_address(name, host, port); !wrong.empty())
       return wrong;
     found->host = host;
@@ -68,10 +65,11 @@ public:
 private:
   std::string wrong_address(const std::string& name, const std::string& host, uint16_t port) const {
     if (host.empty() || port == 0 || is_any_address(host))
-      return fmt::format("expected an address where other nodes find node '{}', HOST:PORT, found {}:{}", name, host, port);
+      return fmt::format("expected an address (HOST:PORT) at which other nodes can reach node '{}', found {}:{}", name, host,
+                         port);
     for (auto& each : nodes_)
       if (each.name != name && each.host == host && each.port == port)
-        return fmt::format("node '{}' is at {}:{}", each.name, host, port);
+        return fmt::format("the address is in use: node '{}' is at {}:{}", each.name, host, port);
     return {};
   }
 
@@ -115,7 +113,7 @@ changed_configuration change(const configuration& now, schema::Change::Reader as
       break;
     }
     default:
-      wrong = "this is no change of the configuration";
+      wrong = "the request is not a configuration change";
   }
   if (!wrong.empty())
     return {{}, std::move(wrong), next.lacks_guest()};
@@ -130,11 +128,11 @@ std::string too_few(const configuration& next, const node_set& reached) {
   };
   auto needed = next.quorum(phase::accept).needed();
   if (auto alive = among(next.acceptors()); alive < needed)
-    return fmt::format("of its {} acceptors {} are reached, and {} are needed", next.acceptors().size(), alive, needed);
+    return fmt::format("{} of {} acceptors are reachable, but {} are needed", alive, next.acceptors().size(), needed);
   if (among(next.leaders()) == 0)
-    return "none of its leaders is reached";
+    return "no leader is reachable";
   if (among(next.replicas()) == 0)
-    return "none of its replicas is reached";
+    return "no replica is reachable";
   return {};
 }
 

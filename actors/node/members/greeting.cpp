@@ -72,12 +72,12 @@ uint64_t start_of(schema::Hello::Reader x) {
 
 std::string greeting::refusal_of(schema::Hello::Reader x) const {
   if (x.getCluster() != config_->name.c_str())
-    return fmt::format("cluster '{}', expected '{}'", x.getCluster().cStr(), config_->name);
+    return fmt::format("the peer belongs to cluster '{}', expected '{}'", x.getCluster().cStr(), config_->name);
   if (auto wrong = refusal_of_members(x); !wrong.empty())
     return wrong;
   if (auto wrong = refusal_of_directories(x); !wrong.empty())
     return wrong;
-  return x.getRefusal().size() > 0 ? fmt::format("it says: {}", x.getRefusal().cStr()) : std::string{};
+  return x.getRefusal().size() > 0 ? fmt::format("refused by the peer: {}", x.getRefusal().cStr()) : std::string{};
 }
 
 /// Who knows of a later configuration is right.
@@ -85,20 +85,21 @@ std::string greeting::refusal_of_members(schema::Hello::Reader x) const {
   auto same = configuration_number_of(x) == latest().number();
   auto* sender = sender_of(x);
   if (!sender && same && !x.getJoins() && !was_member(x.getId()))
-    return fmt::format("node '{}' is not another node of the cluster file", x.getNode().cStr());
+    return fmt::format("node '{}' is not listed as a peer in the cluster file", x.getNode().cStr());
   if (!sender && (x.getId() == 0 || x.getId() == self_ || latest().find(x.getId())))
-    return fmt::format("node '{}' has id {}, which is another node's", x.getNode().cStr(), x.getId());
+    return fmt::format("node '{}' has id {}, which is invalid or belongs to another node", x.getNode().cStr(), x.getId());
   if (!sender && latest().find(std::string{x.getNode().cStr()}))
-    return fmt::format("there is a node '{}' already", x.getNode().cStr());
+    return fmt::format("a node named '{}' already exists", x.getNode().cStr());
   if (auto told = configurations_of(x.getConfigurations());
       !same
       && (told.empty() || !(configuration_number_of(x) > latest().number() ? follows(told, members_) : follows(members_, told))))
-    return fmt::format("what was decided here, configuration {}, and there, configuration {}, is not of one cluster",
-                       latest().number(), configuration_number_of(x));
+    return fmt::format(
+      "the nodes belong to different clusters: local configuration {} conflicts with the peer's configuration {}",
+      latest().number(), configuration_number_of(x));
   std::string here = shared_settings_, there = x.getAgreement().cStr();
   auto differs = same ? disagreement(here, there) : disagreement(without_members(here), without_members(there));
   if (differs)
-    return fmt::format("the cluster files differ: here it is \"{}\", there \"{}\"", differs->first, differs->second);
+    return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
   if (sender && sender->id != x.getId())
     return fmt::format("node '{}' has id {}, expected {}", sender->name, x.getId(), sender->id);
   return {};
@@ -114,9 +115,10 @@ std::string greeting::refusal_of_directories(schema::Hello::Reader x) const {
     return another_directory({added->name, added->token, x.getToken()});
   auto told = tokens_of(x.getKnown());
   if (auto mine = told.find(self().name); mine != told.end() && mine->second.token != token_)
-    return "it knows this node otherwise: " + another_directory({self().name, mine->second.token, token_});
+    return "the peer knows this node with a different data directory: "
+           + another_directory({self().name, mine->second.token, token_});
   if (auto wrong = known_->differs(told_by(x)))
-    return fmt::format("it knows node '{}' otherwise: {}", wrong->node, another_directory(*wrong));
+    return fmt::format("the peer knows node '{}' with a different data directory: {}", wrong->node, another_directory(*wrong));
   return {};
 }
 

@@ -23,17 +23,16 @@ constexpr int told_every = 20; // rounds
 /// What keeps the node from joining; empty: nothing.
 std::string refusal(const cluster& file, const node_description& self, schema::Hello::Reader x) {
   if (x.getCluster() != file.name.c_str())
-    return fmt::format("cluster '{}', expected '{}'", x.getCluster().cStr(), file.name);
+    return fmt::format("the peer belongs to cluster '{}', expected '{}'", x.getCluster().cStr(), file.name);
   auto now = file;
   now.origin = origin_in(x.getAgreement().cStr()); // Which no file says.
   if (auto differs = disagreement(without_members(shared_settings_of(now)), without_members(x.getAgreement().cStr())))
-    return fmt::format("the cluster files differ: here it is \"{}\", there \"{}\"", differs->first, differs->second);
+    return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
   auto told = configurations_of(x.getConfigurations());
   if (told.empty())
-    return "it knows no configuration";
+    return "the peer sent no configuration";
   if (told.knows(self.id) || told.latest().removed().contains(self.id) || told.latest().find(self.name))
-    return fmt::format("the cluster has, or had, a node '{}' or one with id {}: a name and an id are given once", self.name,
-                       self.id);
+    return fmt::format("the cluster has or had a node with name '{}' or id {}: choose a new name and id", self.name, self.id);
   return {};
 }
 
@@ -50,7 +49,7 @@ message<schema::Hello> ask_greeting(caf::scoped_actor& asker, const cluster& fil
     asker->request(caf::actor_cast<node_actor>(node), answer_limit, caf::get_atom::value)
       .receive([&](const message<schema::Hello>& found) { got = found; }, failed);
   else if (problem.empty())
-    problem = "nobody is there";
+    problem = "no node answers at this address";
   asker->send_exit(connector, caf::exit_reason::user_shutdown);
   return got;
 }
@@ -59,7 +58,7 @@ caf::expected<told_members> ask_members(const cluster& file, const std::string& 
   auto& own = *file.find(self);
   if (file.nodes.size() < 2)
     return caf::make_error(caf::sec::invalid_argument,
-                           "the cluster file names no other node: expected one that is there, to join");
+                           "the cluster file names no other node: --join needs the address of a running member");
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor asker{system};
@@ -76,9 +75,9 @@ caf::expected<told_members> ask_members(const cluster& file, const std::string& 
         return told_members{configurations_of(greeting->getConfigurations()), origin_in(greeting->getAgreement().cStr())};
       if (greeting)
         return caf::make_error(caf::sec::invalid_argument,
-                               fmt::format("node {} at {} is not joined: {}", each.name, to_string(each.address), problem));
+                               fmt::format("cannot join through node {} at {}: {}", each.name, to_string(each.address), problem));
       if (round % told_every == 0)
-        std::cerr << "waits for node " << each.name << " at " << to_string(each.address) << ": " << problem << std::endl;
+        std::cerr << "waiting for node " << each.name << " at " << to_string(each.address) << ": " << problem << std::endl;
     }
     asker->receive([] {}, caf::after(pause) >> [] {});
   }

@@ -107,10 +107,9 @@ std::string membership::other_roles(const cluster& file, node_id self) const {
     return {};
   for (auto* role : {"acceptor", "leader", "replica"})
     if (known->has(role) != own->has(role))
-      return fmt::format(
-        "node '{}' has {}role {} in the cluster file, and {} in configuration {}: roles that decide are changed by "
-        "replacing the node",
-        own->name, own->has(role) ? "" : "no ", role, known->has(role) ? "has it" : "has not", number());
+      return fmt::format("node '{}' has {}role {} in the cluster file, unlike in configuration {}: to change the roles acceptor, "
+                         "leader or replica, replace the node (synod-ctl replace-node)",
+                         own->name, own->has(role) ? "" : "no ", role, number());
   return {};
 }
 
@@ -125,10 +124,10 @@ std::vector<std::string> membership::other_addresses(const cluster& file, node_i
     if (decided == here)
       continue;
     all.push_back(each.id == self
-                    ? fmt::format("this node listens at {}, as the cluster file says, and others look for it at {} first: "
-                                  "synod-ctl set-address {} {} puts that right",
+                    ? fmt::format("this node listens at {} (cluster file), but other nodes first try {}; "
+                                  "to update the configuration, run synod-ctl set-address {} {}",
                                   here, decided, each.name, here)
-                    : fmt::format("node {} is at {} in the cluster file, and at {} in configuration {}: both are tried",
+                    : fmt::format("node {} is at {} in the cluster file, and at {} in configuration {}: trying both addresses",
                                   each.name, here, decided, number()));
   }
   return all;
@@ -141,7 +140,7 @@ std::string membership::contradiction(const cluster& file) const {
   for (auto& each : file.nodes) {
     auto* known = now.find(each.name);
     if (!known)
-      return fmt::format("the cluster file names node '{}', which configuration {} has not got", each.name, now.number());
+      return fmt::format("the cluster file names node '{}', which is not in configuration {}", each.name, now.number());
     if (known->id != each.id)
       return fmt::format("node '{}' has id {} in the cluster file, and {} in configuration {}", each.name, each.id, known->id,
                          now.number());

@@ -43,7 +43,7 @@ node::behavior_type node::make_behavior() {
       }
     for (auto& role : options_.roles)
       if (role.handle.address() == down.source && down.reason != caf::exit_reason::user_shutdown)
-        options_.fatal("role " + role.name + " has ended: " + text_of(down.reason)); // Half a node is worse than none.
+        options_.fatal("role " + role.name + " stopped unexpectedly: " + text_of(down.reason)); // Half a node is worse than none.
   });
   for (auto& role : options_.roles) {
     monitor(role.handle);
@@ -128,8 +128,8 @@ void node::connect(node_id other) {
 /// The other one does not connect, as it should: this node may have been removed meanwhile, and not know it.
 void node::connect_instead(node_id other) {
   auto& link = links_.at(other);
-  options_.log->warn("node {} has not connected, to {}: this node tries it, at {}", link.name, to_string(self().address),
-                     to_string(link.address));
+  options_.log->warn("node {} has not connected to this node at {}; connecting to it at {} instead", link.name,
+                     to_string(self().address), to_string(link.address));
   if (!options_.connects)
     return; // There is no network.
   link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
@@ -155,10 +155,10 @@ void node::give_up(node_id other) {
 
 std::string node::refusal_of(node_id other, const schema::Hello::Reader& answer) const {
   if (auto* sender = greeting_.sender_of(answer); sender && sender->id != other)
-    return "it is node '" + sender->name + "'";
+    return "the address belongs to node '" + sender->name + "'";
   if (auto why = greeting_.refusal_of(answer); !why.empty())
     return why;
-  return answer.getId() == other ? std::string{} : std::string{"it is node '"} + answer.getNode().cStr() + "'";
+  return answer.getId() == other ? std::string{} : std::string{"the address belongs to node '"} + answer.getNode().cStr() + "'";
 }
 
 /// It is that node, and has not refused by itself. (Another one, reached in its place, may be connected in its own.)
@@ -238,7 +238,7 @@ caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<
     why = greeting_.refusal_of(*hello);
   auto other = hello->getId();
   if (why.empty() && !make_room_for(other, *hello))
-    why = "there are too many that want to join";
+    why = "too many nodes are waiting to join";
   auto* sender = greeting_.sender_of(*hello);
   if (!sender && !why.empty()) {
     tell_of_stranger(hello->getNode().cStr(), why);
@@ -281,7 +281,7 @@ void node::tell_of_stranger(const std::string& name, const std::string& why) {
   if (strangers_.size() >= max_strangers)
     strangers_.clear();
   if (strangers_.insert(name).second)
-    options_.log->warn("a node is not taken: {}", why);
+    options_.log->warn("rejected a node: {}", why);
 }
 
 void node::refuse(node_id other, const std::string& why) {
@@ -292,7 +292,7 @@ void node::refuse(node_id other, const std::string& why) {
     return;
   link.refused = clock().now();
   if (std::exchange(link.problem, why) != why) // Once, not at each try.
-    options_.log->error("node {} at {} is not taken: {}", link.name, to_string(link.address), why);
+    options_.log->error("rejected node {} at {}: {}", link.name, to_string(link.address), why);
 }
 
 /// Ends the process if the other node has seen a later start of this node.
@@ -347,7 +347,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
     tell_refusal(caf::actor_cast<node_actor>(link.other), "another process has connected as this node");
     link_down(other, "another process has connected as that node");
   } else if (link.other) {
-    link_down(other, "it has connected once more");
+    link_down(other, "replaced by a new connection");
   }
   link.other = std::move(actor);
   link.pauses.reset();
@@ -358,7 +358,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
     send_exit(std::exchange(link.connector, nullptr), caf::exit_reason::user_shutdown);
   monitor(link.other);
   note_greeting(other, hello_of_other);
-  options_.log->info("connected with node {}{}", link.name, link.guest ? ", which is no member" : "");
+  options_.log->info("connected with node {}{}", link.name, link.guest ? ", which is not a member" : "");
   auto names = hello_of_other.getRoles();
   if (told_ && !options_.members.is_member(options_.self))
     send(caf::actor_cast<node_actor>(link.other), told_);
@@ -371,7 +371,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
 
 void node::link_down(node_id other, const std::string& why) {
   auto& link = links_.at(other);
-  options_.log->info("node {} is not connected any more: {}", link.name, why);
+  options_.log->info("lost connection to node {}: {}", link.name, why);
   performed_.erase(other);
   demonitor(link.other->address());
   link.other = nullptr;
@@ -414,7 +414,7 @@ void node::look_at_links() {
     if (!link.connector)
       connect_instead(other);
     else
-      options_.log->warn("node {} is not reached at {}", link.name, to_string(link.address));
+      options_.log->warn("node {} is unreachable at {}; retrying", link.name, to_string(link.address));
   }
   look_at_majority();
   leave_if_not_needed();
@@ -468,12 +468,12 @@ void node::look_at_majority() {
     return; // A node that starts waits for the others to start, too.
   has_majority_ = is_there;
   if (options_.report_status)
-    options_.report_status(is_there ? "a majority is reached" : "no majority is reached: commands are not performed");
+    options_.report_status(is_there ? "a majority is reachable" : "no majority is reachable: commands cannot be performed");
   if (is_there)
-    options_.log->info("a majority is reached");
+    options_.log->info("a majority is reachable");
   else
-    options_.log->error("no majority: {} of {} nodes with acceptors are reached; commands are not performed", acceptors.size(),
-                        members.acceptors().size());
+    options_.log->error("no majority: {} of {} nodes with acceptors are reachable; commands cannot be performed",
+                        acceptors.size(), members.acceptors().size());
 }
 
 // -- status -------------------------------------------------------------------

@@ -13,7 +13,7 @@ constexpr std::chrono::milliseconds propose_again{500};
 constexpr std::chrono::seconds patience{5}; // A node that was just started is about to connect, or to catch up.
 
 std::string another_was_decided(uint64_t number) {
-  return fmt::format("another change was decided first, as configuration {}: look at the status, and try again", number);
+  return fmt::format("another change was decided first, as configuration {}: check synod-ctl status and try again", number);
 }
 
 } // namespace
@@ -28,7 +28,7 @@ message<schema::ChangeState> node::on_change(const message<schema::Change>& aske
     go_on(*change_);
   } else if (busy) {
     state->setOutcome(schema::ChangeState::Outcome::REFUSED);
-    state->setText("another change is under way at this node" + (change_->text.empty() ? "" : ": " + change_->text));
+    state->setText("another change is in progress on this node" + (change_->text.empty() ? "" : ": " + change_->text));
     return state.finish();
   } else {
     change_ = change_under_way{asked, now};
@@ -73,13 +73,13 @@ void node::propose(change_under_way& x) {
   }
   auto performed = performed_.find(options_.self);
   if (!role("replica"))
-    return refuse("this node has no replica: ask another one (--node)");
+    return refuse("this node has no replica: choose another node (--node)");
   if (!options_.members.is_member(options_.self))
-    return refuse("this node is no member: ask another one (--node)");
+    return refuse("this node is not a member: choose another node (--node)");
   if (performed == performed_.end() || performed->second < members.latest_from())
-    return wait_or_refuse(fmt::format("configuration {} is under way: it rules from slot {}, and slots below {} are performed",
-                                      members.latest().number(), members.latest_from(),
-                                      performed == performed_.end() ? 1 : performed->second));
+    return wait_or_refuse(
+      fmt::format("configuration {} is still pending: it applies from slot {}, and slots below {} are performed",
+                  members.latest().number(), members.latest_from(), performed == performed_.end() ? 1 : performed->second));
   auto made = change(members.latest(), *x.asked, [this](const std::string& name) -> const member* {
     for (auto& [other, link] : links_)
       if (link.other && link.guest && link.name == name && !options_.members.was_removed(other))
@@ -96,21 +96,21 @@ void node::propose(change_under_way& x) {
       !why.empty()) { // They are connected, and have not said anything since.
     if (clock().now() - x.begun >= patience)
       return refuse(why);
-    x.text = "the members are asked whether they are there";
+    x.text = "checking that the members respond";
     return;
   }
   if (x.text = not_level(made.next); !x.text.empty())
     return;
   x.proposed = std::move(made.next);
   x.text = fmt::format("configuration {} is proposed", x.proposed->number());
-  options_.log->info("configuration {} is proposed, as synod-ctl asks", x.proposed->number());
+  options_.log->info("proposing configuration {} at the request of synod-ctl", x.proposed->number());
   look_at_outcome(x);
 }
 
 /// Why the present members cannot decide it, or the next ones could decide nothing; empty: they can.
 std::string node::no_majority(const configuration& next, const node_set& reached) const {
   if (auto why = too_few(options_.members.all().latest(), reached); !why.empty())
-    return "the present members cannot decide it: " + why;
+    return "the current members cannot decide the change: " + why;
   auto why = too_few(next, reached);
   return why.empty() ? why : "no majority would be left: " + why;
 }
@@ -144,7 +144,7 @@ std::string node::not_level(const configuration& next) const {
     auto found = performed_.find(each);
     auto below = found == performed_.end() ? 1 : found->second;
     if (!options_.members.is_member(each) && (found == performed_.end() || below + window() < own))
-      return fmt::format("node {} gets the state: it has performed slots below {} of {}", next.find(each)->name, below, own);
+      return fmt::format("node {} is catching up: it has performed slots below {} of {}", next.find(each)->name, below, own);
   }
   return {};
 }
@@ -176,11 +176,11 @@ void node::look_at_outcome(change_under_way& x) {
     x.begun = clock().now();
     x.text = fmt::format("another change was decided as configuration {}", number);
   } else if (auto found = performed_.find(options_.self); found == performed_.end() || found->second < members.latest_from()) {
-    x.text = fmt::format("configuration {} is decided: it rules from slot {}, and slots below {} are performed", number,
+    x.text = fmt::format("configuration {} is decided: it applies from slot {}, and slots below {} are performed", number,
                          members.latest_from(), found == performed_.end() ? 1 : found->second);
   } else {
     x.outcome = schema::ChangeState::Outcome::DONE;
-    x.text = fmt::format("configuration {} rules from slot {}", number, members.latest_from());
+    x.text = fmt::format("configuration {} applies from slot {}", number, members.latest_from());
   }
 }
 
@@ -189,7 +189,7 @@ void node::look_at_outcome(change_under_way& x) {
 void node::move_leader(change_under_way& x) {
   auto leader = role("leader");
   x.outcome = leader ? schema::ChangeState::Outcome::DONE : schema::ChangeState::Outcome::REFUSED;
-  x.text = leader ? "the leader of this node stands" : "this node has no leader";
+  x.text = leader ? "the leader of this node is starting an election" : "this node has no leader";
   if (!leader)
     return;
   if (slots_behind_ >= window()) {

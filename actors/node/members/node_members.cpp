@@ -177,7 +177,7 @@ void node::leave_if_not_needed() {
   if (leaves_ || !members.may_leave(options_.self))
     return;
   leaves_ = true;
-  options_.log->warn("this node was removed from the cluster by configuration {}, and is not needed any more: it ends",
+  options_.log->warn("this node was removed from the cluster by configuration {} and is no longer needed; stopping",
                      members.number());
   members.leave();
   store_members();

@@ -145,20 +145,17 @@ bool is_remembered(const node_description& x) {
 
 std::string another_directory(const peer_identities::difference& x) {
   return fmt::format(
-    "the data directory of node '{}' is another one ({:016x}) than before ({:016x}). What that node had promised and "
-    "accepted is lost with the old one, and writes that were acknowledged could be lost if it took part: bring "
-    "its old data directory back, as that node left it; or let a node of another name take its place: start that one with "
-    "--join, "
-    "and say synod-ctl replace-node {} NAME",
+    "the data directory of node '{}' was wiped or replaced (token={:016x} expected={:016x}). The node has lost its "
+    "promises and votes, so acknowledged writes could be lost if it took part. Put its original data directory back "
+    "unchanged, or replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} NAME",
     x.node, x.told, x.known, x.node);
 }
 
 std::string older_copy(const std::string& node) {
-  return fmt::format(
-    "the data directory of node '{}' is an older copy: the node has run with another copy since. Acknowledged "
-    "writes could be lost if it took part. Bring back the latest directory. If that one is lost or refused, too, "
-    "replace the node by one with another name: start that one with --join, and run synod-ctl replace-node {} NAME",
-    node, node);
+  return fmt::format("the data directory of node '{}' is an older copy: the node has run with another copy since. Acknowledged "
+                     "writes could be lost if it took part. Put the latest directory back. If that is lost or also refused, "
+                     "replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} NAME",
+                     node, node);
 }
 
 } // namespace synod

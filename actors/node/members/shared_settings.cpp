@@ -37,7 +37,7 @@ std::set<std::string> lines_of(const std::string& text) {
 /// The first line of one that the other has not.
 std::string first_beyond(const std::set<std::string>& all, const std::set<std::string>& others) {
   auto found = std::find_if(all.begin(), all.end(), [&](auto& x) { return !others.contains(x); });
-  return found == all.end() ? "nothing beyond" : *found;
+  return found == all.end() ? "(not set)" : *found;
 }
 
 std::set<std::string> all_lines(const cluster& config) {

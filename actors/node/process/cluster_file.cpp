@@ -82,7 +82,7 @@ private:
     std::string list;
     for (auto& each : known)
       list += (list.empty() ? "" : ", ") + each;
-    refuse(where, "unknown key '" + key + "' in " + in + "; known are: " + (list.empty() ? "none" : list));
+    refuse(where, "unknown key '" + key + "' in " + in + "; expected one of: " + (list.empty() ? "(no keys)" : list));
   }
 
   void read_document(const toml::table& document) {
@@ -119,7 +119,7 @@ private:
       refuse({}, "key 'cluster' is missing: expected the name of the cluster");
     if (!is_name(result_.name))
       refuse(document.get("cluster")->source(), "key 'cluster': expected a name of letters, digits, '-', '_' and '.', at most "
-                                                  + std::to_string(max_name_bytes) + ", found '" + result_.name + "'");
+                                                  + std::to_string(max_name_bytes) + " bytes, found '" + result_.name + "'");
   }
 
   /// A relative path starts at the folder of the cluster file.
@@ -176,7 +176,7 @@ private:
       std::string list;
       for (auto& [each, definition] : known_.machines())
         list += (list.empty() ? "" : ", ") + each;
-      refuse(where, "unknown state machine '" + name + "'; known are: " + list);
+      refuse(where, "unknown state machine '" + name + "'; expected one of: " + list);
     }
     result_.state_machine = name;
     result_.machine_options = option_values{found->options};
@@ -273,7 +273,7 @@ private:
           refuse(value.source(), "key 'address': expected \"HOST:PORT\", found '" + text(value, name) + "'");
         if (is_any_address(where->host))
           refuse(value.source(), "key 'address': expected an address at which other nodes reach this one, found '"
-                                   + text(value, name) + "', which is every address of a host");
+                                   + text(value, name) + "', which is a wildcard address");
         node.address = *where;
       } else if (name == "resp") {
         node.resp = read_resp(value);
@@ -290,13 +290,12 @@ private:
       return std::to_string(node_lines_[static_cast<size_t>(&known - result_.nodes.data())].begin.line);
     };
     if (auto* other = result_.find(node.name))
-      refuse(table.source(), "node '" + node.name + "' is a duplicate: it is in line " + line_of(*other) + " already");
+      refuse(table.source(), "node '" + node.name + "' is a duplicate: first defined in line " + line_of(*other));
     if (node.id == 0)
       node.id = id_of_name(node.name);
     if (auto* other = result_.find(node.id))
       refuse(table.source(), "node '" + node.name + "' has the id of node '" + other->name + "' in line " + line_of(*other) + ", "
-                               + std::to_string(node.id) + ": expected an id of its own, given as 'id' (otherwise it is made of"
-                               + " the name)");
+                               + std::to_string(node.id) + ": expected a unique 'id' (the default is derived from the name)");
     if (node.has("gateway") && !node.resp)
       refuse(table.source(), "node '" + node.name + "' has a gateway and no 'resp': expected resp = \"HOST:PORT\"");
     read_places(table, node);
@@ -332,7 +331,7 @@ private:
     auto line = value.source().begin.line;
     auto [taken, fresh] = places_.try_emplace(place_of(description, where), place{node, key, line});
     if (!fresh && where.port != 0) // 0: whatever is free.
-      refuse(value.source(), fmt::format("key '{}': node '{}' has the {} of node '{}' in line {}, {}: expected one of its own",
+      refuse(value.source(), fmt::format("key '{}': node '{}' has the {} of node '{}' in line {}, {}: expected a unique address",
                                          key, node, taken->second.key, taken->second.node, taken->second.line, taken->first));
     if (!is_loopback(where.host))
       exposed_.try_emplace(key, value.source(),
@@ -349,7 +348,7 @@ private:
         std::string names;
         for (auto& [name, definition] : known_.roles())
           names.append(names.empty() ? "" : ", ").append(name);
-        refuse(each.source(), fmt::format("unknown role '{}'; known are: {}", role, names));
+        refuse(each.source(), fmt::format("unknown role '{}'; expected one of: {}", role, names));
       }
       if (node.has(role))
         refuse(each.source(), "role '" + role + "' is named twice");
@@ -373,7 +372,7 @@ private:
       refuse_if_exposed("resp",
                         std::string{result_.users_file.empty() ? "clients need no password" : "passwords are not encrypted"}
                           + ": expected a loopback address, or both users-file and [resp-tls], or allow-plain-traffic = true"
-                            " if this network is yours alone");
+                            " on a trusted network");
   }
 
   void refuse_if_exposed(const std::string& key, const std::string& why) const {

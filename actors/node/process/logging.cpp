@@ -96,7 +96,7 @@ private:
 class standard_error_sink : public spdlog::sinks::base_sink<std::mutex> {
 protected:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    if (dropped_ > 0 && !put(fmt::format("\n({} log lines were dropped: standard error took nothing)\n", dropped_))) {
+    if (dropped_ > 0 && !put(fmt::format("\n({} log lines were dropped: standard error was not writable)\n", dropped_))) {
       ++dropped_;
       return;
     }

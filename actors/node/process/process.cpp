@@ -38,7 +38,7 @@ endpoint peer_address_of(const node_description& node) {
 }
 
 std::string cannot_listen_for_nodes(const node_description& node, const std::string& why) {
-  return fmt::format("node {}: cannot listen at {} for other nodes: is the port taken, or the address not this host's? ({})",
+  return fmt::format("node {}: cannot listen at {} for other nodes: {}; check that the port is free and the address is local",
                      node.name, to_string(node.address), why);
 }
 
@@ -139,7 +139,7 @@ public:
 
   /// Nothing more is to be sent or written: what is known to be durable stays as it is.
   [[noreturn]] void end_at_once(const std::string& why, int status) {
-    log_->critical("{}; this process ends", why);
+    log_->critical("{}; exiting", why);
     if (process_.options_.before_exit)
       process_.options_.before_exit();
     ::_exit(status);
@@ -199,20 +199,20 @@ std::optional<int> process::start(const node_description& self, const std::files
     auto problem = start_role(started, name, who, actors);
     if (!problem)
       continue;
-    std::cerr << "error: node " << self.name << ": role " << name << " does not start: " << text_of(problem) << std::endl;
+    std::cerr << "error: node " << self.name << ": role " << name << " failed to start: " << text_of(problem) << std::endl;
     return problem == caf::sec::invalid_argument ? exit_status::bad_arguments : exit_status::failed;
   }
   if (auto wrong = started.environment->seal(self.roles, started.record))
     return refuse(*wrong);
-  started.environment->log().info("Synod {}, node {} (id {}) of cluster '{}', started for the {}. time; {}; data in {}",
-                                  SYNOD_VERSION, self.name, self.id, config_->name, started.environment->incarnation(),
-                                  fmt::join(self.roles, ", "), directory.string());
+  started.environment->log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", SYNOD_VERSION,
+                                  self.name, self.id, config_->name, started.environment->incarnation(),
+                                  fmt::join(self.roles, ","), directory.string());
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
     if (auto& why = loop.ring().problem(); !why.empty())
       log->info("io_uring cannot be used here, so a thread writes the acceptor's log: {}", why);
   }});
   if (auto differs = members.contradiction(file ? *file : *config_); !differs.empty())
-    started.environment->log().warn("{}; what was decided counts", differs);
+    started.environment->log().warn("{}; using the decided configuration instead of the cluster file", differs);
   for (auto& each : members.other_addresses(file ? *file : *config_, self.id))
     started.environment->log().warn("{}", each);
   node::options options;
@@ -264,7 +264,7 @@ caf::error process::start_role(running& of, const std::string& name, const ident
   if (problem == caf::sec::request_receiver_down)
     asker->receive([&](caf::down_msg& down) { problem = std::move(down.reason); });
   if (problem)
-    problem = caf::make_error(caf::sec::runtime_error, "it has ended, or does not answer: " + text_of(problem));
+    problem = caf::make_error(caf::sec::runtime_error, "the actor stopped or does not respond: " + text_of(problem));
   return problem;
 }
 
@@ -346,7 +346,7 @@ void process::end_gateways() {
 void process::end() {
   for (auto& each : nodes_)
     if (each.actor)
-      each.environment->log().info("ends");
+      each.environment->log().info("shutting down");
   end_gateways();
   for (auto& each : nodes_)
     each.peer_listener = nullptr;

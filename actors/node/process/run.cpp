@@ -52,7 +52,10 @@ struct common_options {
 };
 
 void add_common(CLI::App& app, common_options& options) {
-  app.add_option("--log-level", options.log_level, "What is logged to standard error")
+  app
+    .add_option("--log-level", options.log_level,
+                "Minimum level of the log on standard error. debug adds each message that a role ignores, refuses or "
+                "delays, with the reason, and each change of a role's state; trace prints the same")
     ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
     ->capture_default_str();
   app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
@@ -111,7 +114,7 @@ void remove_temporary_directory() try {
 void tell_what_nobody_catches() {
   std::set_terminate([] {
     auto thrown = std::current_exception();
-    std::cerr << "error: " << told_as << (thrown ? text_of(thrown) : "a thread was still running at the end") << std::endl;
+    std::cerr << "error: " << told_as << (thrown ? text_of(thrown) : "a thread was still running at exit") << std::endl;
     end_at_once(exit_status::failed);
   });
 }
@@ -145,8 +148,8 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   auto own = 24 + 8 * nodes + 2 * config.nodes.size();
   auto least = own + nodes * peer_listener::room(0) + gateways * min_clients;
   if (limit.rlim_cur < least) {
-    std::cerr << "error: " << told_as << "too many open files would be needed: this process may have " << limit.rlim_cur
-              << " (ulimit -n), expected " << least << " at least" << std::endl;
+    std::cerr << "error: " << told_as << "the limit on open files is too low: found " << limit.rlim_cur
+              << " (ulimit -n), expected at least " << least << std::endl;
     leave(exit_status::failed);
   }
   auto found = config.role_options.find("gateway");
@@ -158,8 +161,8 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   auto wanted = found->second.number("most-clients");
   if (for_clients >= static_cast<rlim_t>(wanted))
     return;
-  std::cerr << "warning: this process may have " << limit.rlim_cur << " open files (ulimit -n): most-clients is " << for_clients
-            << ", not " << wanted << std::endl;
+  std::cerr << "warning: this process is limited to " << limit.rlim_cur << " open files (ulimit -n): most-clients is "
+            << for_clients << ", not " << wanted << std::endl;
   found->second.set("most-clients", static_cast<int64_t>(for_clients));
 }
 
@@ -220,7 +223,7 @@ void say_what_runs(const process& running, const cluster& config, const std::str
   if (first)
     std::cout << "Try: redis-cli -h " << first->host << " -p " << first->port
               << (config.state_machine == "key-value" ? " set greeting hello\n" : " command list\n");
-  std::cout << "Ctrl-C ends it." << std::endl;
+  std::cout << "Ctrl-C stops the cluster." << std::endl;
 }
 
 /// Roles have stored something there. (What else there is a start may have left that came to nothing.)
@@ -241,7 +244,7 @@ std::string find_origin(cluster& config, const fs::path& all) {
   for (auto& each : config.nodes) {
     auto origin = data_directory::origin_of(files, all / each.name);
     if (first && origin != config.origin)
-      return fmt::format("{}: node '{}' was restored from {}, node '{}' from {}: all nodes of a cluster begin with the same",
+      return fmt::format("{}: node '{}' was restored from {}, node '{}' from {}: all nodes must be restored from the same backup",
                          all.string(), first->name, config.origin.empty() ? "nothing" : config.origin, each.name,
                          origin.empty() ? "nothing" : origin);
     first = &each;
@@ -259,10 +262,9 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
   if (auto problem = members.read(files, directory))
     return problem;
   if (members.has_left())
-    return caf::make_error(caf::sec::invalid_argument,
-                           directory.string() + ": node '" + name
-                             + "' was removed from the cluster, and has left. To come back it "
-                               "joins as a new node: with another name, an empty data directory, and --join");
+    return caf::make_error(caf::sec::invalid_argument, directory.string() + ": node '" + name
+                                                         + "' was removed from the cluster and has left. To add this host again, "
+                                                           "start it with a new node name, an empty data directory and --join");
   if (auto differs = members.other_roles(file, file.find(name)->id); !differs.empty())
     return caf::make_error(caf::sec::invalid_argument, differs);
   if (!members.empty())
@@ -274,8 +276,7 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
   if (has_run(directory))
     return caf::make_error(caf::sec::invalid_argument,
                            directory.string()
-                             + ": is the data directory of a node that was there when the cluster began: expected "
-                               "an empty one with --join");
+                             + ": belongs to an initial member of a cluster: --join needs an empty data directory");
   auto told = ask_members(file, name);
   if (!told)
     return told.error();
@@ -294,13 +295,13 @@ int run_node(const registry& known, int argc, char** argv) {
   CLI::App app{"Runs one node of a Synod cluster until SIGTERM, SIGINT or SIGHUP.", "synod-node"};
   app.add_option("--config-file", options.config_file, "The cluster file")->required();
   app.add_option("--node", name, "This node's name in the cluster file")->required();
-  app.add_option("--data-dir", options.data_directory, "Where this node keeps what must survive")->required();
+  app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
   std::string secret_file;
-  app.add_option("--secret-file", secret_file, "Is read instead of the secret-file of the cluster file, unless it is empty");
+  app.add_option("--secret-file", secret_file, "Overrides secret-file of the cluster file, unless the given file is empty");
   bool joins = false;
   app.add_flag("--join", joins,
-               "It is a new node of a cluster that runs: of the others the cluster file has to name one that is there. It counts "
-               "when synod-ctl has added it");
+               "Join a running cluster as a new node. The cluster file must list at least one running member. The node "
+               "becomes a member after synod-ctl add-node or replace-node");
   add_common(app, options);
   app.footer(describe_options(known));
   if (auto status = parse_command_line(app, argc, argv))
@@ -354,14 +355,14 @@ int run_dev(const registry& known, int argc, char** argv) {
   common_options options;
   size_t count = 3;
   uint16_t first_port = 7101;
-  CLI::App app{"Runs a whole Synod cluster in one process, to develop with and to look at.", "synod-dev"};
-  app.add_option("--nodes", count, "How many nodes")->check(CLI::Range(1, 9))->capture_default_str();
+  CLI::App app{"Runs a whole Synod cluster in one process, for development and experiments.", "synod-dev"};
+  app.add_option("--nodes", count, "Number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
   app.add_option("--data-dir", options.data_directory,
                  "Where the nodes keep their data (default: a temporary directory, deleted at exit)");
-  app.add_option("--resp-port", first_port, "Port for Redis clients of the first node; the others follow")
+  app.add_option("--resp-port", first_port, "Redis port of the first node; the other nodes use the following ports")
     ->check(CLI::Range(1, 65527))
     ->capture_default_str();
-  app.add_option("--config-file", options.config_file, "A cluster file, instead of nodes with all roles each");
+  app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
   add_common(app, options);
   if (auto status = parse_command_line(app, argc, argv))
     return *status;
@@ -375,7 +376,7 @@ int run_dev(const registry& known, int argc, char** argv) {
     std::error_code missing;
     std::string pattern = (fs::temp_directory_path(missing) / "synod-dev-XXXXXX").string();
     if (missing || !::mkdtemp(pattern.data())) {
-      std::cerr << "error: cannot make a temporary directory " << pattern << std::endl;
+      std::cerr << "error: cannot create a temporary directory " << pattern << std::endl;
       return exit_status::failed;
     }
     options.data_directory = temporary_directory = pattern;

@@ -124,7 +124,7 @@ std::optional<failure> data_directory::check_identity(disk& files, const std::ve
     return failure_of(found.error());
   auto& known = **found;
   if (known.getFormatVersion() != format_version && known.getFormatVersion() != oldest_format_version)
-    return wrong_directory("has format version " + std::to_string(known.getFormatVersion()) + ", this program knows "
+    return wrong_directory("has format version " + std::to_string(known.getFormatVersion()) + ", this program supports version "
                            + std::to_string(format_version));
   if (known.getCluster() != owner_.cluster.c_str() || known.getNode() != owner_.node.c_str())
     return wrong_directory(std::string{"belongs to node '"} + known.getNode().cStr() + "' of cluster '"
@@ -140,9 +140,9 @@ std::optional<failure> data_directory::check_identity(disk& files, const std::ve
   }
   if (auto differs = change_since(begun, now))
     return wrong_directory(
-      "was begun with \"" + differs->first + "\", and the cluster file says \"" + differs->second
-      + "\". The file changes neither leases, nor members (synod-ctl does; a node that was away starts with those that "
-        "it knew) nor what the state machine comes to");
+      "was created with \"" + differs->first + "\", but the cluster file says \"" + differs->second
+      + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. Only synod-ctl changes "
+        "members; a node that missed such a change must start with its previous member list");
   is_written_ = known.getAgreement() == owner_.shared_settings.c_str() && known.getFormatVersion() == format_version;
   token_ = known.getToken();
   for (auto each : known.getHolds())
@@ -163,9 +163,9 @@ std::optional<failure> data_directory::check_whole(disk& files, const std::vecto
   }
   if (missing.empty())
     return std::nullopt;
-  return wrong_directory(fmt::format("is not whole: it held {} when its node was started last. What the node had promised"
-                                     " and accepted would be forgotten, and writes that were acknowledged could be lost: bring"
-                                     " back the directory as it was",
+  return wrong_directory(fmt::format("is incomplete: missing {} (present at the last start). Without its promises and votes, "
+                                     "the node could lose acknowledged writes: bring back the missing files, or replace the "
+                                     "node (synod-ctl replace-node)",
                                      fmt::join(missing, ", ")));
 }
 
@@ -197,7 +197,7 @@ std::optional<failure> data_directory::count_start(disk& files, const std::vecto
   } else if (auto other = std::find_if(names.begin(), names.end(), is_foreign); other != names.end()) {
     // It is written before any role writes. Counting from 1 again would use ballots twice (C1).
     return failure{fault::wrong_directory,
-                   file.string() + ": is missing, and there is '" + *other + "': the data directory is damaged"};
+                   file.string() + ": is missing, although '" + *other + "' exists: the data directory is damaged"};
   }
   ++incarnation_;
   return write_incarnation(files);
@@ -267,7 +267,7 @@ std::optional<failure> directory_lock::take(const fs::path& directory) {
     return unusable(directory, errno == EWOULDBLOCK ? "another process uses this data directory"
                                                     : std::string{"cannot lock: "} + std::strerror(errno));
   if (!is_at(directory_, directory))
-    return unusable(directory, "has been replaced by another directory meanwhile");
+    return unusable(directory, "was replaced by another directory while it was being locked");
   return std::nullopt;
 }
 

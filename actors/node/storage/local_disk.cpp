@@ -57,7 +57,7 @@ caf::expected<std::unique_ptr<disk::file>> local_disk::open(const fs::path& path
     return file_problem(path, "cannot open");
   struct stat info {};
   if (::fstat(number, &info) != 0) {
-    auto failure = file_problem(path, "cannot look at");
+    auto failure = file_problem(path, "cannot stat");
     ::close(number);
     return failure;
   }
@@ -100,7 +100,7 @@ caf::error local_disk::sync_directory(const fs::path& directory) {
 caf::expected<uint64_t> local_disk::free_bytes(const fs::path& directory) {
   struct statvfs found {};
   if (::statvfs(directory.c_str(), &found) != 0)
-    return file_problem(directory, "cannot look how much room there is");
+    return file_problem(directory, "cannot determine free disk space");
   if (found.f_files > 0 && found.f_favail == 0) // Some file systems count no files.
     return uint64_t{0};
   return uint64_t{found.f_bavail} * found.f_frsize;
@@ -183,7 +183,7 @@ bool local_disk::write_in_ring(const records& x, const completion& done) {
   if (laid && loop_->ring().write(laid->descriptor, laid->offset, laid->content, std::move(written)))
     return true;
   if (laid && std::exchange(has_ring_, false) && loop_->ring().problem().empty())
-    loop_->warn("io_uring takes no more writes: from now on a thread writes the acceptor's log");
+    loop_->warn("io_uring rejected a write: from now on a thread writes the acceptor's log");
   lane.go_on();
   return false;
 }

@@ -27,7 +27,7 @@ caf::error check_empty(disk& files, const fs::path& directory) {
     return names.error();
   auto other = std::find_if(names->begin(), names->end(), [](auto& name) { return name != "lost+found"; });
   if (other != names->end())
-    return cannot_restore(directory, "is not empty, there is '" + *other + "': a node is restored to a directory of its own");
+    return cannot_restore(directory, "is not empty (found '" + *other + "'): restore needs an empty directory");
   return caf::none;
 }
 
@@ -41,8 +41,8 @@ caf::error restore_data_directory(const registry& known, disk& files, const fs::
                                   const std::function<uint64_t()>& random,
                                   const std::function<progress(const std::string& what)>& writing) {
   if (from.machine != config.state_machine)
-    return cannot_restore(
-      from.snapshot, fmt::format("is of state machine '{}', and the cluster file says '{}'", from.machine, config.state_machine));
+    return cannot_restore(from.snapshot, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
+                                                     from.machine, config.state_machine));
   if (auto failure = check_empty(files, directory))
     return failure;
   for (auto& name : self.roles)

@@ -28,9 +28,9 @@ bool verify_identity(disk& files, const fs::path& directory, const message<schem
     return found->getFormatVersion() >= data_directory::oldest_format_version;
   }
   auto origin = origin_in(found->getAgreement().cStr());
-  tell({"identity",
-        fmt::format("of node '{}' (id {}) of cluster '{}', data directory {:016x}{}", found->getNode().cStr(), found->getId(),
-                    found->getCluster().cStr(), found->getToken(), origin.empty() ? "" : "; restored from " + origin)});
+  tell({"identity", fmt::format("belongs to node '{}' (id {}) of cluster '{}', data directory {:016x}{}", found->getNode().cStr(),
+                                found->getId(), found->getCluster().cStr(), found->getToken(),
+                                origin.empty() ? "" : "; restored from " + origin)});
   return true;
 }
 
@@ -64,12 +64,12 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
   };
   std::error_code missing;
   if (!fs::is_directory(directory, missing)) {
-    told({"identity", directory.string() + ": is no directory", true});
+    told({"identity", directory.string() + ": is not a directory", true});
     return good;
   }
   directory_lock lock;
   if (auto wrong = lock.take(directory)) {
-    told({"identity", wrong->text + "; nothing of it was read", true});
+    told({"identity", wrong->text + "; nothing was verified", true});
     return good;
   }
   auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);

@@ -41,10 +41,10 @@ TEST_CASE_FIXTURE(fixture, "a node that has joined is added, with the address th
 
 TEST_CASE_FIXTURE(fixture, "what is not there is not changed, and the reason told") {
   CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("other"); }).refusal, "node 'other' has not joined"));
-  CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("node-1"); }).refusal, "is a member already"));
+  CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("node-1"); }).refusal, "is already a member"));
   CHECK(has(ask([](schema::Change::Builder x) { x.setRemoveNode("new"); }).refusal,
             "unknown node 'new'; members are: node-0, node-1, node-2"));
-  CHECK(has(ask([](schema::Change::Builder x) { x.setMoveLeader(); }).refusal, "no change of the configuration"));
+  CHECK(has(ask([](schema::Change::Builder x) { x.setMoveLeader(); }).refusal, "not a configuration change"));
   guest.id = 2;
   CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("new"); }).refusal, "has id 2, like node 'node-2'"));
 }
@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(fixture, "a node is found elsewhere") {
   REQUIRE(made.refusal == "");
   CHECK(made.next.find(1)->host == "elsewhere");
   now = made.next;
-  CHECK(has(ask(to).refusal, "is at elsewhere:7 already"));
+  CHECK(has(ask(to).refusal, "is already at elsewhere:7"));
   CHECK(has(ask([](schema::Change::Builder x) {
               auto moved = x.initSetAddress();
               moved.setNode("node-2");
@@ -104,10 +104,10 @@ TEST_CASE("the last of a kind is not removed") {
 TEST_CASE("a configuration that could not go on is told by what it lacks") {
   auto next = nodes_of({1, 2, 3});
   CHECK(too_few(next, {1, 3, 7}) == "");
-  CHECK(has(too_few(next, {1, 7}), "of its 3 acceptors 1 are reached, and 2 are needed"));
+  CHECK(has(too_few(next, {1, 7}), "1 of 3 acceptors are reachable, but 2 are needed"));
   configuration apart{0, {{1, "a", "h", 1, {"acceptor"}, 0}, {2, "b", "h", 2, {"leader"}, 0}, {3, "c", "h", 3, {"replica"}, 0}}};
-  CHECK(has(too_few(apart, {1, 3}), "none of its leaders"));
-  CHECK(has(too_few(apart, {1, 2}), "none of its replicas"));
+  CHECK(has(too_few(apart, {1, 3}), "no leader is reachable"));
+  CHECK(has(too_few(apart, {1, 2}), "no replica is reachable"));
 }
 
 } // namespace synod::change_test

@@ -69,16 +69,18 @@ TEST_CASE("what brings roles says so") {
 TEST_CASE("a node with another data directory than before is refused, and does not take those who know that") {
   side a{"a", 5}, emptied{"b", 8};
   a.met({{"b", 7}});
-  CHECK(has(a.judge(emptied), "data directory of node 'b' is another one (0000000000000008) than before (0000000000000007)"));
-  CHECK(has(emptied.judge(a), "it knows this node otherwise: the data directory of node 'b' is another one"));
+  CHECK(
+    has(a.judge(emptied), "data directory of node 'b' was wiped or replaced (token=0000000000000008 expected=0000000000000007)"));
+  CHECK(has(emptied.judge(a),
+            "the peer knows this node with a different data directory: the data directory of node 'b' was wiped or replaced"));
 }
 
 TEST_CASE("a node that knows a third one otherwise is refused, by both") {
   side a{"a", 5}, b{"b", 7};
   a.met({{"c", 9}});
   b.met({{"c", 10}});
-  CHECK(has(a.judge(b), "it knows node 'c' otherwise"));
-  CHECK(has(b.judge(a), "it knows node 'c' otherwise"));
+  CHECK(has(a.judge(b), "the peer knows node 'c' with a different data directory"));
+  CHECK(has(b.judge(a), "the peer knows node 'c' with a different data directory"));
 }
 
 TEST_CASE("a node that neither promises nor accepts may begin anew") {
@@ -97,13 +99,13 @@ TEST_CASE("a node of another cluster, file or version, and one that is not in th
   side a{"a", 5};
   CHECK(has(a.judge({"b", 7, changed([](cluster& x) { x.name = "other"; })}), "cluster 'other'"));
   CHECK(has(a.judge({"b", 7, changed([](cluster& x) { x.nodes[2].roles = {"gateway"}; })}), "the cluster files differ"));
-  CHECK(has(a.judge({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not another node"));
-  CHECK(has(a.judge(a), "'a' is not another node"));
+  CHECK(has(a.judge({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
+  CHECK(has(a.judge(a), "'a' is not listed as a peer"));
 }
 
 TEST_CASE("who is refused tells it on") {
   side a{"a", 5}, b{"b", 7};
-  CHECK(a.subject->refusal_of(*b.subject->refusing("no")) == "it says: no");
+  CHECK(a.subject->refusal_of(*b.subject->refusing("no")) == "refused by the peer: no");
 }
 
 TEST_CASE("what a greeting tells of nodes that are not in the file is left out") {
@@ -130,7 +132,7 @@ TEST_CASE("who knows of later configurations is taken, and so is one that joins,
   CHECK(a.judge(d).empty()); // It knows of a configuration that has got it.
   CHECK(b.judge(c).empty()); // It was removed, and does not know that.
   b.met({{"c", 10}});
-  CHECK(has(b.judge(c), "data directory of node 'c' is another one"));
+  CHECK(has(b.judge(c), "data directory of node 'c' was wiped or replaced"));
   auto joining = std::make_shared<cluster>(*begun);
   joining->decided = begun->members();
   description.name = "e";
@@ -143,7 +145,7 @@ TEST_CASE("who knows of later configurations is taken, and so is one that joins,
   auto named = std::make_shared<cluster>(*begun);
   named->nodes.push_back(description);
   side stranger{"e", 13, named};
-  CHECK(has(a.judge(stranger), "is not another node of the cluster file"));
+  CHECK(has(a.judge(stranger), "is not listed as a peer in the cluster file"));
 }
 
 TEST_CASE("what another cluster of that name has decided is not believed") {
@@ -154,8 +156,8 @@ TEST_CASE("what another cluster of that name has decided is not believed") {
   foreign->decided = configurations{configuration{0, nodes}};
   foreign->decided.add({1, begun->members().latest().nodes()}, 300);
   side a{"a", 5, begun}, b{"b", 7, foreign};
-  CHECK(has(a.judge(b), "is not of one cluster"));
-  CHECK(has(b.judge(a), "is not of one cluster"));
+  CHECK(has(a.judge(b), "belong to different clusters"));
+  CHECK(has(b.judge(a), "belong to different clusters"));
 }
 
 } // namespace synod::greeting_test

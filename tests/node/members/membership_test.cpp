@@ -96,14 +96,14 @@ TEST_CASE_FIXTURE(fixture, "the cluster is what was decided, and the node itself
 
 TEST_CASE_FIXTURE(fixture, "a file that says otherwise is told of") {
   subject.learn(later());
-  CHECK(subject.contradiction(file).find("names node 'c', which configuration 1 has not got") != std::string::npos);
+  CHECK(subject.contradiction(file).find("names node 'c', which is not in configuration 1") != std::string::npos);
   std::erase_if(file.nodes, [](auto& x) { return x.name == "c"; });
   CHECK(subject.contradiction(file).find("has node 'd', which the cluster file does not name") != std::string::npos);
   file.nodes[0].address.port = 1;
   auto moved = subject.other_addresses(file, 0);
   REQUIRE(moved.size() == 1);
   CHECK(moved[0].starts_with("node a is at 127.0.0.1:1 in the cluster file, and at 127.0.0.1:7301 in configuration 1"));
-  CHECK(subject.other_addresses(file, file.find("a")->id).at(0).ends_with("set-address a 127.0.0.1:1 puts that right"));
+  CHECK(subject.other_addresses(file, file.find("a")->id).at(0).ends_with("set-address a 127.0.0.1:1"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a node that was removed leaves when as many members hold what it was asked for as would have to") {

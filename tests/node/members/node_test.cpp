@@ -152,7 +152,7 @@ TEST_CASE_FIXTURE(fixture,
   other emptied{*this, "b", 8};
   for (auto& hello : {emptied.greet->asking(), emptied.greet->taking({"leader"})}) {
     auto [answer, brought] = say(impostor, hello, {impostor.ptr()});
-    CHECK(has(answer->getRefusal().cStr(), "is another one"));
+    CHECK(has(answer->getRefusal().cStr(), "was wiped or replaced"));
     CHECK(brought.empty());
   }
   CHECK(role->count<peer>() == 0);
@@ -166,7 +166,7 @@ TEST_CASE_FIXTURE(fixture, "a node that does not take this one is not taken eith
   say(b, of_b.greet->refusing("no"));
   CHECK(role->count<peer>() == 1);
   CHECK_FALSE(told());
-  CHECK(has(logged.str(), "node b is not connected any more: it says: no"));
+  CHECK(has(logged.str(), "lost connection to node b: refused by the peer: no"));
 }
 
 TEST_CASE_FIXTURE(fixture, "what one node has shown those that are connected get to know, and part if they know otherwise") {
@@ -197,7 +197,7 @@ TEST_CASE_FIXTURE(fixture, "who takes the place of a node that is still there ma
   say(copy, of_b.greet->taking({"leader"}), {copy.ptr()});
   auto [refusal, none] = b->take<message<schema::Hello>, handles>();
   CHECK(has(refusal->getRefusal().cStr(), "another process"));
-  CHECK(has(logged.str(), "node b is not connected any more: another process has connected as that node"));
+  CHECK(has(logged.str(), "lost connection to node b: another process has connected as that node"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a node that is not of the cluster is told of once") {
@@ -208,7 +208,7 @@ TEST_CASE_FIXTURE(fixture, "a node that is not of the cluster is told of once") 
   auto hello = stranger.finish();
   for (int i = 0; i < 3; ++i) {
     auto [answer, brought] = say(b, hello);
-    CHECK(has(answer->getRefusal().cStr(), "'nobody' is not another node"));
+    CHECK(has(answer->getRefusal().cStr(), "'nobody' is not listed as a peer"));
     CHECK(brought.empty());
   }
   auto text = logged.str();
@@ -228,10 +228,10 @@ TEST_CASE_FIXTURE(fixture, "nodes that are missed, and a majority that is, are t
   CHECK(text.find("majority") == text.rfind("majority"));
   connect(b, {*this, "b", 7});
   in.pass(std::chrono::seconds{2});
-  CHECK(has(logged.str(), "a majority is reached"));
+  CHECK(has(logged.str(), "a majority is reachable"));
   say(b, other{*this, "b", 7}.greet->refusing("no"));
   in.pass(std::chrono::seconds{2});
-  CHECK(logged.str().rfind("no majority: 1 of 3") > logged.str().rfind("a majority is reached"));
+  CHECK(logged.str().rfind("no majority: 1 of 3") > logged.str().rfind("a majority is reachable"));
 }
 
 TEST_CASE_FIXTURE(fixture, "of a slot those roles are asked that remember slots, of the node's status all") {
@@ -258,7 +258,7 @@ TEST_CASE_FIXTURE(fixture, "a role that ends, ends the process") {
   fixture second;
   caf::anon_send_exit(second.role.as<caf::actor>(), caf::exit_reason::out_of_workers);
   second.in.run();
-  CHECK(has(second.ended, "role acceptor has ended"));
+  CHECK(has(second.ended, "role acceptor stopped unexpectedly"));
 }
 
 } // namespace synod::node_test

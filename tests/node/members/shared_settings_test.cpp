@@ -36,7 +36,7 @@ TEST_CASE("the order of nodes and roles in a cluster file means nothing") {
 }
 
 TEST_CASE("a difference is told with both sides' lines") {
-  CHECK(difference_by([](cluster& x) { x.nodes.pop_back(); }).find(" | nothing beyond") != std::string::npos);
+  CHECK(difference_by([](cluster& x) { x.nodes.pop_back(); }).find(" | (not set)") != std::string::npos);
   CHECK(difference_by([](cluster& x) { x.nodes[0].id = 99; }).find("node 99 is 'a'") != std::string::npos);
   CHECK(difference_by([](cluster& x) { x.nodes[0].roles = {"replica", "gateway"}; }).find("with replica") != std::string::npos);
   CHECK(difference_by([](cluster& x) { x.role_options["replica"].set("window", int64_t{7}); }).find("WINDOW 7")

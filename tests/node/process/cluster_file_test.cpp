@@ -60,8 +60,8 @@ TEST_CASE("a sound cluster file is read, with the defaults of what it leaves out
 TEST_CASE("what is wrong in a cluster file is named with file, line, key, what was found and what was expected") {
   CHECK_ERROR("clusster = \"x\"\n" + sound, "file.conf:1: unknown key 'clusster'");
   CHECK_ERROR(replaced(sound, "roles = [\"acceptor\"]", "rolles = [\"acceptor\"]"),
-              "file.conf:10: unknown key 'rolles' in [[node]]; known are: name, id, address");
-  CHECK_ERROR(sound + "[replica]\nwindw = 5\n", "file.conf:12: unknown key 'windw' in [replica]; known are: window");
+              "file.conf:10: unknown key 'rolles' in [[node]]; expected one of: name, id, address");
+  CHECK_ERROR(sound + "[replica]\nwindw = 5\n", "file.conf:12: unknown key 'windw' in [replica]; expected one of: window");
   CHECK_ERROR(sound + "[replica]\nwindow = \"x\"\n", "file.conf:12: key 'window' in [replica]: a string is of the wrong type");
   CHECK_ERROR(sound + "[replica]\nwindow = 0\n", "out of range (1 to 1024)");
   CHECK_ERROR(sound + "[leader]\nping-interval = \"5 minutes\"\n", "expected a duration like");
@@ -84,20 +84,20 @@ TEST_CASE("what is wrong in a cluster file is named with file, line, key, what w
                 "file.conf:9: key 'address': expected an address at which other nodes reach this one, found '");
   auto two = replaced(sound, "7302\"\n", "7302\"\nresp = \"7201\"\n");
   CHECK_ERROR(two,
-              "file.conf:10: key 'resp': node 'b' has the resp of node 'a' in line 5, 127.0.0.1:7201: expected one of its own");
+              "file.conf:10: key 'resp': node 'b' has the resp of node 'a' in line 5, 127.0.0.1:7201: expected a unique address");
   CHECK_ERROR(replaced(two, "\"7201\"", "\"localhost:7302\""), "key 'address': node 'b' has the resp of node 'a'");
   CHECK(error_of(replaced(replaced(two, "\"7201\"", "\"0\""), "\"7201\"", "\"0\"")) == "no error");
   CHECK_ERROR(replaced(sound, "\"7201\"", "\"elsewhere\""), "file.conf:5: key 'resp': expected \"HOST:PORT\" or \"PORT\", found");
-  CHECK_ERROR(replaced(sound, "name = \"b\"", "name = \"a\""), "node 'a' is a duplicate: it is in line 2 already");
+  CHECK_ERROR(replaced(sound, "name = \"b\"", "name = \"a\""), "node 'a' is a duplicate: first defined in line 2");
   CHECK_ERROR(replaced(sound, "name = \"b\"\n", ""), "a [[node]] without 'name'");
-  CHECK_ERROR(replaced(sound, "[\"acceptor\"]", "[\"aceptor\"]"), "unknown role 'aceptor'; known are: acceptor");
+  CHECK_ERROR(replaced(sound, "[\"acceptor\"]", "[\"aceptor\"]"), "unknown role 'aceptor'; expected one of: acceptor");
   CHECK_ERROR(replaced(sound, "[\"acceptor\"]", "[]"), "expected a list of role names");
   CHECK_ERROR(replaced(sound, "resp = \"7201\"\n", ""), "has a gateway and no 'resp'");
   CHECK_ERROR("cluster = \"test\"\n", "no node");
   CHECK_ERROR(sound.substr(sound.find("[[node]]")), "key 'cluster' is missing");
   CHECK_ERROR(replaced(replaced(sound, ", \"acceptor\"", ""), "[\"acceptor\"]", "[\"replica\"]"),
               "there would be no majority of acceptors");
-  CHECK_ERROR("state-machine = \"nope\"\n" + sound, "unknown state machine 'nope'; known are: key-value");
+  CHECK_ERROR("state-machine = \"nope\"\n" + sound, "unknown state machine 'nope'; expected one of: key-value");
   CHECK_ERROR("cluster = \n", "file.conf:1:");
   CHECK_ERROR(sound + "node = 5\n", "file.conf");
 }
@@ -116,7 +116,7 @@ TEST_CASE("a node's id is given in the file or made of its name, and does not de
   auto with_ids = [](const std::string& a, const std::string& b) {
     return replaced(replaced(sound, "name = \"b\"", "name = \"b\"\nid = " + b), "name = \"a\"", "name = \"a\"\nid = " + a);
   };
-  CHECK_ERROR(with_ids("7", "7"), "node 'b' has the id of node 'a' in line 2, 7: expected an id of its own");
+  CHECK_ERROR(with_ids("7", "7"), "node 'b' has the id of node 'a' in line 2, 7: expected a unique 'id'");
   CHECK_ERROR(with_ids("7", "0"), "key 'id': expected a whole number from 1 to 4294967295");
   CHECK_ERROR(with_ids("7", "4294967296"), "key 'id': expected a whole number");
   CHECK_ERROR(with_ids("7", "\"x\""), "key 'id': expected a whole number");

@@ -49,12 +49,12 @@ TEST_CASE_FIXTURE(fixture, "a role that is not made keeps its node from starting
           return caf::make_error(caf::sec::runtime_error, "there is no sun");
         })
         == 1);
-  CHECK(said.str() == "error: node a: role broken does not start: there is no sun\n");
+  CHECK(said.str() == "error: node a: role broken failed to start: there is no sun\n");
 }
 
 TEST_CASE_FIXTURE(fixture, "a role whose making throws keeps its node from starting, with the reason") {
   CHECK(start([](const role_context&) -> caf::expected<caf::actor> { throw std::runtime_error{"no thread for it"}; }) == 1);
-  CHECK(said.str() == "error: node a: role broken does not start: no thread for it\n");
+  CHECK(said.str() == "error: node a: role broken failed to start: no thread for it\n");
 }
 
 TEST_CASE_FIXTURE(fixture, "a role that ends while it starts keeps its node from starting, with the reason") {
@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(fixture, "a role that ends while it starts keeps its node from
             [](caf::event_based_actor* self, int) { self->quit(caf::make_error(caf::sec::runtime_error, "it is too late")); }, 0);
         })
         == 1);
-  CHECK(said.str() == "error: node a: role broken does not start: it has ended, or does not answer: it is too late\n");
+  CHECK(said.str() == "error: node a: role broken failed to start: the actor stopped or does not respond: it is too late\n");
 }
 
 TEST_CASE_FIXTURE(fixture, "a role whose first step throws keeps its node from starting") {
@@ -72,7 +72,8 @@ TEST_CASE_FIXTURE(fixture, "a role whose first step throws keeps its node from s
             [](caf::event_based_actor*, int) -> caf::behavior { throw std::runtime_error{"a bad day"}; }, 0);
         })
         == 1);
-  CHECK(said.str().starts_with("error: node a: role broken does not start: it has ended, or does not answer: runtime error"));
+  CHECK(
+    said.str().starts_with("error: node a: role broken failed to start: the actor stopped or does not respond: runtime error"));
 }
 
 } // namespace synod::process_test

@@ -111,7 +111,7 @@ TEST_CASE_FIXTURE(fixture, "what a directory held at its last start must be ther
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("it held " + gone + " when") != std::string::npos);
+  CHECK(wrong->text.find("missing " + gone + " (present") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a role is told whether it has stored something at an earlier start") {
@@ -137,7 +137,7 @@ TEST_CASE_FIXTURE(fixture, "what must not change is what it was when the directo
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("was begun with \"one thing\", and the cluster file says \"one thing more\"") != std::string::npos);
+  CHECK(wrong->text.find("was created with \"one thing\", but the cluster file says \"one thing more\"") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a node whose id has changed is refused") {
@@ -171,7 +171,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("has format version 1, this program knows 6") != std::string::npos);
+  CHECK(wrong->text.find("has format version 1, this program supports version 6") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {

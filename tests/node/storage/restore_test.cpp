@@ -143,10 +143,10 @@ TEST_CASE_FIXTURE(fixture, "a node that was not restored, or from another backup
 TEST_CASE_FIXTURE(fixture, "what is there already is not restored to, and another state machine's backup is not taken") {
   REQUIRE(!files->make_directory("/data"));
   REQUIRE(files->create("/data/something"));
-  CHECK(restore() == "/data: is not empty, there is 'something': a node is restored to a directory of its own");
+  CHECK(restore() == "/data: is not empty (found 'something'): restore needs an empty directory");
   REQUIRE(!files->remove("/data/something"));
   config.state_machine = "other";
-  CHECK(restore() == "/backups/one: is of state machine 'key-value', and the cluster file says 'other'");
+  CHECK(restore() == "/backups/one: was written by state machine 'key-value', but the cluster file says 'other'");
 }
 
 TEST_CASE_FIXTURE(fixture, "whatever a crash leaves of a restored node is whole, or is no data directory") {

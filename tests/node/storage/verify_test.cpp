@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(fixture, "a whole data directory is told in parts, and not cha
   auto before = names();
   CHECK(verify());
   CHECK(problems.empty());
-  CHECK(all.find("identity: of node 'a' (id 1) of cluster 'test'") != std::string::npos);
+  CHECK(all.find("identity: belongs to node 'a' (id 1) of cluster 'test'") != std::string::npos);
   CHECK(all.find("incarnation: started 1 times") != std::string::npos);
   CHECK(all.find("acceptor: segments 1 to 1 are intact, up to record 21") != std::string::npos);
   CHECK(names() == before);
@@ -124,7 +124,7 @@ TEST_CASE_FIXTURE(fixture, "what is missing is told") {
   SUBCASE("a role's folder") {
     fs::remove_all(path / "acceptor");
     CHECK_FALSE(verify());
-    CHECK(problems.at(0).find("is not whole: it held acceptor") != std::string::npos);
+    CHECK(problems.at(0).find("is incomplete: missing acceptor") != std::string::npos);
   }
   SUBCASE("the last segment") {
     fs::remove(path / "acceptor" / "000000000002.log");
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "what is missing is told") {
   SUBCASE("all of it") {
     fs::remove_all(path);
     CHECK_FALSE(verify());
-    CHECK(problems.at(0).find("is no directory") != std::string::npos);
+    CHECK(problems.at(0).find("is not a directory") != std::string::npos);
     CHECK_FALSE(fs::exists(path));
   }
 }
