@@ -134,7 +134,7 @@ void gateway::make_room_for_client() {
   while (!newcomers_.empty() && options_.max_clients <= clients_.size()) {
     auto id = newcomers_.extract(newcomers_.begin()).value();
     if (auto& oldest = clients_.at(id).state; oldest.awaits_login()) {
-      warn("a client without a login is disconnected because most-clients is reached", oldest.remote());
+      warn("a client without a login is disconnected because max-clients is reached", oldest.remote());
       sockets_->close(id);
     }
   }

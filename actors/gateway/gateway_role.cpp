@@ -8,7 +8,7 @@ namespace synod {
 
 gateway::options gateway_options(const role_context& context, uint16_t port) {
   auto& given = context.options;
-  auto max_clients = static_cast<size_t>(given.number("most-clients"));
+  auto max_clients = static_cast<size_t>(given.number("max-clients"));
   auto command_limit_bytes = given.bytes("command-limit");
   auto idle_timeout = given.duration("idle-timeout");
   return {
@@ -71,7 +71,7 @@ role_definition gateway_role() {
           "lets Redis clients use the state machine",
           {{"command-limit", kind::bytes, "9MiB", "all arguments of one command, or of one transaction: a value with its key",
             1024, 33 << 20},
-           {"most-clients", kind::number, "10000", "connections", 1, 1'000'000},
+           {"max-clients", kind::number, "10000", "connections", 1, 1'000'000},
            {"outstanding-limit", kind::bytes, "32MiB", "commands under way; connections wait above it", 1 << 20},
            {"unread-limit", kind::bytes, "512MiB",
             "replies that clients have not read; above it, the client with the most is disconnected", 64 << 20},

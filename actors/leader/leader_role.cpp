@@ -10,15 +10,13 @@ constexpr std::chrono::milliseconds min_lease{90}; // of which a leader counts o
 
 std::optional<std::string> contradiction(const cluster& config) {
   auto& own = config.options_of("leader");
-  auto ping = own.duration("ping-interval"), smallest = own.duration("smallest-timeout"),
-       largest = own.duration("largest-timeout");
+  auto ping = own.duration("ping-interval"), smallest = own.duration("min-timeout"), largest = own.duration("max-timeout");
   if (smallest < 2 * ping)
-    return fmt::format("smallest-timeout is {} ms, and ping-interval {} ms: leaders would depose each other between two pings; "
+    return fmt::format("min-timeout is {} ms, and ping-interval {} ms: leaders would depose each other between two pings; "
                        "expected at least twice as long a timeout",
                        smallest.count(), ping.count());
   if (largest < smallest)
-    return fmt::format("largest-timeout is {} ms, shorter than smallest-timeout, which is {} ms", largest.count(),
-                       smallest.count());
+    return fmt::format("max-timeout is {} ms, shorter than min-timeout, which is {} ms", largest.count(), smallest.count());
   lease leased{{own.duration("lease"), own.number("lease-clock-drift")}};
   if (leased.on() && leased.held_for() < min_lease)
     return fmt::format(
@@ -43,7 +41,7 @@ leader::options leader_options(const role_context& context) {
     .members = members,
     .window = static_cast<uint64_t>(config.options_of("replica").number("window")),
     .peer_limit_bytes = own.bytes("peer-limit"),
-    .leading = {own.duration("ping-interval"), own.duration("smallest-timeout"), own.duration("largest-timeout")},
+    .leading = {own.duration("ping-interval"), own.duration("min-timeout"), own.duration("max-timeout")},
     .clock_limit = own.duration("clock-limit"),
     .leasing = {own.duration("lease"), own.number("lease-clock-drift")},
   };
@@ -55,8 +53,8 @@ role_definition leader_role() {
     "leader",
     "gets proposals decided",
     {{"ping-interval", kind::duration, "100ms", "how often leaders look after each other", 5, 10'000},
-     {"smallest-timeout", kind::duration, "500ms", "silence of the active leader before another one takes over", 20, 60'000},
-     {"largest-timeout", kind::duration, "5s", "up to which the timeout grows while leaders preempt each other", 100, 600'000},
+     {"min-timeout", kind::duration, "500ms", "silence of the active leader before another one takes over", 20, 60'000},
+     {"max-timeout", kind::duration, "5s", "up to which the timeout grows while leaders preempt each other", 100, 600'000},
      {"clock-limit", kind::duration, "10s", "how far a node's wall clock may be from the others' before that is reported", 100},
      {"lease", kind::duration, "0ms", "for so long acceptors promise no other leader anything: local reads; 0ms: no leases", 0,
       60'000},

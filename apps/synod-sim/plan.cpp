@@ -137,8 +137,8 @@ std::string write_cluster(random_stream& random, const plan& x, const std::vecto
   say("snapshot-chunk", snapshots.of<int>({1, 4, 256}), "KiB");
   text += "\n[leader]\n";
   say("ping-interval", duel ? 20 : 100, "ms");
-  say("smallest-timeout", duel ? random.between(40, 100) : 500, "ms");
-  say("largest-timeout", duel ? 1000 : 5000, "ms");
+  say("min-timeout", duel ? random.between(40, 100) : 500, "ms");
+  say("max-timeout", duel ? 1000 : 5000, "ms");
   random_stream leases{x.options.seed, "leases"};
   if (auto lease = leases.of<int>({0, 0, 0, 200, 1000, 5000}); lease > 0) {
     say("lease", lease, "ms");

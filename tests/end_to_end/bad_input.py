@@ -375,7 +375,7 @@ def few_threads():
 
 
 def limits_of_clients():
-    with Cluster(extra="[gateway]\nmost-clients = 5\nidle-timeout = \"3s\"\n") as cluster:
+    with Cluster(extra="[gateway]\nmax-clients = 5\nidle-timeout = \"3s\"\n") as cluster:
         cluster.wait_for_service("a")
         clients = []
 

@@ -53,7 +53,7 @@ def flood(hosts):
 
 
 # A busy test machine must not cause an election. A heartbeat that waited for the flood would be 16 s late.
-with Hosts("flooding-node", EVERY_ROLE + ["flooder"], '[leader]\nsmallest-timeout = "4s"\n') as three:
+with Hosts("flooding-node", EVERY_ROLE + ["flooder"], '[leader]\nmin-timeout = "4s"\n') as three:
     for test in (recorded_traffic, flood):
         test(three)
         print("links: " + test.__doc__, flush=True)

@@ -158,7 +158,7 @@ def client_certificates():
             failure_of(lambda: cluster.connect(own=own))
 
 
-with SecureCluster("[gateway]\nmost-clients = 30\n") as running:
+with SecureCluster("[gateway]\nmax-clients = 30\n") as running:
     running.wait_for_service()
     for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, crowded_port, changed_users, changed_certificates):
         test(running)

@@ -94,7 +94,7 @@ with Hosts() as hosts:
     print("network: the active leader cut from one other host only")
 
 # The leader keeps its lead only while the third node receives its pongs. The default intervals are too short for a busy machine.
-with Hosts(extra='[leader]\nsmallest-timeout = "4s"\nping-interval = "1s"\n') as hosts:
+with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as hosts:
     for name in HOSTS:
         wait_for(hosts, name, 60)
     victim = hosts.leader()

@@ -158,12 +158,12 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   auto reserved =
     std::max<rlim_t>(own + nodes * peer_listener::room(limit.rlim_cur / nodes), std::min<rlim_t>(256, limit.rlim_cur / 4));
   auto for_clients = std::max(min_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / gateways);
-  auto wanted = found->second.number("most-clients");
+  auto wanted = found->second.number("max-clients");
   if (for_clients >= static_cast<rlim_t>(wanted))
     return;
-  std::cerr << "warning: this process is limited to " << limit.rlim_cur << " open files (ulimit -n): most-clients is "
+  std::cerr << "warning: this process is limited to " << limit.rlim_cur << " open files (ulimit -n): max-clients is "
             << for_clients << ", not " << wanted << std::endl;
-  found->second.set("most-clients", static_cast<int64_t>(for_clients));
+  found->second.set("max-clients", static_cast<int64_t>(for_clients));
 }
 
 /// Waits for SIGTERM, SIGINT or SIGHUP, in a thread of its own: while nodes start, which may take as long as reading their logs,

@@ -61,7 +61,7 @@ TEST_CASE("leases are for good what they were when the cluster began; without an
 }
 
 TEST_CASE("options that concern a node alone may differ") {
-  CHECK(difference_by([](cluster& x) { x.role_options["gateway"].set("most-clients", int64_t{7}); }).empty());
+  CHECK(difference_by([](cluster& x) { x.role_options["gateway"].set("max-clients", int64_t{7}); }).empty());
   CHECK(difference_by([](cluster& x) { x.nodes[0].roles.push_back("auditor"); }).empty());
   CHECK(difference_by([](cluster& x) { x.nodes[1].address.port = 9; }).empty());
 }

@@ -1,6 +1,7 @@
 #include "config_directory.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "temporary_directory.hpp"
@@ -53,7 +54,7 @@ TEST_CASE("a sound cluster file is read, with the defaults of what it leaves out
   CHECK(found->options_of("replica").number("window") == 7);
   CHECK(found->options_of("replica").bytes("batch-limit") == 65536);
   CHECK(found->options_of("leader").duration("ping-interval").count() == 50);
-  CHECK(found->options_of("leader").duration("smallest-timeout").count() == 500);
+  CHECK(found->options_of("leader").duration("min-timeout").count() == 500);
   CHECK(found->nodes_with("acceptor") == node_set{id_of_name("a"), id_of_name("b")});
 }
 
@@ -69,8 +70,8 @@ TEST_CASE("what is wrong in a cluster file is named with file, line, key, what w
   CHECK_ERROR(sound + "[gateway]\nidle-timeout = \"9999999h\"\n", "'9999999h' is out of range (0 to 315360000000 ms)");
   CHECK_ERROR(sound + "[gateway]\nidle-timeout = \"87601h\"\n", "out of range");
   CHECK(error_of(sound + "[gateway]\nidle-timeout = \"87600h\"\n") == "no error");
-  CHECK_ERROR(sound + "[leader]\nping-interval = \"300ms\"\n", "smallest-timeout is 500 ms, and ping-interval 300 ms");
-  CHECK_ERROR(sound + "[leader]\nlargest-timeout = \"100ms\"\n", "largest-timeout is 100 ms, shorter than smallest-timeout");
+  CHECK_ERROR(sound + "[leader]\nping-interval = \"300ms\"\n", "min-timeout is 500 ms, and ping-interval 300 ms");
+  CHECK_ERROR(sound + "[leader]\nmax-timeout = \"100ms\"\n", "max-timeout is 100 ms, shorter than min-timeout");
   CHECK_ERROR(replaced(sound, "\"127.0.0.1:7302\"", "7302"), "key 'address': expected a string, found a integer");
   CHECK_ERROR(replaced(sound, "127.0.0.1:7302", "127.0.0.1"), "expected \"HOST:PORT\", found '127.0.0.1'");
   CHECK_ERROR(replaced(sound, "127.0.0.1:7302", "127.0.0.1:77777"), "expected \"HOST:PORT\"");
@@ -120,6 +121,20 @@ TEST_CASE("a node's id is given in the file or made of its name, and does not de
   CHECK_ERROR(with_ids("7", "0"), "key 'id': expected a whole number from 1 to 4294967295");
   CHECK_ERROR(with_ids("7", "4294967296"), "key 'id': expected a whole number");
   CHECK_ERROR(with_ids("7", "\"x\""), "key 'id': expected a whole number");
+}
+
+TEST_CASE("the old name of a renamed option is accepted, but not together with the new name") {
+  auto old = parse_cluster(sound + "[gateway]\nmost-clients = 7\n[leader]\nsmallest-timeout = '2s'\nlargest-timeout = '9s'\n",
+                           "file.conf", built_in());
+  REQUIRE(old);
+  CHECK(old->options_of("gateway").number("max-clients") == 7);
+  CHECK(old->options_of("leader").duration("min-timeout").count() == 2000);
+  CHECK(old->options_of("leader").duration("max-timeout").count() == 9000);
+  // Data directories store the shared settings, so these must not depend on a renamed option.
+  CHECK(shared_settings_of(*old) == shared_settings_of(*parse_cluster(sound, "file.conf", built_in())));
+  CHECK_ERROR(sound + "[gateway]\nmost-clients = 7\nmax-clients = 7\n",
+              "file.conf:12: key 'most-clients' in [gateway] is the old name of 'max-clients', and both are given");
+  CHECK_ERROR(sound + "[leader]\nmost-clients = 7\n", "unknown key 'most-clients' in [leader]");
 }
 
 TEST_CASE("a mutated cluster file is read or refused") {
