@@ -109,7 +109,7 @@ add_library(synod STATIC
   node/transport/actor_directory.cpp
   node/members/shared_settings.cpp
   node/members/change.cpp
-  node/members/greeting.cpp
+  node/members/hello.cpp
   node/members/join.cpp
   node/members/peer_identities.cpp
   node/members/membership.cpp

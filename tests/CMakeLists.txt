@@ -72,7 +72,7 @@ add_executable(unit-tests
   node/storage/restore_test.cpp
   node/storage/disk_ring_test.cpp
   node/transport/peer_listener_test.cpp
-  node/members/greeting_test.cpp
+  node/members/hello_test.cpp
   node/members/peer_identities_test.cpp
   node/storage/local_disk_test.cpp
   node/transport/loop_scheduler_test.cpp

@@ -108,11 +108,11 @@ std::optional<endpoint> who_can(caf::scoped_actor& self, const cluster& file, co
     if (!only.empty() && each.name != only)
       continue;
     std::string problem;
-    auto greeting = ask_greeting(self, file, each.address, problem);
-    if (!greeting)
+    auto hello = request_hello(self, file, each.address, problem);
+    if (!hello)
       continue;
-    auto members = configurations_of(greeting->getConfigurations());
-    auto* node = members.empty() ? nullptr : members.latest().find(greeting->getId());
+    auto members = configurations_of(hello->getConfigurations());
+    auto* node = members.empty() ? nullptr : members.latest().find(hello->getId());
     if (!only.empty())
       return each.address; // It says itself why it cannot.
     if (!node || !node->has("replica"))

@@ -153,7 +153,7 @@ void simulated_host::start_roles() {
   auto& files = environment_->files();
   directory_ = {};
   known_ = std::make_shared<peer_identities>();
-  greeting_.reset();
+  hello_.reset();
   if (auto problem = find_members(); ends_by(problem))
     return;
   auto wrong =
@@ -166,7 +166,7 @@ void simulated_host::start_roles() {
   problem = members_.is_to_be_kept() ? members_.remember(files, environment_->data_directory())() : caf::error{};
   if (ends_by(problem ? text_of(problem) : std::string{}))
     return;
-  greeting_.emplace(config_, description_.id, directory_.token(), known_);
+  hello_.emplace(config_, description_.id, directory_.token(), known_);
   spawn_ears();
   if (stage_.drawn.options.of_user) // No built-in role uses it.
     spawn_directory();
@@ -257,7 +257,7 @@ void simulated_host::learn(const configurations& told) {
   stage_.told.say(stage_.time.now(), "{} knows configuration {}", name(), members_.number());
   auto file = stage_.drawn.joins(index_) ? stage_.drawn.config : stage_.drawn.begun;
   config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
-  greeting_.emplace(config_, description_.id, directory_.token(), known_);
+  hello_.emplace(config_, description_.id, directory_.token(), known_);
   submit(disk::lane::background,
          {members_.remember(environment_->files(), environment_->data_directory())}); // May fail if it is full.
 }
@@ -308,13 +308,13 @@ bool simulated_host::admits(participant& other) {
   auto* node = dynamic_cast<simulated_host*>(&other);
   if (!node)
     return true; // A client.
-  auto shown = node->greeting_->asking();
-  if (auto why = greeting_->refusal_of(*shown); !why.empty()) {
+  auto shown = node->hello_->opening();
+  if (auto why = hello_->refusal_of(*shown); !why.empty()) {
     stage_.told.say(stage_.time.now(), "{} does not take {}: {}", name(), node->name(), why);
     return false;
   }
   learn(configurations_of(shown->getConfigurations()));
-  auto told = greeting_->told_by(*shown);
+  auto told = hello_->directories_in(*shown);
   if (known_->has(told))
     return true;
   auto failure = known_->remember_now(environment_->files(), told);

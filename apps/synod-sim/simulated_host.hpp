@@ -7,7 +7,7 @@
 #include "platter.hpp"
 #include "tcp.hpp"
 
-#include "synod/actors/node/members/greeting.hpp"
+#include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
@@ -68,7 +68,7 @@ public:
   const membership& members() const { return members_; }
   node_id id() const { return description_.id; }
   /// All its roles run.
-  bool has_started() const { return greeting_.has_value() && !members_.empty(); }
+  bool has_started() const { return hello_.has_value() && !members_.empty(); }
   /// Has a configuration proposed.
   void propose(const configuration& next);
   /// It would notice if that one had another data directory.
@@ -148,7 +148,7 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   data_directory directory_; // of the present process
   std::shared_ptr<peer_identities> known_;
-  std::optional<greeting> greeting_;
+  std::optional<hello_exchange> hello_;
   membership members_;
   std::shared_ptr<const cluster> config_; // as the process knows it
   bool lost_its_disk_ = false;

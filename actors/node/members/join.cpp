@@ -1,6 +1,6 @@
 #include "synod/actors/node/members/join.hpp"
 
-#include "synod/actors/node/members/greeting.hpp"
+#include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/transport/connector.hpp"
@@ -38,7 +38,7 @@ std::string refusal(const cluster& file, const node_description& self, schema::H
 
 } // namespace
 
-message<schema::Hello> ask_greeting(caf::scoped_actor& asker, const cluster& file, const endpoint& where, std::string& problem) {
+message<schema::Hello> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where, std::string& problem) {
   message<schema::Hello> got;
   caf::strong_actor_ptr node;
   auto failed = [&](const caf::error& why) { problem = text_of(why); };
@@ -70,10 +70,10 @@ caf::expected<told_members> ask_members(const cluster& file, const std::string& 
       if (each.id == own.id)
         continue;
       std::string problem;
-      auto greeting = ask_greeting(asker, present, each.address, problem);
-      if (greeting && (problem = refusal(file, own, *greeting)).empty())
-        return told_members{configurations_of(greeting->getConfigurations()), origin_in(greeting->getAgreement().cStr())};
-      if (greeting)
+      auto hello = request_hello(asker, present, each.address, problem);
+      if (hello && (problem = refusal(file, own, *hello)).empty())
+        return told_members{configurations_of(hello->getConfigurations()), origin_in(hello->getAgreement().cStr())};
+      if (hello)
         return caf::make_error(caf::sec::invalid_argument,
                                fmt::format("cannot join through node {} at {}: {}", each.name, to_string(each.address), problem));
       if (round % told_every == 0)

@@ -21,6 +21,6 @@ struct told_members {
 caf::expected<told_members> ask_members(const cluster& file, const std::string& self);
 
 /// The greeting of the node at that address, as a tool gets it; null, and why. Blocks.
-message<schema::Hello> ask_greeting(caf::scoped_actor& asker, const cluster& file, const endpoint& where, std::string& problem);
+message<schema::Hello> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where, std::string& problem);
 
 } // namespace synod

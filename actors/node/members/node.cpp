@@ -25,7 +25,7 @@ node::node(caf::actor_config& config, options opts)
   : node_actor::base{config},
     options_{std::move(opts)},
     config_{std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self))},
-    greeting_{config_, options_.self, options_.token, options_.known},
+    hello_{config_, options_.self, options_.token, options_.known},
     random_{static_cast<std::minstd_rand::result_type>(options_.seed | 1)} {
   // Here, in the thread that starts the node: each connector has a thread, and where none can be made the node does not start.
   if (options_.connects)
@@ -68,7 +68,7 @@ node::behavior_type node::make_behavior() {
     [this](const message<schema::Change>& asked) { return on_change(asked); },
     [this](const message<schema::Query>& x) { hand_to_replica(caf::make_message(x)); },
     [this](const message<schema::AskSnapshot>& x) { hand_to_replica(caf::make_message(x)); },
-    [this](caf::get_atom) { return greeting_.asking(); },
+    [this](caf::get_atom) { return hello_.opening(); },
     [this](status_atom) { return ask_roles([](auto& x) { return x.name != actor_directory_name; }, status_atom_v); },
     [this](explain_atom, uint64_t slot) { return ask_roles([](auto& x) { return x.explains; }, explain_atom_v, slot); },
   };
@@ -154,16 +154,16 @@ void node::give_up(node_id other) {
 }
 
 std::string node::refusal_of(node_id other, const schema::Hello::Reader& answer) const {
-  if (auto* sender = greeting_.sender_of(answer); sender && sender->id != other)
+  if (auto* sender = hello_.sender_of(answer); sender && sender->id != other)
     return "the address belongs to node '" + sender->name + "'";
-  if (auto why = greeting_.refusal_of(answer); !why.empty())
+  if (auto why = hello_.refusal_of(answer); !why.empty())
     return why;
   return answer.getId() == other ? std::string{} : std::string{"the address belongs to node '"} + answer.getNode().cStr() + "'";
 }
 
 /// It is that node, and has not refused by itself. (Another one, reached in its place, may be connected in its own.)
 bool node::does_not_know(node_id other, const schema::Hello::Reader& answer) const {
-  auto* sender = greeting_.sender_of(answer);
+  auto* sender = hello_.sender_of(answer);
   return sender && sender->id == other && answer.getRefusal().size() == 0;
 }
 
@@ -194,8 +194,8 @@ void node::show(node_id other, const node_actor& to, const message<schema::Hello
 
 /// Asks for the other's greeting. Between nodes that are connected that is all.
 void node::greet(node_id other, const node_actor& to) {
-  show(other, to, greeting_.asking(), {}, [this, other, to](const message<schema::Hello>& answer, const handles&) {
-    meet(greeting_.told_by(*answer), [this, other, to] { take(other, to); });
+  show(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>& answer, const handles&) {
+    meet(hello_.directories_in(*answer), [this, other, to] { take(other, to); });
   });
 }
 
@@ -203,7 +203,7 @@ void node::take(node_id other, const node_actor& to) {
   auto found = links_.find(other);
   if (found == links_.end() || !found->second.trying)
     return;
-  show(other, to, taking(), role_handles(), [this, other, to](const message<schema::Hello>& answer, const handles& roles) {
+  show(other, to, accepting(), role_handles(), [this, other, to](const message<schema::Hello>& answer, const handles& roles) {
     links_.at(other).trying = false;
     if (!link_up(other, caf::actor_cast<caf::strong_actor_ptr>(to), *answer, roles))
       connect_later(other);
@@ -226,23 +226,23 @@ void node::part(node_id other, const node_actor& from, const std::string& why, b
 /// The last that it hears by this link.
 void node::tell_refusal(const node_actor& to, const std::string& why) {
   auto close = [link = caf::actor_cast<caf::strong_actor_ptr>(to)] { remote_link::close_of(link); };
-  request(to, hello_limit, greeting_.refusing(why), handles{})
+  request(to, hello_limit, hello_.refusing(why), handles{})
     .then([close](const message<schema::Hello>&, const handles&) { close(); }, [close](const caf::error&) { close(); });
 }
 
 caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<schema::Hello>& hello, const handles& roles) {
   if (ends_as_older_copy(*hello))
-    return {greeting_.refusing(older_copy(self().name)), handles{}};
-  auto why = greeting_.refusal_of(*hello);
+    return {hello_.refusing(older_copy(self().name)), handles{}};
+  auto why = hello_.refusal_of(*hello);
   if (why.empty() && learn(configurations_of(hello->getConfigurations())))
-    why = greeting_.refusal_of(*hello);
+    why = hello_.refusal_of(*hello);
   auto other = hello->getId();
   if (why.empty() && !make_room_for(other, *hello))
     why = "too many nodes are waiting to join";
-  auto* sender = greeting_.sender_of(*hello);
+  auto* sender = hello_.sender_of(*hello);
   if (!sender && !why.empty()) {
     tell_of_stranger(hello->getNode().cStr(), why);
-    return {greeting_.refusing(why), handles{}};
+    return {hello_.refusing(why), handles{}};
   }
   auto from = current_sender(); // The promise takes it.
   if (!why.empty()) {
@@ -250,15 +250,15 @@ caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<
     refuse(other, why);
     if (auto link = links_.find(other); link != links_.end() && link->second.other && link->second.other == from)
       link_down(other, why);
-    return {greeting_.refusing(why), handles{}};
+    return {hello_.refusing(why), handles{}};
   }
   auto promise = make_response_promise<message<schema::Hello>, handles>();
-  meet(greeting_.told_by(*hello), [this, other, promise, hello, roles, from]() mutable {
+  meet(hello_.directories_in(*hello), [this, other, promise, hello, roles, from]() mutable {
     if (hello->getTakes()) {
       if (link_up(other, from, *hello, roles)) // Otherwise its link ends, which is the answer.
-        promise.deliver(taking(), role_handles());
+        promise.deliver(accepting(), role_handles());
     } else {
-      promise.deliver(greeting_.asking(), handles{});
+      promise.deliver(hello_.opening(), handles{});
     }
   });
   return promise;
@@ -297,7 +297,7 @@ void node::refuse(node_id other, const std::string& why) {
 
 /// Ends the process if the other node has seen a later start of this node.
 bool node::ends_as_older_copy(const schema::Hello::Reader& shown) {
-  if (!greeting_.has_seen_later_start(shown))
+  if (!hello_.has_seen_later_start(shown))
     return false;
   options_.refuse_directory(fmt::format("{} (directory {}; node {} has seen the later start)", older_copy(self().name),
                                         options_.directory.string(), shown.getNode().cStr()));
@@ -312,7 +312,7 @@ void node::meet(const peer_identities::tokens& shown, std::function<void()> then
                          when_stored([this, shown, then = std::move(then)] {
                            options_.known->remembered(shown);
                            then();
-                           greet_all();
+                           repeat_hellos();
                          }));
 }
 
@@ -329,7 +329,7 @@ disk::completion node::when_stored(std::function<void()> then, std::function<voi
 }
 
 /// Shows all connected nodes what this node has learned.
-void node::greet_all() {
+void node::repeat_hellos() {
   for (auto& [other, link] : links_)
     if (link.other)
       greet(other, caf::actor_cast<node_actor>(link.other));
@@ -357,7 +357,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
   if (link.connector && known && !connects_to(*known)) // It was the other one's to connect.
     send_exit(std::exchange(link.connector, nullptr), caf::exit_reason::user_shutdown);
   monitor(link.other);
-  note_greeting(other, hello_of_other);
+  note_hello(other, hello_of_other);
   options_.log->info("connected with node {}{}", link.name, link.guest ? ", which is not a member" : "");
   auto names = hello_of_other.getRoles();
   if (told_ && !options_.members.is_member(options_.self))
@@ -382,11 +382,11 @@ void node::link_down(node_id other, const std::string& why) {
     connect_later(other);
 }
 
-message<schema::Hello> node::taking() const {
+message<schema::Hello> node::accepting() const {
   std::vector<std::string> names;
   for (auto& role : options_.roles)
     names.push_back(role.name);
-  return greeting_.taking(names);
+  return hello_.accepting(names);
 }
 
 node::handles node::role_handles() const {

@@ -1,7 +1,7 @@
 // The node actor: the roles of one node, and the links to other nodes.
 #pragma once
 
-#include "synod/actors/node/members/greeting.hpp"
+#include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/transport/connector.hpp"
@@ -101,12 +101,12 @@ private:
   using status_promise = caf::typed_response_promise<message<schema::NodeStatus>>;
   template <class... Question>
   status_promise ask_roles(const std::function<bool(const local_role&)>& which, const Question&... xs);
-  message<schema::Hello> taking() const;
+  message<schema::Hello> accepting() const;
   handles role_handles() const;
   void tell_of_stranger(const std::string& name, const std::string& why);
   void meet(const peer_identities::tokens& shown, std::function<void()> then);
   disk::completion when_stored(std::function<void()> then, std::function<void()> when_full = {});
-  void greet_all();
+  void repeat_hellos();
   void refuse(node_id other, const std::string& why);
   void connect(node_id other);
   const endpoint& next_address(node_id other);
@@ -139,7 +139,7 @@ private:
   bool learn(const configurations& told);
   void store_members();
   void look_at_members();
-  void note_greeting(node_id other, const schema::Hello::Reader& hello);
+  void note_hello(node_id other, const schema::Hello::Reader& hello);
   bool connects_to(const member& other) const;
   bool is_needed(node_id other) const;
   void forget_links();
@@ -177,7 +177,7 @@ private:
 
   options options_;
   std::shared_ptr<const cluster> config_; // as it is now
-  greeting greeting_;
+  hello_exchange hello_;
   std::map<node_id, slot_number> performed_; // by this node's replica, and those of nodes that join: every slot below
   message<schema::Performed> told_;          // by this node's replica, last
   slot_number slots_behind_ = 0;             // of this replica, according to its last Performed

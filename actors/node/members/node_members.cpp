@@ -30,7 +30,7 @@ bool node::learn(const configurations& told) {
     names.push_back(each.name);
   options_.log->info("configuration {}: {}", told.latest().number(), fmt::join(names, ", "));
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
-  greeting_ = greeting{config_, options_.self, options_.token, options_.known};
+  hello_ = hello_exchange{config_, options_.self, options_.token, options_.known};
   if (auto* own = told.latest().find(options_.self); own && own->token != 0 && own->token != options_.token)
     options_.fatal("node: " + another_directory({own->name, own->token, options_.token}));
   store_members();
@@ -46,7 +46,7 @@ void node::store_members() {
                            [this] {
                              if (options_.members.has_left())
                                options_.leave();
-                             greet_all();
+                             repeat_hellos();
                            },
                            [this] { stores_again_ = true; }));
 }
@@ -102,7 +102,7 @@ void node::forget_links() {
 }
 
 /// What a node that is no member may be added with.
-void node::note_greeting(node_id other, const schema::Hello::Reader& hello) {
+void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
   auto& link = links_.at(other);
   link.token = hello.getToken();
   link.start = start_of(hello);

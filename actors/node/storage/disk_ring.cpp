@@ -62,7 +62,7 @@ bool disk_ring::submit(request& x) {
   return takes_;
 }
 
-void disk_ring::take_ended() {
+void disk_ring::reap_completions() {
   io_uring_cqe* ended = nullptr;
   while (ring_.ring_fd >= 0 && io_uring_peek_cqe(&ring_, &ended) == 0) {
     auto& x = *static_cast<request*>(io_uring_cqe_get_data(ended));
@@ -76,7 +76,7 @@ void disk_ring::finish() {
   io_uring_cqe* ended = nullptr;
   while (under_way_ > 0) {
     io_uring_wait_cqe(&ring_, &ended);
-    take_ended();
+    reap_completions();
   }
 }
 

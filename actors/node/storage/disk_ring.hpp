@@ -37,7 +37,7 @@ public:
   /// `then` is called. False: it did not take them.
   bool write(int file, size_t offset, std::span<const std::byte> blocks, ending then);
   /// Tells of the writes that have ended.
-  void take_ended();
+  void reap_completions();
   /// Waits for those that are under way.
   void finish();
 

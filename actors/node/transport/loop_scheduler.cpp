@@ -80,7 +80,7 @@ void loop_scheduler::make_ring() {
   ring_ = std::make_unique<disk_ring>();
   if (ring_->problem().empty())
     wait_for(written_, ring_->descriptor(),
-             [](uv_poll_t* x, int, int) { static_cast<loop_scheduler*>(x->data)->ring_->take_ended(); });
+             [](uv_poll_t* x, int, int) { static_cast<loop_scheduler*>(x->data)->ring_->reap_completions(); });
 }
 
 void loop_scheduler::wait_for(uv_poll_t& handle, int descriptor, uv_poll_cb then) {

@@ -60,13 +60,13 @@ struct fixture {
     other(const fixture& of, const char* name, uint64_t token, const peer_identities::tokens& met = {}) : files{on.plug()} {
       REQUIRE(!tokens->open(*files, "/data"));
       REQUIRE(!tokens->remember_now(*files, met));
-      greet = std::make_unique<greeting>(of.config, of.config->find(name)->id, token, tokens);
+      greet = std::make_unique<hello_exchange>(of.config, of.config->find(name)->id, token, tokens);
     }
 
     simulation::platter on{1, 0};
     std::unique_ptr<disk> files;
     std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
-    std::unique_ptr<greeting> greet;
+    std::unique_ptr<hello_exchange> greet;
   };
 
   void do_works() {
@@ -87,8 +87,8 @@ struct fixture {
   }
   /// Both steps.
   void connect(probe& from, const other& x) {
-    say(from, x.greet->asking());
-    auto [answer, brought] = say(from, x.greet->taking({"leader"}), {from.ptr()});
+    say(from, x.greet->opening());
+    auto [answer, brought] = say(from, x.greet->accepting({"leader"}), {from.ptr()});
     REQUIRE(answer);
     CHECK(brought.size() == 2);
   }
@@ -121,14 +121,14 @@ bool has(const std::string& text, const std::string& part) {
 TEST_CASE_FIXTURE(fixture, "roles get to know of each other when both nodes have seen the other's greeting") {
   other of_b{*this, "b", 7};
   told();
-  auto [shown, none] = say(b, of_b.greet->asking());
+  auto [shown, none] = say(b, of_b.greet->opening());
   REQUIRE(shown);
   CHECK(shown->getToken() == 9);
   CHECK_FALSE(shown->getTakes());
   CHECK(none.empty());
   CHECK_FALSE(told());
-  auto [taking, brought] = say(b, of_b.greet->taking({"leader"}), {b.ptr()});
-  CHECK(taking->getTakes());
+  auto [accepting, brought] = say(b, of_b.greet->accepting({"leader"}), {b.ptr()});
+  CHECK(accepting->getTakes());
   REQUIRE(brought.size() == 2);
   CHECK(brought[0] == role.ptr());
   CHECK(told() == b.ptr());
@@ -136,7 +136,7 @@ TEST_CASE_FIXTURE(fixture, "roles get to know of each other when both nodes have
 
 TEST_CASE_FIXTURE(fixture, "a data directory is known durably before its node gets an answer") {
   other of_b{*this, "b", 7};
-  b.send(subject, of_b.greet->asking(), handles{});
+  b.send(subject, of_b.greet->opening(), handles{});
   in.run();
   CHECK_FALSE(b->has<message<schema::Hello>, handles>());
   do_works();
@@ -150,7 +150,7 @@ TEST_CASE_FIXTURE(fixture,
   told();
   probe impostor{in};
   other emptied{*this, "b", 8};
-  for (auto& hello : {emptied.greet->asking(), emptied.greet->taking({"leader"})}) {
+  for (auto& hello : {emptied.greet->opening(), emptied.greet->accepting({"leader"})}) {
     auto [answer, brought] = say(impostor, hello, {impostor.ptr()});
     CHECK(has(answer->getRefusal().cStr(), "was wiped or replaced"));
     CHECK(brought.empty());
@@ -174,16 +174,16 @@ TEST_CASE_FIXTURE(fixture, "what one node has shown those that are connected get
   told();
   b->inbox.clear();
   other of_a{*this, "a", 5};
-  a.send(subject, of_a.greet->asking(), handles{});
+  a.send(subject, of_a.greet->opening(), handles{});
   in.run();
   do_works();
   auto [asked, none] = b->take<message<schema::Hello>, handles>();
   CHECK(tokens_of(asked->getKnown()) == peer_identities::tokens{{"a", 5}, {"b", 7}});
   CHECK(none.empty());
   // It knows the same by now, or something else.
-  say(b, other{*this, "b", 7, {{"a", 5}}}.greet->asking());
+  say(b, other{*this, "b", 7, {{"a", 5}}}.greet->opening());
   CHECK(role->count<peer>() == 0);
-  say(b, other{*this, "b", 7, {{"a", 6}}}.greet->asking());
+  say(b, other{*this, "b", 7, {{"a", 6}}}.greet->opening());
   CHECK(role->count<peer>() == 1);
   CHECK_FALSE(told());
 }
@@ -192,9 +192,9 @@ TEST_CASE_FIXTURE(fixture, "who takes the place of a node that is still there ma
   other of_b{*this, "b", 7};
   connect(b, of_b);
   probe copy{in};
-  say(copy, of_b.greet->asking());
+  say(copy, of_b.greet->opening());
   b->inbox.clear();
-  say(copy, of_b.greet->taking({"leader"}), {copy.ptr()});
+  say(copy, of_b.greet->accepting({"leader"}), {copy.ptr()});
   auto [refusal, none] = b->take<message<schema::Hello>, handles>();
   CHECK(has(refusal->getRefusal().cStr(), "another process"));
   CHECK(has(logged.str(), "lost connection to node b: another process has connected as that node"));

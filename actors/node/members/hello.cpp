@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/greeting.hpp"
+#include "synod/actors/node/members/hello.hpp"
 
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
@@ -7,8 +7,8 @@
 
 namespace synod {
 
-greeting::greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
-                   std::shared_ptr<const peer_identities> known)
+hello_exchange::hello_exchange(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
+                               std::shared_ptr<const peer_identities> known)
   : config_{std::move(config)},
     self_{self},
     token_{token},
@@ -16,19 +16,19 @@ greeting::greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t
     shared_settings_{shared_settings_of(*config_)},
     members_{config_->members()} {}
 
-message<schema::Hello> greeting::asking() const {
+message<schema::Hello> hello_exchange::opening() const {
   return make(nullptr, {});
 }
 
-message<schema::Hello> greeting::taking(const std::vector<std::string>& roles) const {
+message<schema::Hello> hello_exchange::accepting(const std::vector<std::string>& roles) const {
   return make(&roles, {});
 }
 
-message<schema::Hello> greeting::refusing(const std::string& why) const {
+message<schema::Hello> hello_exchange::refusing(const std::string& why) const {
   return make(nullptr, why);
 }
 
-message<schema::Hello> greeting::make(const std::vector<std::string>* roles, const std::string& refusal) const {
+message<schema::Hello> hello_exchange::make(const std::vector<std::string>* roles, const std::string& refusal) const {
   builder<schema::Hello> built;
   built->setVersion(protocol_versions.newest);
   built->setRules(rules_versions.newest);
@@ -55,7 +55,7 @@ message<schema::Hello> greeting::make(const std::vector<std::string>* roles, con
   return built.finish();
 }
 
-const node_description* greeting::sender_of(schema::Hello::Reader x) const {
+const node_description* hello_exchange::sender_of(schema::Hello::Reader x) const {
   auto* found = config_->find(std::string{x.getNode().cStr()});
   return found && found->id != self_ && latest().find(found->id) ? found : nullptr;
 }
@@ -70,7 +70,7 @@ uint64_t start_of(schema::Hello::Reader x) {
   return all.size() == 0 ? 0 : all[all.size() - 1].getNumber();
 }
 
-std::string greeting::refusal_of(schema::Hello::Reader x) const {
+std::string hello_exchange::refusal_of(schema::Hello::Reader x) const {
   if (x.getCluster() != config_->name.c_str())
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", x.getCluster().cStr(), config_->name);
   if (auto wrong = refusal_of_members(x); !wrong.empty())
@@ -81,7 +81,7 @@ std::string greeting::refusal_of(schema::Hello::Reader x) const {
 }
 
 /// Who knows of a later configuration is right.
-std::string greeting::refusal_of_members(schema::Hello::Reader x) const {
+std::string hello_exchange::refusal_of_members(schema::Hello::Reader x) const {
   auto same = configuration_number_of(x) == latest().number();
   auto* sender = sender_of(x);
   if (!sender && same && !x.getJoins() && !was_member(x.getId()))
@@ -106,7 +106,7 @@ std::string greeting::refusal_of_members(schema::Hello::Reader x) const {
 }
 
 /// The sender's own first: what it knows of others may be wrong, too, when it is another one.
-std::string greeting::refusal_of_directories(schema::Hello::Reader x) const {
+std::string hello_exchange::refusal_of_directories(schema::Hello::Reader x) const {
   if (auto wrong = known_->differs({{x.getNode().cStr(), x.getToken()}}))
     return another_directory(*wrong);
   if (known_->is_older_copy(x.getNode().cStr(), history_of(x.getStarts(), x.getRecord())))
@@ -117,12 +117,12 @@ std::string greeting::refusal_of_directories(schema::Hello::Reader x) const {
   if (auto mine = told.find(self().name); mine != told.end() && mine->second.token != token_)
     return "the peer knows this node with a different data directory: "
            + another_directory({self().name, mine->second.token, token_});
-  if (auto wrong = known_->differs(told_by(x)))
+  if (auto wrong = known_->differs(directories_in(x)))
     return fmt::format("the peer knows node '{}' with a different data directory: {}", wrong->node, another_directory(*wrong));
   return {};
 }
 
-bool greeting::has_seen_later_start(schema::Hello::Reader x) const {
+bool hello_exchange::has_seen_later_start(schema::Hello::Reader x) const {
   if (x.getCluster() != config_->name.c_str())
     return false;
   for (auto each : x.getKnown().getNodes())
@@ -131,7 +131,7 @@ bool greeting::has_seen_later_start(schema::Hello::Reader x) const {
   return false;
 }
 
-peer_identities::tokens greeting::told_by(schema::Hello::Reader x) const {
+peer_identities::tokens hello_exchange::directories_in(schema::Hello::Reader x) const {
   auto told = tokens_of(x.getKnown());
   std::erase_if(told, [this](auto& each) {
     auto* node = config_->find(each.first);

@@ -1,12 +1,12 @@
 #include "config_directory.hpp"
 #include "platter.hpp"
-#include "synod/actors/node/members/greeting.hpp"
+#include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::greeting_test {
+namespace synod::hello_test {
 
 namespace {
 
@@ -28,15 +28,15 @@ struct side {
   side(const std::string& name, uint64_t token, std::shared_ptr<const cluster> config = three_and_a_gateway())
     : name_{name}, files_{on_.plug()} {
     REQUIRE(!known->open(*files_, "/data"));
-    subject = std::make_unique<greeting>(config, config->find(name)->id, token, known);
+    subject = std::make_unique<hello_exchange>(config, config->find(name)->id, token, known);
   }
 
   void met(const peer_identities::tokens& told) { REQUIRE(!known->remember_now(*files_, told)); }
   /// Why it does not take the other one.
-  std::string judge(const side& other) const { return subject->refusal_of(*other.subject->asking()); }
+  std::string judge(const side& other) const { return subject->refusal_of(*other.subject->opening()); }
 
   std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
-  std::unique_ptr<greeting> subject;
+  std::unique_ptr<hello_exchange> subject;
 
 private:
   std::string name_;
@@ -55,15 +55,15 @@ TEST_CASE("nodes that have never met take each other, and tell their data direct
   CHECK(a.judge(b).empty());
   CHECK(b.judge(a).empty());
   b.met({{"c", 9}});
-  CHECK(a.subject->told_by(*b.subject->asking()) == peer_identities::tokens{{"b", 7}, {"c", 9}});
+  CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}, {"c", 9}});
 }
 
 TEST_CASE("what brings roles says so") {
   side a{"a", 5};
-  CHECK_FALSE(a.subject->asking()->getTakes());
-  auto taking = a.subject->taking({"leader", "acceptor"});
-  CHECK(taking->getTakes());
-  CHECK(taking->getRoles()[1] == "acceptor");
+  CHECK_FALSE(a.subject->opening()->getTakes());
+  auto accepting = a.subject->accepting({"leader", "acceptor"});
+  CHECK(accepting->getTakes());
+  CHECK(accepting->getRoles()[1] == "acceptor");
 }
 
 TEST_CASE("a node with another data directory than before is refused, and does not take those who know that") {
@@ -85,7 +85,7 @@ TEST_CASE("a node that knows a third one otherwise is refused, by both") {
 
 TEST_CASE("a node that neither promises nor accepts may begin anew") {
   side a{"a", 5}, g{"g", 1}, again{"g", 2};
-  CHECK(a.subject->told_by(*g.subject->asking()).empty());
+  CHECK(a.subject->directories_in(*g.subject->opening()).empty());
   CHECK(a.judge(g).empty());
   CHECK(a.judge(again).empty());
 }
@@ -111,7 +111,7 @@ TEST_CASE("who is refused tells it on") {
 TEST_CASE("what a greeting tells of nodes that are not in the file is left out") {
   side a{"a", 5}, b{"b", 7};
   b.met({{"nobody", 9}, {"a", 5}, {"g", 3}});
-  CHECK(a.subject->told_by(*b.subject->asking()) == peer_identities::tokens{{"b", 7}});
+  CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}});
 }
 
 TEST_CASE("who knows of later configurations is taken, and so is one that joins, or was removed; a stranger is not") {
@@ -139,7 +139,7 @@ TEST_CASE("who knows of later configurations is taken, and so is one that joins,
   description.id = 79;
   joining->nodes.push_back(description);
   side e{"e", 13, joining};
-  CHECK(e.subject->asking()->getJoins());
+  CHECK(e.subject->opening()->getJoins());
   CHECK(a.judge(e).empty());
   CHECK(e.judge(a).empty());
   auto named = std::make_shared<cluster>(*begun);
@@ -160,4 +160,4 @@ TEST_CASE("what another cluster of that name has decided is not believed") {
   CHECK(has(b.judge(a), "belong to different clusters"));
 }
 
-} // namespace synod::greeting_test
+} // namespace synod::hello_test

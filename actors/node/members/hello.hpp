@@ -18,15 +18,16 @@ namespace synod {
 /// knows others, this node too, as they are known here. Where one of the two knows of later configurations the other learns them,
 /// so members are compared only between those that know the same. A node that wants to join, and one that was removed and has not
 /// left yet, is taken, too: it counts for nothing.
-class greeting {
+class hello_exchange {
 public:
   /// `config`: as the node knows the cluster now. `token`: of this node's data directory.
-  greeting(std::shared_ptr<const cluster> config, node_id self, uint64_t token, std::shared_ptr<const peer_identities> known);
+  hello_exchange(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
+                 std::shared_ptr<const peer_identities> known);
 
   /// To see the other's.
-  message<schema::Hello> asking() const;
+  message<schema::Hello> opening() const;
   /// Beside the handles of these roles.
-  message<schema::Hello> taking(const std::vector<std::string>& roles) const;
+  message<schema::Hello> accepting(const std::vector<std::string>& roles) const;
   message<schema::Hello> refusing(const std::string& why) const;
 
   /// The member that sends it; null: it is none.
@@ -37,7 +38,7 @@ public:
   /// copy.
   bool has_seen_later_start(schema::Hello::Reader x) const;
   /// The data directories of other nodes that it shows, its sender's among them: one for each node of the cluster file at most.
-  peer_identities::tokens told_by(schema::Hello::Reader x) const;
+  peer_identities::tokens directories_in(schema::Hello::Reader x) const;
 
 private:
   message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal) const;
