@@ -60,7 +60,7 @@ caf::error restore_node(disk& files, const fs::path& directory, const cluster& c
   if (auto problem = files.make_directory(directory))
     return problem;
   directory_lock lock;
-  if (auto wrong = lock.take(directory))
+  if (auto wrong = lock.acquire(directory))
     return caf::make_error(caf::sec::invalid_argument, wrong->text);
   auto problem = restore_data_directory(built_in(), files, directory, config, node, from, random_number,
                                         [&](const std::string& what) { return shown.of(what); });

@@ -454,7 +454,7 @@ void nemesis::change_members(random_stream& random) {
     return;
   if (has(fault::clock) && made.acceptors().size() < 3)
     return; // Two in three clocks are right.
-  if (made.nodes() == now.nodes() || !refusal_of(made, now).empty() || !too_few(made, reached).empty())
+  if (made.nodes() == now.nodes() || !refusal_of(made, now).empty() || !missing_quorum(made, reached).empty())
     return;
   stage_.told.say(stage_.time.now(), "{} PROPOSES configuration {}", by->name(), made.number());
   by->propose(made);

@@ -163,7 +163,7 @@ void simulated_host::start_roles() {
   auto problem = known_->open(files, environment_->data_directory());
   if (ends_by(problem ? text_of(problem) : std::string{}))
     return;
-  problem = members_.is_to_be_kept() ? members_.remember(files, environment_->data_directory())() : caf::error{};
+  problem = members_.needs_storing() ? members_.remember(files, environment_->data_directory())() : caf::error{};
   if (ends_by(problem ? text_of(problem) : std::string{}))
     return;
   hello_.emplace(config_, description_.id, directory_.token(), known_);
@@ -270,7 +270,7 @@ void simulated_host::on_durable(const message<schema::Durable>& told, const std:
     return;
   }
   learn(configurations_of(told->getConfigurations()));
-  members_.told_durable(told->getNode(), told->getLatest());
+  members_.note_durable(told->getNode(), told->getLatest());
   if (alive_ && members_.may_leave(description_.id))
     leave();
 }

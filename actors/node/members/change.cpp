@@ -122,7 +122,7 @@ changed_configuration change(const configuration& now, schema::Change::Reader as
   return {std::move(made), std::move(refusal), false};
 }
 
-std::string too_few(const configuration& next, const node_set& reached) {
+std::string missing_quorum(const configuration& next, const node_set& reached) {
   auto among = [&](const node_set& members) {
     return static_cast<size_t>(std::count_if(members.begin(), members.end(), [&](auto each) { return reached.contains(each); }));
   };

@@ -24,6 +24,6 @@ changed_configuration change(const configuration& now, schema::Change::Reader as
 
 /// Why this configuration would be none that can go on: of its acceptors, replicas and leaders too few are among `reached`.
 /// Empty: enough are.
-std::string too_few(const configuration& next, const node_set& reached);
+std::string missing_quorum(const configuration& next, const node_set& reached);
 
 } // namespace synod

@@ -60,7 +60,7 @@ bool membership::learn(const configurations& told) {
   return true;
 }
 
-void membership::told_durable(node_id replica, slot_number latest) {
+void membership::note_durable(node_id replica, slot_number latest) {
   if (!all_.empty() && latest >= all_.latest_from() && all_.latest().replicas().contains(replica))
     held_by_.insert(replica);
 }

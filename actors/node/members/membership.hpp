@@ -47,7 +47,7 @@ public:
   /// Takes later ones; false: they are not later.
   bool learn(const configurations& told);
   /// A replica tells its latest snapshot's slot.
-  void told_durable(node_id replica, slot_number latest);
+  void note_durable(node_id replica, slot_number latest);
   /// The node was removed, and as many replicas of the members hold durably what it was asked for as would have to (section 4.2):
   /// nobody needs it any more.
   bool may_leave(node_id node) const;
@@ -56,9 +56,9 @@ public:
     is_kept_ = false;
   }
   /// There is something that the cluster file does not say.
-  bool is_beyond_the_file() const { return number() > 0 || begun_.empty(); }
+  bool overrides_file() const { return number() > 0 || begun_.empty(); }
   /// It is not in the directory yet.
-  bool is_to_be_kept() const { return is_beyond_the_file() && !is_kept_; }
+  bool needs_storing() const { return overrides_file() && !is_kept_; }
   /// What is to be written, which needs this object no more. Works are to be done in the order in which they were given.
   std::function<caf::error()> remember(disk& files, const std::filesystem::path& directory) const;
 

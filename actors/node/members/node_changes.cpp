@@ -109,9 +109,9 @@ void node::propose(change_under_way& x) {
 
 /// Why the present members cannot decide it, or the next ones could decide nothing; empty: they can.
 std::string node::no_majority(const configuration& next, const node_set& reached) const {
-  if (auto why = too_few(options_.members.all().latest(), reached); !why.empty())
+  if (auto why = missing_quorum(options_.members.all().latest(), reached); !why.empty())
     return "the current members cannot decide the change: " + why;
-  auto why = too_few(next, reached);
+  auto why = missing_quorum(next, reached);
   return why.empty() ? why : "no majority would be left: " + why;
 }
 

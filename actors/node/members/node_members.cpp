@@ -168,7 +168,7 @@ void node::on_durable(const message<schema::Durable>& told) {
         send(caf::actor_cast<node_actor>(link.other), told);
     return;
   }
-  members.told_durable(told->getNode(), told->getLatest());
+  members.note_durable(told->getNode(), told->getLatest());
   leave_if_not_needed();
 }
 

@@ -69,10 +69,10 @@ public:
   std::optional<data_directory::failure> open(const std::filesystem::path& path, const node_description& self,
                                               const membership& members) {
     data_directory::owner whose{process_.config_->name, self.name, self.id, shared_settings_of(*process_.config_),
-                                members.is_beyond_the_file()};
+                                members.overrides_file()};
     if (auto wrong = synod::data_directory{}.look(files_, path, whose))
       return wrong;
-    if (auto locked = lock_.take(path))
+    if (auto locked = lock_.acquire(path))
       return locked;
     if (auto problem = cannot_listen(self);
         !problem.empty()) // Before anything there is changed: it may be another process's yet.
@@ -81,7 +81,7 @@ public:
       return wrong;
     if (auto problem = known->open(files_, path))
       return synod::data_directory::failure_of(problem);
-    if (auto problem = members.is_to_be_kept() ? members.remember(files_, path)() : caf::error{})
+    if (auto problem = members.needs_storing() ? members.remember(files_, path)() : caf::error{})
       return synod::data_directory::failure_of(problem);
     return std::nullopt;
   }

@@ -259,7 +259,7 @@ directory_lock::~directory_lock() {
     ::close(directory_);
 }
 
-std::optional<failure> directory_lock::take(const fs::path& directory) {
+std::optional<failure> directory_lock::acquire(const fs::path& directory) {
   directory_ = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0)
     return unusable(directory, std::string{"cannot open: "} + std::strerror(errno));

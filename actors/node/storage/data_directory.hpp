@@ -100,7 +100,7 @@ public:
   directory_lock& operator=(const directory_lock&) = delete;
 
   /// What is wrong, or nothing.
-  std::optional<data_directory::failure> take(const std::filesystem::path& directory);
+  std::optional<data_directory::failure> acquire(const std::filesystem::path& directory);
 
 private:
   int directory_ = -1;

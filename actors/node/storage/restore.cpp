@@ -54,7 +54,7 @@ caf::error restore_data_directory(const registry& known, disk& files, const fs::
     return failure;
   membership members;
   members.begin(config);
-  if (auto failure = members.is_to_be_kept() ? members.remember(files, directory)() : caf::error{})
+  if (auto failure = members.needs_storing() ? members.remember(files, directory)() : caf::error{})
     return failure;
   data_directory made;
   if (auto wrong =

@@ -68,7 +68,7 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
     return good;
   }
   directory_lock lock;
-  if (auto wrong = lock.take(directory)) {
+  if (auto wrong = lock.acquire(directory)) {
     told({"identity", wrong->text + "; nothing was verified", true});
     return good;
   }

@@ -103,11 +103,11 @@ TEST_CASE("the last of a kind is not removed") {
 
 TEST_CASE("a configuration that could not go on is told by what it lacks") {
   auto next = nodes_of({1, 2, 3});
-  CHECK(too_few(next, {1, 3, 7}) == "");
-  CHECK(has(too_few(next, {1, 7}), "1 of 3 acceptors are reachable, but 2 are needed"));
+  CHECK(missing_quorum(next, {1, 3, 7}) == "");
+  CHECK(has(missing_quorum(next, {1, 7}), "1 of 3 acceptors are reachable, but 2 are needed"));
   configuration apart{0, {{1, "a", "h", 1, {"acceptor"}, 0}, {2, "b", "h", 2, {"leader"}, 0}, {3, "c", "h", 3, {"replica"}, 0}}};
-  CHECK(has(too_few(apart, {1, 3}), "no leader is reachable"));
-  CHECK(has(too_few(apart, {1, 2}), "no replica is reachable"));
+  CHECK(has(missing_quorum(apart, {1, 3}), "no leader is reachable"));
+  CHECK(has(missing_quorum(apart, {1, 2}), "no replica is reachable"));
 }
 
 } // namespace synod::change_test

@@ -52,7 +52,7 @@ struct fixture {
 
 TEST_CASE_FIXTURE(fixture, "as long as nothing was decided there is nothing to keep") {
   CHECK(read().empty());
-  CHECK_FALSE(subject.is_to_be_kept());
+  CHECK_FALSE(subject.needs_storing());
   CHECK(subject.now(file, id("a")).members() == file.members());
   CHECK(subject.contradiction(file).empty());
 }
@@ -61,12 +61,12 @@ TEST_CASE_FIXTURE(fixture, "what is decided is kept, and so is what the cluster 
   CHECK_FALSE(subject.learn(file.members()));
   CHECK(subject.learn(later()));
   CHECK_FALSE(subject.learn(later()));
-  CHECK(subject.is_to_be_kept());
+  CHECK(subject.needs_storing());
   REQUIRE(!subject.remember(*files, "/data")());
   auto found = read();
   CHECK(found.all() == later());
   CHECK(found.beginning() == file.members());
-  CHECK_FALSE(found.is_to_be_kept()); // It is.
+  CHECK_FALSE(found.needs_storing()); // It is.
   CHECK_FALSE(found.has_left());
   found.leave();
   REQUIRE(!found.remember(*files, "/data")());
@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(fixture, "what is decided is kept, and so is what the cluster 
 TEST_CASE_FIXTURE(fixture, "one that joined has no beginning of its own") {
   membership joined;
   joined.join(file.members());
-  CHECK(joined.is_to_be_kept());
+  CHECK(joined.needs_storing());
   REQUIRE(!joined.remember(*files, "/data")());
   CHECK(read().all() == file.members());
   CHECK(read().now(file, id("a")).initial_members().empty());
@@ -112,11 +112,11 @@ TEST_CASE_FIXTURE(fixture, "a node that was removed leaves when as many members 
   subject.learn(later());
   CHECK(subject.was_removed(id("c")));
   CHECK_FALSE(subject.was_removed(id("a")));
-  subject.told_durable(id("c"), 1000); // Is no member.
-  subject.told_durable(id("a"), 299);
-  subject.told_durable(77, 300);
+  subject.note_durable(id("c"), 1000); // Is no member.
+  subject.note_durable(id("a"), 299);
+  subject.note_durable(77, 300);
   CHECK_FALSE(subject.may_leave(id("c")));
-  subject.told_durable(id("a"), 300);
+  subject.note_durable(id("a"), 300);
   CHECK(subject.may_leave(id("c")));
   CHECK_FALSE(subject.may_leave(id("a")));
 }

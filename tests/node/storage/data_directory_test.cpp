@@ -239,8 +239,8 @@ TEST_CASE_FIXTURE(fixture, "a disk that fails is no wrong directory") {
 TEST_CASE("one process at a time uses a directory") {
   temporary_directory directory;
   directory_lock first, second;
-  CHECK(!first.take(directory.path()));
-  auto wrong = second.take(directory.path());
+  CHECK(!first.acquire(directory.path()));
+  auto wrong = second.acquire(directory.path());
   REQUIRE(wrong);
   CHECK(wrong->text.find("another process uses this data directory") != std::string::npos);
 }
@@ -248,11 +248,11 @@ TEST_CASE("one process at a time uses a directory") {
 TEST_CASE("a lock is the directory's, whatever becomes of the files in it") {
   temporary_directory directory;
   directory_lock first, second, third;
-  CHECK(!first.take(directory.path()));
+  CHECK(!first.acquire(directory.path()));
   std::filesystem::remove_all(directory.path());
-  CHECK(second.take(directory.path())->text.find("cannot open") != std::string::npos);
+  CHECK(second.acquire(directory.path())->text.find("cannot open") != std::string::npos);
   std::filesystem::create_directory(directory.path());
-  CHECK(!third.take(directory.path())); // Another one by the same name.
+  CHECK(!third.acquire(directory.path())); // Another one by the same name.
   CHECK(std::filesystem::is_empty(directory.path()));
 }
 

@@ -146,7 +146,7 @@ TEST_CASE_FIXTURE(fixture, "what is missing is told") {
 
 TEST_CASE_FIXTURE(fixture, "a data directory that is in use is not looked at") {
   directory_lock lock;
-  REQUIRE(!lock.take(path));
+  REQUIRE(!lock.acquire(path));
   CHECK_FALSE(verify());
   CHECK(problems.at(0).find("another process uses this data directory") != std::string::npos);
 }
