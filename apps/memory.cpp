@@ -1,4 +1,4 @@
-// The servers' memory.
+// Configures mimalloc, the allocator of the server programs.
 #include <mimalloc.h>
 
 namespace {
@@ -10,10 +10,10 @@ constexpr auto given_back_after = mi_option_purge_delay;
 #endif
 
 [[maybe_unused]] const auto settings = [] {
-  // What they hold lies in huge pages, where the kernel gives some: a store of some hundred megabytes is there several times as
-  // soon after a start, on a virtual machine.
+  // Use huge pages if the kernel offers them. On a virtual machine, a store of a few hundred megabytes then loads several times
+  // faster after a start.
   mi_option_enable(mi_option_large_os_pages);
-  // Milliseconds. What a batch has freed the next one needs: to have the kernel take pages back, and give them again, costs more.
+  // Keep freed pages for 5,000 ms. The next batch needs them again, and returning them to the kernel in between is expensive.
   mi_option_set(given_back_after, 5000);
   return true;
 }();

@@ -17,12 +17,12 @@ std::string text_of(const caf::error& why) {
 
 } // namespace
 
-// -- answers, in whatever thread ---------------------------------------------------
+// -- passing responses between threads ----------------------------------------------
 
 struct asking::inbox {
   std::mutex mutex;
   std::vector<std::pair<uint64_t, caf::message>> come;
-  uv_async_t* wake = nullptr; // null: nobody waits any more
+  uv_async_t* wake = nullptr; // null after `close`
 };
 
 class asking::user : public caf::monitorable_actor {

@@ -1,4 +1,4 @@
-// A client actor of this process, in place of a connection.
+// A connection that uses a client actor in this process instead of a socket.
 #pragma once
 
 #include "connection.hpp"
@@ -17,18 +17,18 @@ namespace synod::bench {
 
 class client_connection;
 
-/// Asks client actors on behalf of the connections, whose thread is the one of a libuv loop, and brings the answers there.
+/// Sends requests from the load's libuv loop to client actors, and passes their responses back to the thread of that loop.
 class asking {
 public:
-  /// `watch`: is told of answers to writes; null: nobody is.
+  /// `watch` records the responses to writes. May be null.
   asking(uv_loop_t& loop, caf::actor_system& system, stages* watch);
   ~asking();
   asking(const asking&) = delete;
   asking& operator=(const asking&) = delete;
 
-  /// Returns the number with which the answer comes.
+  /// Sends a request. Returns its number, which `client_connection::on_answer` receives with the response.
   uint64_t ask(client_connection& by, const session_actor& to, bool read, const operation_writer& operations);
-  /// The loop may end.
+  /// Closes the libuv handle, so that the loop can stop. Later responses are not delivered.
   void close();
 
 private:
@@ -39,12 +39,12 @@ private:
 
   uv_async_t wake_{};
   std::shared_ptr<inbox> inbox_;
-  caf::actor user_; // who asks
+  caf::actor user_; // the sender of all requests
   std::unordered_map<uint64_t, client_connection*> asked_;
   uint64_t last_ = 0;
 };
 
-/// What is sent together is one request, and one query.
+/// Sends commands to a client actor. Each `flush` sends the writes as one request and the reads as one query.
 class client_connection : public connection {
 public:
   client_connection(owner& of, asking& by, session_actor to) : owner_{of}, asking_{by}, to_{std::move(to)} {}
@@ -67,7 +67,7 @@ private:
   };
   struct asked {
     bool read;
-    std::vector<clock::time_point> due; // of each
+    std::vector<clock::time_point> due; // one per command
   };
 
   void send(bool read, batch& what);

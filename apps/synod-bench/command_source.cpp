@@ -9,10 +9,9 @@ namespace synod::bench {
 namespace {
 
 constexpr size_t key_digits = 12;
-constexpr size_t more_bytes = 4096; // than the largest value: so many different ones there are of each size
+constexpr size_t more_bytes = 4096; // number of different values of each size
 
-/// The sum of 1 / i^skew for i from 1 to `count`; of many the rest is taken for its integral, which is closer than any
-/// measurement.
+/// Returns the sum of 1 / i^skew for i from 1 to `count`. An integral approximates the terms after `max_added`.
 double zeta(uint64_t count, double skew) {
   constexpr uint64_t max_added = 10'000'000;
   auto added = std::min(count, max_added);
@@ -29,7 +28,7 @@ key_distribution::key_distribution(uint64_t count, double skew) : count_{count},
   if (skew_ == 0)
     return;
   for (step_ %= count_; std::gcd(step_, count_) != 1;)
-    ++step_; // So that each rank has a number of its own.
+    ++step_; // A step that is coprime to the count maps each rank to a different key.
   zeta_ = zeta(count_, skew_);
   alpha_ = 1 / (1 - skew_);
   eta_ = (1 - std::pow(2.0 / static_cast<double>(count_), 1 - skew_)) / (1 - zeta(2, skew_) / zeta_);
@@ -46,7 +45,7 @@ uint64_t key_distribution::draw(std::mt19937_64& random) const {
              ? 1
              : static_cast<uint64_t>(static_cast<double>(count_) * std::pow(eta_ * u - eta_ + 1, alpha_));
   rank = std::min(rank, count_ - 1);
-  static_assert(options::max_keys <= uint64_t{1} << 32, "a product of two has 64 bits");
+  static_assert(options::max_keys <= uint64_t{1} << 32, "rank * step_ must fit into 64 bits");
   return rank * step_ % count_;
 }
 
@@ -70,7 +69,7 @@ command command_source::set(uint64_t key) {
   return {false, name_of(key), std::string_view{bytes_}.substr(random_() % more_bytes, size)};
 }
 
-/// As redis-benchmark names them, so that the one can read what the other wrote.
+/// Uses the key format of redis-benchmark, so that each tool can read the keys of the other.
 std::string_view command_source::name_of(uint64_t key) {
   key_.replace(0, std::string::npos, "key:");
   key_.resize(4 + key_digits);

@@ -1,4 +1,4 @@
-// Which commands are sent.
+// Generates the commands of a workload.
 #pragma once
 
 #include "options.hpp"
@@ -9,9 +9,9 @@
 
 namespace synod::bench {
 
-/// Draws numbers below `count`. With a skew of 0 all are as likely; otherwise the one of rank i is drawn in proportion to
-/// 1 / (i + 1)^skew (a zipfian distribution), by the method of Gray et al., "Quickly generating billion-record synthetic
-/// databases" (SIGMOD 1994), and ranks are scattered over the numbers, so that neighbours are not alike.
+/// Draws numbers below `count`, uniformly if `skew` is 0. Otherwise rank i has the weight 1 / (i + 1)^skew (a zipfian
+/// distribution). The method is from Gray et al., "Quickly generating billion-record synthetic databases" (SIGMOD 1994). Ranks
+/// are scattered over the numbers, so that popular keys are not adjacent.
 class key_distribution {
 public:
   key_distribution(uint64_t count, double skew);
@@ -21,27 +21,27 @@ public:
 private:
   uint64_t count_;
   double skew_;
-  uint64_t step_ = 0x9e3779b97f4a7c15; // between the numbers of ranks that follow each other
-  // of Gray's method
+  uint64_t step_ = 0x9e3779b97f4a7c15; // distance between the numbers of consecutive ranks
+  // constants of Gray's method
   double zeta_ = 0;
   double alpha_ = 0;
   double eta_ = 0;
 };
 
-/// SET of a key and a value, or GET of a key; valid until the next one is drawn.
+/// A SET or a GET. The views are valid until the source returns its next command.
 struct command {
   bool read;
   std::string_view key;
   std::string_view value;
 };
 
-/// Draws commands.
+/// Draws random commands. The same options and seed give the same sequence. The options must outlive the source.
 class command_source {
 public:
   explicit command_source(const options& x);
 
   command next();
-  /// A SET of the key of this number, for all of them to be there.
+  /// Returns a SET for the key with this number, for --fill.
   command fill(uint64_t number);
 
 private:
@@ -51,8 +51,8 @@ private:
   const options& options_;
   std::mt19937_64 random_;
   key_distribution keys_;
-  std::string bytes_; // values are pieces of these
-  std::string key_;   // of the last one
+  std::string bytes_; // every value is a substring
+  std::string key_;   // the key of the last command
 };
 
 } // namespace synod::bench

@@ -1,4 +1,4 @@
-// What carries commands to a server and replies back.
+// The interface between the load generator and a server.
 #pragma once
 
 #include "command_source.hpp"
@@ -10,7 +10,7 @@
 
 namespace synod::bench {
 
-/// One client's. It sends what it is given, in order, and tells its owner what becomes of that, in the thread of the load.
+/// The connection of one client. Sends commands and reports the results to its owner, in the thread of the `load`.
 class connection {
 public:
   using clock = std::chrono::steady_clock;
@@ -23,17 +23,17 @@ public:
   class owner {
   public:
     virtual ~owner() = default;
-    /// For the first time, or again.
+    /// Called after the first connect and after each reconnect.
     virtual void on_connected(connection& x) = 0;
-    /// Of an error its text.
+    /// Called for each reply. `error` is the text of an error reply.
     virtual void on_answered(bool read, clock::time_point due, const std::optional<std::string>& error) = 0;
-    /// All that came was told: there may be room for more.
+    /// Called after all received replies were reported. The pipeline may have capacity for more commands.
     virtual void on_free(connection& x) = 0;
-    /// It connects again, by itself, after a pause.
+    /// An established connection was lost. The connection reconnects after a pause.
     virtual void on_lost(const std::string& why, const std::deque<sent>& unanswered) = 0;
-    /// It could not connect, and tries again after a pause.
+    /// Connecting failed. The connection retries after a pause.
     virtual void on_unreachable(const std::string& why) = 0;
-    /// There is no sense in going on.
+    /// Reports an error that aborts the benchmark.
     virtual void fail(const std::string& why) = 0;
   };
 
@@ -41,13 +41,13 @@ public:
 
   virtual void connect() = 0;
   virtual bool connected() const = 0;
-  /// To be sent with the next `flush`.
+  /// Queues a command for the next `flush`. Its latency is measured from `due`.
   virtual void append(const command& x, clock::time_point due) = 0;
   virtual void flush() = 0;
   virtual size_t under_way() const = 0;
-  /// What was sent and not answered.
+  /// Returns the commands in flight.
   virtual std::deque<sent> unanswered() const = 0;
-  /// For good.
+  /// Closes the connection without reconnecting.
   virtual void close() = 0;
 };
 

@@ -1,4 +1,4 @@
-// How long commands took.
+// A histogram of command latencies.
 #pragma once
 
 #include <boost/histogram.hpp>
@@ -8,19 +8,19 @@
 
 namespace synod::bench {
 
-/// A histogram of durations from 1 microsecond to 1000 s, exact to 1 %. Bound: some 2,000 numbers.
+/// A histogram of durations from 1 microsecond to 1000 s, with a precision of 1 %. Bound: about 2,000 buckets.
 class latencies {
 public:
   latencies();
 
-  /// So many of them.
+  /// Records a duration `times` times.
   void add(double microseconds, uint64_t times = 1);
   uint64_t count() const { return count_; }
   double mean() const { return count_ == 0 ? 0 : sum_ / static_cast<double>(count_); }
   double most() const { return most_; }
-  /// So long, or a hundredth more, took this share of them at most, from 0 to 1; microseconds.
+  /// Returns the quantile for `share` (0 to 1) in microseconds, rounded up by at most 1 %. Returns 0 if the histogram is empty.
   double quantile(double share) const;
-  /// Each step of the histogram that holds some: how long those up to it took at most, and how many these are.
+  /// Calls `use` for each non-empty bucket in ascending order, with its upper bound and the cumulative count.
   void each(const std::function<void(double microseconds, uint64_t up_to)>& use) const;
 
 private:

@@ -23,18 +23,18 @@ using std::chrono::seconds;
 
 constexpr milliseconds look_interval{200};
 constexpr std::chrono::microseconds due_together{100};
-constexpr seconds connect_limit{5}; // without one more connection
-constexpr seconds stall_limit{30};  // without one more answer
-constexpr seconds end_limit{10};    // for what is still under way
+constexpr seconds connect_limit{5}; // since the last successful connect
+constexpr seconds stall_limit{30};  // since the last reply
+constexpr seconds end_limit{10};    // for commands in flight after the measurement
 constexpr size_t read_bytes = 64u << 10;
 constexpr uint32_t max_fill_pipeline = 64;
-constexpr size_t fill_bytes = 1u << 20; // under way on each connection
+constexpr size_t fill_bytes = 1u << 20; // in flight on each connection
 
 double microseconds(load::clock::duration x) {
   return std::chrono::duration<double, std::micro>(x).count();
 }
 
-/// What kind of an error this is, as can be printed whatever the server sent.
+/// Returns the first word of an error, with unprintable bytes replaced.
 std::string kind_of(std::string_view error) {
   constexpr size_t most = 32;
   std::string kind{error.substr(0, std::min(error.find(' '), most))};
@@ -45,7 +45,7 @@ std::string kind_of(std::string_view error) {
 
 } // namespace
 
-// -- the whole --------------------------------------------------------------------
+// -- setup and phases -------------------------------------------------------------
 
 load::load(const options& x, progress tell) : load{x, std::move(tell), {}} {}
 
@@ -69,7 +69,7 @@ load::~load() {
     ::close(due_timer_);
 }
 
-/// What is wrong, or nothing.
+/// Resolves the addresses of the targets. Returns an error text, or an empty string.
 std::string load::resolve() {
   for (auto& each : options_.targets) {
     addrinfo hints{}, *found = nullptr;
@@ -139,7 +139,7 @@ void load::fail(const std::string& why) {
   uv_stop(&loop_);
 }
 
-/// What is under way may be answered yet; asked once more, it is not waited for.
+/// Handles SIGINT and SIGTERM. The first signal during the measurement waits for commands in flight; any other stops at once.
 void load::stop() {
   results_.interrupted |= phase_ != phase::ending;
   measures() ? begin(phase::ending) : uv_stop(&loop_);
@@ -148,15 +148,15 @@ void load::stop() {
 void load::end_measurement() {
   if (!measures())
     return;
-  transport_.measures(false);
+  transport_.on_measuring(false);
   results_.seconds = duration<double>(clock::now() - phase_began_).count();
   if (has_rate() && !options_.requests) {
-    send_due(); // What has waited for the timer only.
+    send_due(); // Commands that only waited for the timer must not count as unsent.
     note_not_sent();
   }
 }
 
-/// They have waited since they were due. Where they are more than can be noted one by one each stands for some.
+/// Records how long each unsent command has been overdue. Above `max_noted` commands, one sample represents several.
 void load::note_not_sent() {
   constexpr uint64_t max_noted = 100'000;
   auto now = clock::now();
@@ -175,7 +175,7 @@ void load::begin(phase next) {
   sent_ = 0;
   if (measures()) {
     measured_from_ = phase_began_;
-    transport_.measures(true);
+    transport_.on_measuring(true);
   }
   if (next == phase::ending)
     return end_if_done();
@@ -196,7 +196,7 @@ void load::on_connected(connection& x) {
 
 // -- sending ----------------------------------------------------------------------
 
-/// Appends the next command of this phase; false: there is none for this connection.
+/// Appends the next command of this phase. Returns false if the phase has none left.
 bool load::append_next(connection& on, clock::time_point due) {
   switch (phase_) {
     case phase::filling:
@@ -219,7 +219,7 @@ bool load::append_next(connection& on, clock::time_point due) {
   return true;
 }
 
-/// A connection may have room. Without a rate it sends as much as its pipeline has, when all before is answered.
+/// Without a rate, a connection sends a full pipeline after all its earlier commands were answered.
 void load::on_free(connection& x) {
   if (!x.connected())
     return;
@@ -239,14 +239,14 @@ void load::on_free(connection& x) {
   x.flush();
 }
 
-/// With a rate: when the command of this number is.
+/// With a rate: returns when the command with this number is due.
 load::clock::time_point load::due_at(uint64_t number) const {
   return phase_began_
          + std::chrono::duration_cast<clock::duration>(duration<double>(static_cast<double>(number) / options_.rate));
 }
 
-/// With a rate: sends all that is due and finds room. What finds none is sent by whoever is answered next. Each connection takes
-/// what it has room for, in one write, before the next one is asked.
+/// With a rate: sends the commands that are due. Fills the pipeline of one connection, in one write, before it uses the next.
+/// If all pipelines are full, the next connection that receives a reply continues.
 void load::send_due() {
   if (!has_rate())
     return;
@@ -267,8 +267,8 @@ void load::send_due(connection& on, clock::time_point now) {
   on.flush();
 }
 
-/// For the next one, which was not due when somebody looked. Those that fall due soon after one another leave together: a timer
-/// for each would cost more than the command, and the servers' processor time where they are on the same machine.
+/// Sets the timer for the next command. Commands within `due_together` are sent together, because a timer costs more than a
+/// command and takes processor time from servers on the same machine.
 void load::wait_for_due(clock::time_point now) {
   if (std::exchange(waits_for_due_, true))
     return;
@@ -278,7 +278,7 @@ void load::wait_for_due(clock::time_point now) {
   ::timerfd_settime(due_timer_, TFD_TIMER_ABSTIME, &when, nullptr);
 }
 
-// -- what becomes of it -------------------------------------------------------------
+// -- recording results --------------------------------------------------------------
 
 void load::on_answered(bool read, clock::time_point due, const std::optional<std::string>& error) {
   --under_way_;
@@ -295,12 +295,12 @@ void load::on_answered(bool read, clock::time_point due, const std::optional<std
   end_if_done();
 }
 
-/// What was sent before the measurement began is not part of it.
+/// Commands that were due before the measurement started do not count.
 bool load::is_measured(clock::time_point due) const {
   return measured_from_ && due >= *measured_from_;
 }
 
-/// It took at least as long as it was waited for: left out it would make those that stop look fast.
+/// Records the waiting time of a lost command as its latency. Omitting it would make a stalled server look fast.
 void load::note_lost(bool read, clock::time_point due, const char* how) {
   if (!is_measured(due))
     return;
@@ -314,10 +314,10 @@ void load::on_unreachable(const std::string& why) {
 }
 
 void load::on_lost(const std::string& why, const std::deque<sent>& unanswered) {
-  on_unreachable(why); // To begin with all have to be there.
+  on_unreachable(why); // The load starts only with all connections.
   under_way_ -= unanswered.size();
   if (phase_ == phase::filling && !unanswered.empty())
-    return fail("a connection was lost, and keys with it that were not written");
+    return fail("--fill failed: a connection was lost with writes in flight");
   results_.lost_connections += measured_from_.has_value();
   for (auto [read, due] : unanswered)
     note_lost(read, due, "(connection lost)");
@@ -357,9 +357,9 @@ void load::look() {
   tell_(names[static_cast<size_t>(phase_)], std::min(share_done(), 1.0), rate);
   auto in_phase = now - phase_began_;
   if (phase_ == phase::connecting && now - progress_ > connect_limit) {
-    fail("not connected within " + std::to_string(connect_limit.count()) + " s");
+    fail("connecting timed out after " + std::to_string(connect_limit.count()) + " s");
   } else if (phase_ != phase::ending && now - progress_ > stall_limit && (under_way_ > 0 || !has_rate())) {
-    fail("nothing was answered for " + std::to_string(stall_limit.count()) + " s");
+    fail("no reply was received for " + std::to_string(stall_limit.count()) + " s");
   } else if (phase_ == phase::warming_up && share_done() >= 1) {
     begin(phase::measuring);
   } else if (measures() && !options_.requests && share_done() >= 1) {

@@ -1,4 +1,4 @@
-// Connections that send commands and measure how long these take.
+// The load generator.
 #pragma once
 
 #include "command_source.hpp"
@@ -18,33 +18,33 @@
 
 namespace synod::bench {
 
-/// Sends a workload through connections, from one thread, and measures.
+/// Sends a workload through many connections from one thread, and measures the latencies.
 ///
-/// Closed loop: each connection sends as many commands as its pipeline has, and the next ones when all are answered. With a rate
-/// commands are due at even distances, whoever is free sends those that are, and each is measured from when it was due: a server
-/// that stops for a second is not spared the commands that it would have got then (no coordinated omission).
+/// Without a rate (closed loop), each connection sends a full pipeline and waits for all replies. With a rate (open loop),
+/// commands are due at fixed intervals, and any connection with capacity sends them. Latency counts from the due time, so a
+/// server's pause also shows in the commands that could not be sent (no coordinated omission).
 ///
-/// A connection that is lost is made again until the end. What was under way on it counts as an error, and so does what is not
-/// answered at the end; and with the time that it was waited for, as what was due and could not be sent. When nothing is answered
-/// for half a minute the rest is given up. Keys that are filled in are all written, or nothing is measured.
+/// Lost connections reconnect. Commands that are lost with a connection, or unanswered at the end, count as errors. Their waiting
+/// time counts as latency, like that of unsent commands. The run fails after 30 s without a reply, or if --fill cannot write a
+/// key.
 class load : private connection::owner {
 public:
   using clock = std::chrono::steady_clock;
-  /// Told some times a second: what share is done, from 0 to 1, and how many commands were answered in the last second.
+  /// Called five times per second, with the completed share of the phase (0 to 1) and the current replies per second.
   using progress = std::function<void(const char* phase, double share, double rate)>;
 
   using maker = std::function<std::unique_ptr<connection>(connection::owner& of, uv_loop_t& loop, uint32_t number)>;
   struct transport {
-    maker make{};                                     ///< none: connections to the targets
-    std::function<void(bool)> measures = [](bool) {}; ///< that it is measured from now on, or not any more
-    std::function<void()> ends = [] {};               ///< what is on the loop beside connections ends
+    maker make{};                                         ///< empty: RESP connections to the targets
+    std::function<void(bool)> on_measuring = [](bool) {}; ///< called when the measurement starts (true) and stops (false)
+    std::function<void()> ends = [] {};                   ///< closes the transport's own libuv handles after the run
   };
 
   load(const options& x, progress tell);
   load(const options& x, progress tell, transport through);
   ~load();
 
-  /// Does all of it. What is wrong when it ended early; otherwise nothing. There may be results in either case.
+  /// Runs all phases. Returns an error text, or an empty string. A failed run may still have results.
   std::string run();
   const results& found() const { return results_; }
 
@@ -75,7 +75,7 @@ private:
   void wait_for_due(clock::time_point now);
   void stop();
   double share_done() const;
-  /// What comes when the keys are there.
+  /// Returns the phase that follows `filling`.
   phase filled() const { return options_.warm_up.count() > 0 ? phase::warming_up : phase::measuring; }
   bool measures() const { return phase_ == phase::measuring; }
   bool has_rate() const { return options_.rate > 0 && (phase_ == phase::warming_up || phase_ == phase::measuring); }
@@ -86,27 +86,27 @@ private:
   progress tell_;
   transport transport_;
   command_source commands_;
-  std::vector<char> buffer_; // that is read into
+  std::vector<char> buffer_; // the receive buffer of all connections
   results results_;
   uv_loop_t loop_{};
   uv_timer_t timer_{};
   uv_poll_t due_poll_{};
   uv_signal_t signals_[2]{};
-  int due_timer_ = -1; // a descriptor
+  int due_timer_ = -1; // a timerfd
   bool waits_for_due_ = false;
   std::vector<sockaddr_storage> addresses_;
   std::vector<std::unique_ptr<connection>> connections_;
   phase phase_ = phase::connecting;
   clock::time_point phase_began_;
-  clock::time_point progress_; // one more connection, or answer
+  clock::time_point progress_; // the last connect, reply or phase change
   std::optional<clock::time_point> measured_from_;
   uint64_t filled_ = 0;    // keys that were sent
   uint64_t under_way_ = 0; // on all connections
   uint64_t sent_ = 0;      // in this phase
-  uint64_t answered_ = 0;  // in all
+  uint64_t answered_ = 0;  // in all phases
   uint64_t answered_at_last_look_ = 0;
   clock::time_point last_look_;
-  size_t next_free_ = 0; // with a rate: the connection to be asked first
+  size_t next_free_ = 0; // with a rate: the connection to try first
   std::string problem_;
 };
 

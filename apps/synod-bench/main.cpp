@@ -1,4 +1,4 @@
-// synod-bench: puts load on servers that speak the Redis protocol, and measures.
+// synod-bench: measures the throughput and latency of servers that speak the Redis protocol.
 #include "client_connection.hpp"
 #include "load.hpp"
 #include "own_cluster.hpp"
@@ -26,7 +26,7 @@ namespace {
 
 using synod::bench::options;
 
-/// HOST:PORT; false: it is none.
+/// Parses HOST:PORT. Returns false if the text is invalid.
 bool parse_target(const std::string& text, options::endpoint& into) {
   auto colon = text.rfind(':');
   if (colon == std::string::npos || colon == 0)
@@ -41,7 +41,7 @@ bool parse_target(const std::string& text, options::endpoint& into) {
   return opened == closed && !into.host.empty() && parsed.ec == std::errc{} && parsed.ptr == end && port > 0;
 }
 
-/// BYTES or LEAST-MOST; false: it is neither.
+/// Parses BYTES or MIN-MAX. Returns false if the text is invalid.
 bool parse_value_bytes(const std::string& text, options& into) {
   unsigned long long least = 0, most = 0;
   int end = 0;
@@ -56,7 +56,7 @@ bool parse_value_bytes(const std::string& text, options& into) {
   return text[0] != '-' && into.min_value_bytes <= into.max_value_bytes && into.max_value_bytes <= options::max_value;
 }
 
-/// uniform, zipfian or zipfian:THETA; false: it is none of them.
+/// Parses uniform, zipfian or zipfian:THETA. Returns false if the text is invalid.
 bool parse_distribution(const std::string& text, options& into) {
   constexpr double usual_skew = 0.99;
   if (text == "uniform") {
@@ -82,7 +82,7 @@ struct credential_files {
 
 void add_credential_options(CLI::App& app, options& asked, credential_files& files) {
   app.add_option("--user", asked.user, "Logs in as this user, if there is a password")->capture_default_str();
-  app.add_option("--password-file", files.password, "Its first line is the password (default: the variable SYNOD_PASSWORD)");
+  app.add_option("--password-file", files.password, "File with the password in its first line (default: $SYNOD_PASSWORD)");
   auto* tls =
     app.add_flag("--tls", files.tls, "Connects with TLS and verifies the server's certificate")->excludes("--in-process");
   app.add_option("--tls-authorities", files.authorities, "PEM file with the trusted authorities (default: the system's)")
@@ -128,7 +128,7 @@ bool write_histogram(const std::string& file, const synod::bench::latencies& x) 
   return static_cast<bool>(out);
 }
 
-/// What is told, and how.
+/// The output options.
 struct output {
   std::string histogram;
   bool json;
@@ -153,7 +153,7 @@ int tell(const options& asked, const output& how, const std::string& problem, co
   auto written =
     file.empty() || (write_histogram(file + ".writes.hgrm", found.writes) && write_histogram(file + ".reads.hgrm", found.reads));
   if (found.in_time == 0)
-    std::cerr << "error: no command was answered while it was measured" << std::endl;
+    std::cerr << "error: no command succeeded during the measurement" << std::endl;
   return problem.empty() && written && std::cout && found.in_time > 0 ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
@@ -172,16 +172,16 @@ int run(const options& asked, const output& how) {
   return tell(asked, how, problem, load.found(), {});
 }
 
-/// With a cluster of its own.
+/// Runs the load against a cluster in this process, and exits.
 int run_own(options asked, const output& how) {
-  for (auto each : {SIGINT, SIGTERM}) // What is temporary is to be deleted.
+  for (auto each : {SIGINT, SIGTERM}) // The default action would leave the temporary directory on disk.
     std::signal(each, [](int) { told_to_end = 1; });
   auto by_clients = asked.through == options::own::client;
   auto& cluster =
     *new synod::bench::own_cluster{{asked.nodes, asked.data_directory, by_clients ? asked.clients : 0, asked.staged}};
   auto status = cluster.start();
   if (!status && told_to_end) {
-    std::cerr << "error: ended before there was load" << std::endl;
+    std::cerr << "error: interrupted before the load started" << std::endl;
     cluster.end();
     status = synod::exit_status::failed;
   } else if (!status) {
@@ -198,7 +198,7 @@ int run_own(options asked, const output& how) {
       through.ends = [&] { asking->close(); };
     }
     if (auto* watch = cluster.watch())
-      through.measures = [watch](bool on) { on ? watch->begin() : watch->end(); };
+      through.on_measuring = [watch](bool on) { on ? watch->begin() : watch->end(); };
     synod::terminal_progress progress;
     synod::bench::load load{asked, shows(progress, how.quiet), through};
     auto problem = load.run();
@@ -208,7 +208,7 @@ int run_own(options asked, const output& how) {
     status = tell(asked, how, problem, load.found(), cluster.watch() ? cluster.watch()->found() : stages{});
     cluster.end();
   }
-  std::_Exit(*status); // CAF would wait for memory that messages on their way still hold.
+  std::_Exit(*status); // CAF's shutdown would wait for memory that messages in flight still hold.
 }
 
 } // namespace
@@ -222,30 +222,33 @@ int main(int argc, char** argv) {
   constexpr double longest = 86'400;
   constexpr uint32_t max_client_actors = 1000;
   constexpr uint64_t max_taken = 12u << 20;
-  CLI::App app{"Puts load on servers that speak the Redis protocol, and measures how long commands take.", "synod-bench"};
+  CLI::App app{"Measures the throughput and latency of servers that speak the Redis protocol.", "synod-bench"};
   app.add_option("--target", targets,
-                 "HOST:PORT; several: connections are spread evenly (default: 127.0.0.1:7101, of synod-dev)");
+                 "HOST:PORT of a server; repeat it to spread the connections evenly (default: synod-dev at 127.0.0.1:7101)");
   app
     .add_option("--in-process", in_process,
-                "A cluster of its own, in this process, in place of targets: asked through client actors, or its gateway")
+                "Starts a cluster in this process, and sends the load through client actors or through its gateway")
     ->check(CLI::IsMember({"client", "gateway"}));
-  app.add_option("--nodes", asked.nodes, "Of that cluster")->check(CLI::Range(1, 9))->capture_default_str();
-  app.add_option("--data-dir", asked.data_directory, "Of that cluster (default: a temporary directory, deleted at the end)");
+  app.add_option("--nodes", asked.nodes, "With --in-process: number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
+  app.add_option("--data-dir", asked.data_directory,
+                 "With --in-process: directory for the nodes' data (default: a temporary directory, deleted at the end)");
   app.add_flag(
     "--stages", asked.staged,
-    "Tells where the time of writes goes, in that cluster: each one's at its client or gateway, until its batch is formed, until "
-    "it is performed and until the reply; from propose to decide that of the slot which it shares with others");
-  app.add_option("--clients", asked.clients, "Connections")->check(CLI::Range(1u, options::max_clients))->capture_default_str();
-  app.add_option("--pipeline", asked.pipeline, "Commands under way on each")
+    "With --in-process: splits the latency of writes into stages. The stages propose, durable and decide are measured per slot, "
+    "the others per command");
+  app.add_option("--clients", asked.clients, "Number of connections")
+    ->check(CLI::Range(1u, options::max_clients))
+    ->capture_default_str();
+  app.add_option("--pipeline", asked.pipeline, "Maximum number of commands in flight on each connection")
     ->check(CLI::Range(1u, options::max_pipeline))
     ->capture_default_str();
   app
     .add_option("--rate", asked.rate,
-                "Commands a second in all, each measured from when it was due (default: as many as are answered)")
+                "Total commands per second; latency counts from the time when a command was due (default: unlimited)")
     ->check(CLI::Range(0.001, 1e8));
   auto* by_time =
-    app.add_option("--seconds", seconds, "How long it is measured")->check(CLI::Range(0.1, longest))->capture_default_str();
-  app.add_option("--requests", asked.requests, "Ends after so many commands, instead")
+    app.add_option("--seconds", seconds, "Duration of the measurement")->check(CLI::Range(0.1, longest))->capture_default_str();
+  app.add_option("--requests", asked.requests, "Number of commands to measure, instead of --seconds")
     ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
     ->excludes(by_time);
   app.add_option("--warm-up", warm_up, "Seconds of load before anything is measured")
@@ -254,19 +257,19 @@ int main(int argc, char** argv) {
   app.add_option("--reads", asked.reads_percent, "Percent of the commands that are GET, the others are SET")
     ->check(CLI::Range(0, 100))
     ->capture_default_str();
-  app.add_option("--keys", asked.keys, "Different keys")
+  app.add_option("--keys", asked.keys, "Number of different keys")
     ->check(CLI::Range(uint64_t{1}, options::max_keys))
     ->capture_default_str();
-  app.add_option("--distribution", distribution, "Of the keys: uniform, zipfian or zipfian:THETA, below 1")
+  app.add_option("--distribution", distribution, "Key distribution: uniform, zipfian or zipfian:THETA with 0 < THETA < 1")
     ->capture_default_str();
-  app.add_option("--value-bytes", value_bytes, "Of each value, or LEAST-MOST")->capture_default_str();
+  app.add_option("--value-bytes", value_bytes, "Size of each value, or a range MIN-MAX")->capture_default_str();
   app.add_flag("--fill", asked.fill, "Writes each key once before anything is measured");
-  app.add_option("--seed", asked.seed, "Of the commands: the same one, the same commands")->capture_default_str();
+  app.add_option("--seed", asked.seed, "Random seed; the same seed gives the same commands")->capture_default_str();
   app.add_option("--histogram", histogram, "Writes FILE.writes.hgrm and FILE.reads.hgrm, for HdrHistogram's plotters")
     ->type_name("FILE");
   credential_files credentials;
   add_credential_options(app, asked, credentials);
-  app.add_flag("--json", json, "Prints the results for machines");
+  app.add_flag("--json", json, "Prints the results as JSON");
   app.add_flag("--quiet", quiet, "Shows no progress");
   app.set_version_flag("--version", std::string{SYNOD_VERSION});
   if (auto ended = synod::parse_command_line(app, argc, argv))
@@ -274,7 +277,7 @@ int main(int argc, char** argv) {
   if (auto problem = load_credentials(credentials, asked))
     return synod::bad_arguments(synod::text_of(problem));
   if (!in_process.empty() && !targets.empty())
-    return synod::bad_arguments("--in-process has no --target");
+    return synod::bad_arguments("--in-process cannot be combined with --target");
   if (in_process.empty() && (asked.staged || !asked.data_directory.empty() || app.count("--nodes") > 0))
     return synod::bad_arguments("--stages, --nodes and --data-dir need --in-process");
   asked.through = in_process.empty() ? options::own::none : in_process == "client" ? options::own::client : options::own::gateway;
@@ -285,27 +288,27 @@ int main(int argc, char** argv) {
       return synod::bad_arguments("--target=" + each + " is not HOST:PORT");
   if (!parse_value_bytes(value_bytes, asked))
     return synod::bad_arguments(
-      fmt::format("--value-bytes={} is neither a number nor LEAST-MOST, up to {}", value_bytes, options::max_value));
+      fmt::format("--value-bytes={} is invalid: expected a number or MIN-MAX, at most {}", value_bytes, options::max_value));
   if (!parse_distribution(distribution, asked))
     return synod::bad_arguments("--distribution=" + distribution
-                                + " is none of uniform, zipfian, zipfian:THETA (above 0, below 1)");
+                                + " is invalid: expected uniform, zipfian or zipfian:THETA with 0 < THETA < 1");
   asked.duration = std::chrono::duration<double>{seconds};
   asked.warm_up = std::chrono::duration<double>{warm_up};
   if (!std::isfinite(seconds) || !std::isfinite(warm_up) || !std::isfinite(asked.rate))
-    return synod::bad_arguments("--seconds, --warm-up and --rate are numbers");
+    return synod::bad_arguments("--seconds, --warm-up and --rate must be finite numbers");
   if (in_process == "client" && asked.clients > max_client_actors)
     return synod::bad_arguments(fmt::format("--in-process=client: a replica serves {} clients at most", max_client_actors));
   if (in_process == "client" && uint64_t{asked.clients} * asked.pipeline * (asked.max_value_bytes + 64) > max_taken)
     return synod::bad_arguments(
-      fmt::format("--clients, --pipeline and --value-bytes: a replica takes {} bytes together", max_taken));
+      fmt::format("a replica accepts at most {} bytes in flight; lower --clients, --pipeline or --value-bytes", max_taken));
   if (uint64_t{asked.clients} * asked.pipeline * asked.max_value_bytes > options::max_bytes)
     return synod::bad_arguments(
-      fmt::format("--clients, --pipeline and --value-bytes: up to {} bytes may be under way together", options::max_bytes));
+      fmt::format("at most {} bytes may be in flight; lower --clients, --pipeline or --value-bytes", options::max_bytes));
   auto place = std::filesystem::path{histogram}.parent_path();
   if (!place.empty() && !std::filesystem::is_directory(place))
-    return synod::bad_arguments("--histogram=" + histogram + ": " + place.string() + " is no directory");
+    return synod::bad_arguments("--histogram=" + histogram + ": " + place.string() + " is not a directory");
   raise_descriptor_limit();
-  std::signal(SIGPIPE, SIG_IGN); // A connection that is lost is an error of the write.
+  std::signal(SIGPIPE, SIG_IGN); // A write to a lost connection then returns an error.
 
   return in_process.empty() ? run(asked, {histogram, json, quiet}) : run_own(asked, {histogram, json, quiet});
 }

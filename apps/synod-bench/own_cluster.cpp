@@ -21,7 +21,7 @@ namespace {
 
 constexpr const char* clients_name = "load"; // the role that has the clients
 
-/// Lets the clients know of replicas, and ends them.
+/// Forwards `peer` messages to the client actors, and stops them when the node stops.
 class client_keeper : public role_actor::base {
 public:
   client_keeper(caf::actor_config& config, std::vector<session_actor> clients)
@@ -48,7 +48,7 @@ private:
   std::vector<session_actor> clients_;
 };
 
-/// Tells when a gateway's clients have sent something, and when they are sent something.
+/// Wraps the sockets of a gateway, and reports each receive and send to `stages`.
 class watched_sockets : public sockets, private socket_events {
 public:
   watched_sockets(std::shared_ptr<sockets> real, stages& of) : real_{std::move(real)}, of_{of} {}
@@ -93,7 +93,7 @@ private:
   bool has_bytes_ = false; // in this turn
 };
 
-/// A spawned role, as definitions want it.
+/// Spawns `Role` with an observer for its messages. Returns the handle in the form that a `role_definition` needs.
 template <class Role, class Tell, class... Ts>
 caf::expected<caf::actor> spawn_told(const role_context& context, stages& of, Tell tell, Ts&&... xs) {
   return caf::actor_cast<caf::actor>(
@@ -102,7 +102,7 @@ caf::expected<caf::actor> spawn_told(const role_context& context, stages& of, Te
 
 } // namespace
 
-/// The roles of the first node tell what they get; of the others, the acceptors.
+/// Replaces the built-in roles by versions that report their incoming messages to `stages`.
 void own_cluster::watch_roles(registry& known) {
   auto& of = *watch_;
   auto change = [&](const std::string& name, auto spawn) {
@@ -150,7 +150,7 @@ void own_cluster::watch_roles(registry& known) {
   });
 }
 
-/// The first node's has all clients.
+/// Returns the role that owns the client actors. All clients run on the first node.
 role_definition own_cluster::clients_role() {
   return {clients_name,
           "the clients that put load on the cluster",

@@ -1,4 +1,4 @@
-// A cluster in this process, with clients of its own.
+// The cluster for --in-process.
 #pragma once
 
 #include "stages.hpp"
@@ -14,28 +14,28 @@
 
 namespace synod::bench {
 
-/// Like synod-dev's, with every role on each node. One for the life of the process, which ends with `std::_Exit`; without `end`,
-/// if it did not start.
+/// Runs a cluster in this process, with every role on each node, like synod-dev. A process may create only one, and must exit
+/// with `std::_Exit`.
 class own_cluster {
 public:
   struct options {
     size_t nodes = 3;
     std::string data_directory; ///< empty: a temporary one, which is deleted at the end
-    size_t clients = 0;         ///< client actors beside the first node
+    size_t clients = 0;         ///< number of client actors on the first node
     bool staged = false;        ///< stages are measured
   };
 
   explicit own_cluster(options x) : options_{std::move(x)} {}
 
-  /// Returns once its roles run; the exit status to end with, if they do not.
+  /// Starts all nodes. Returns `nullopt` once their roles run, or the exit status if the start failed.
   std::optional<int> start();
-  /// Where the first node's gateway listens.
+  /// Returns the address of the first node's gateway.
   endpoint gateway_at() const;
   const std::vector<session_actor>& clients() const { return clients_; }
   caf::actor_system& system() const { return *system_; }
-  /// Null: none are measured.
+  /// Returns the stage measurements, or null without --stages.
   stages* watch() { return watch_ ? &*watch_ : nullptr; }
-  /// Ends all roles in order, and deletes what was temporary.
+  /// Stops all roles and deletes the temporary directory. Requires a successful `start`.
   void end();
 
 private:
@@ -48,7 +48,7 @@ private:
   registry known_;
   std::shared_ptr<const cluster> config_;
   std::optional<stages> watch_;
-  process* running_ = nullptr; // never deleted: CAF would wait for memory that messages on their way still hold
+  process* running_ = nullptr; // never deleted, because CAF would wait for memory that messages in flight still hold
   caf::actor_system* system_ = nullptr;
   std::vector<session_actor> clients_;
 };

@@ -17,7 +17,7 @@ constexpr double ms = 1000; // microseconds
 
 struct share {
   const char* name;
-  double of; // 1: the longest
+  double of; // 1: the maximum
 };
 constexpr share shares[] = {{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p99.9", 0.999}, {"max", 1}};
 
@@ -41,7 +41,7 @@ double rate(uint64_t count, const results& found) {
 std::string targets(const options& asked) {
   std::string all;
   if (asked.through != options::own::none)
-    return fmt::format("{} nodes in this process, by way of {}", asked.nodes,
+    return fmt::format("{} nodes in this process, through {}", asked.nodes,
                        asked.through == options::own::client ? "client actors" : "a gateway");
   for (auto& each : asked.targets)
     all += (all.empty() ? "" : ", ") + each.name();
@@ -58,11 +58,11 @@ std::string report_text(const options& asked, const results& found, const std::v
                           asked.clients, asked.pipeline, asked.reads_percent, asked.keys,
                           asked.skew > 0 ? fmt::format(" (zipfian, {})", asked.skew) : "", values);
   text += fmt::format("{:.0f} commands a second{} for {:.1f} s; latencies in ms{}\n", rate(found.in_time, found),
-                      asked.rate > 0 ? fmt::format(" of {}", asked.rate) : "", found.seconds,
+                      asked.rate > 0 ? fmt::format(" (requested: {})", asked.rate) : "", found.seconds,
                       asked.rate > 0 ? ", from when each was due" : "");
   auto out = std::back_inserter(text);
   auto lines = kinds(found);
-  auto whole = lines.size(); // Behind these come their stages.
+  auto whole = lines.size();
   for (auto& each : way)
     lines.emplace_back(each.name.c_str(), &each.times);
   int width = 8;
@@ -77,7 +77,7 @@ std::string report_text(const options& asked, const results& found, const std::v
   head("");
   for (size_t i = 0; i < lines.size(); ++i) {
     if (i == whole)
-      head("on its way");
+      head("stage");
     auto& [name, x] = lines[i];
     fmt::format_to(out, "{:{}} {:>10} {:>9.3f}", name, width, x->count(), x->mean() / ms);
     for (auto& each : shares)
@@ -90,10 +90,10 @@ std::string report_text(const options& asked, const results& found, const std::v
     fmt::format_to(out, "connections lost: {}\n", found.lost_connections);
   if (found.not_sent > 0)
     fmt::format_to(
-      out, "not sent: {} were due, and no connection was there that had room for more; they count as long as they waited\n",
+      out, "not sent: {} commands were due while all connections were busy or down; their waiting time counts as latency\n",
       found.not_sent);
   if (found.interrupted)
-    text += "ended early: it was told to\n";
+    text += "stopped early: interrupted by a signal\n";
   return text;
 }
 

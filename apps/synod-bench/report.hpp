@@ -1,4 +1,4 @@
-// What synod-bench says at the end.
+// Formats the results of synod-bench.
 #pragma once
 
 #include "options.hpp"
@@ -11,13 +11,13 @@
 
 namespace synod::bench {
 
-/// A table: rates and latencies of reads and writes, what went wrong, and the stages of writes, if they were measured.
+/// Returns the throughput, a table of latencies and the errors as text. Includes the stages of writes if they were measured.
 std::string report_text(const options& asked, const results& found, const std::vector<stages::stage>& way = {});
 
-/// The same for machines. Times in milliseconds.
+/// Returns the same report as JSON. Latencies are in milliseconds.
 nlohmann::ordered_json report_json(const options& asked, const results& found, const std::vector<stages::stage>& way = {});
 
-/// The distribution as HdrHistogram's tools plot it: value (ms), percentile, count, 1/(1-percentile).
+/// Returns the distribution in HdrHistogram's format: value (ms), percentile, count, 1/(1-percentile).
 std::string percentiles_text(const latencies& x);
 
 } // namespace synod::bench

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::chrono::milliseconds connect_again{100};
 
-// Replies are looked at and not kept: hiredis is given something that is not null. Of an error its text is kept for the caller.
+// These callbacks build no reply objects and keep only the text of an error. hiredis requires a result that is not null.
 void* of_string(const redisReadTask* task, char* text, size_t size) {
   if (task->type == REDIS_REPLY_ERROR && !task->parent)
     static_cast<std::optional<std::string>*>(task->privdata)->emplace(text, size);
@@ -170,7 +170,7 @@ void resp_connection::on_bytes(const char* bytes, size_t size) {
     if (std::exchange(logs_in_, false) && !error_)
       return become_ready();
     if (under_way_.empty())
-      return owner_.fail(name_ + ": " + error_.value_or("a reply that nothing asked for"));
+      return owner_.fail(name_ + ": " + error_.value_or("received a reply without a request"));
     auto [read, due] = under_way_.front();
     under_way_.pop_front();
     owner_.on_answered(read, due, error_);

@@ -12,7 +12,7 @@
 
 namespace synod::bench {
 
-/// On a libuv loop. One that is lost is made again after a pause, until it is closed.
+/// A TCP or TLS connection in a libuv loop. Reconnects after a pause whenever the connection is lost, until `close` is called.
 class resp_connection : public connection {
 public:
   /// All connections read into `buffer`. It must outlive the connection, like `asked` and `target`.

@@ -1,4 +1,4 @@
-// What became of the load.
+// The results of a benchmark run.
 #pragma once
 
 #include "latencies.hpp"
@@ -8,19 +8,19 @@
 
 namespace synod::bench {
 
-/// Of the commands that were due while it was measured.
+/// Covers the commands that were due during the measurement.
 struct results {
-  latencies reads; ///< what was done; and what was lost, not answered or not sent, with the time that it was waited for
+  latencies reads; ///< like `writes`, includes the waiting times of lost, unanswered and unsent commands
   latencies writes;
-  latencies failed;                       ///< what was answered by an error
-  std::map<std::string, uint64_t> errors; ///< error replies by their first word, and what was lost with a connection
+  latencies failed;                       ///< commands with an error reply
+  std::map<std::string, uint64_t> errors; ///< counts of error replies by first word, and of lost and unanswered commands
   uint64_t lost_connections = 0;
-  double seconds = 0;       ///< measured
-  uint64_t in_time = 0;     ///< so many were answered within them
-  uint64_t not_sent = 0;    ///< with a rate: so many more were due, and no connection was there that had room for them
-  bool interrupted = false; ///< it was told to end before it was through
+  double seconds = 0;       ///< duration of the measurement
+  uint64_t in_time = 0;     ///< commands that succeeded during the measurement
+  uint64_t not_sent = 0;    ///< with a rate: commands that were due but found no connection with capacity
+  bool interrupted = false; ///< a signal stopped the run early
 
-  static constexpr size_t max_kinds_of_errors = 64; ///< of further ones only the number is known
+  static constexpr size_t max_kinds_of_errors = 64; ///< further kinds count as "others"
   void add_error(std::string kind) {
     if (errors.size() >= max_kinds_of_errors && !errors.contains(kind))
       kind = "others";

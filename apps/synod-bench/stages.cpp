@@ -14,7 +14,7 @@ double stage_microseconds(stages::clock::duration x) {
   return std::chrono::duration<double, std::micro>(x).count();
 }
 
-/// The message at `index`, if it is one of that type.
+/// Returns the element at `index`, or null if it is missing or has another type.
 template <class T>
 const T* part(const caf::message& content, size_t index = 0) {
   return index < content.size() && content.match_element<T>(index) ? &content.get_as<T>(index) : nullptr;
@@ -118,7 +118,7 @@ void stages::to_replica(node_id node, const caf::message& what, caf::actor_id fr
     auto fresh = requests_.size() < max_slots
                  && requests_.try_emplace({commands.getSession(), first}, request{now, first, first + count}).second;
     if (auto waits = asked_.find(from); !fresh) {
-      return; // It was asked again.
+      return; // A retransmission, or too many requests are tracked.
     } else if (waits == asked_.end()) {
       note(way_in, turn_, now, count);
     } else if (!waits->second.empty()) {

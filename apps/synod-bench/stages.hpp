@@ -1,4 +1,4 @@
-// Where the time of a write went.
+// Splits the latency of writes into stages, for --stages.
 #pragma once
 
 #include "latencies.hpp"
@@ -20,42 +20,42 @@
 
 namespace synod::bench {
 
-/// Follows writes through the roles of one process by the messages that they get: a stage is from one of these to the next. Times
-/// are taken when a message comes into a mailbox; of a message from another node its way is part of the stage.
+/// Traces writes through the roles of one process. A stage is the time between the arrivals of two messages in the mailboxes of
+/// roles, so it includes the transfer between nodes.
 ///
-/// May be told things by any thread. Bound: `max_slots` slots, and requests as many; of further ones nothing is known.
+/// Safe to use from any thread. Bound: tracks `max_slots` slots and as many requests.
 class stages {
 public:
   using clock = std::chrono::steady_clock;
 
-  /// In the order of a command's way, in microseconds: of each command, or of each slot.
+  /// The durations of one stage in microseconds, with one sample per command or per slot.
   struct stage {
     std::string name;
     latencies times{};
   };
 
-  /// `asks`: "client" or "gateway". `accepts`: so many p2b's decide a slot. `here`: the node that is asked.
+  /// `asks` is "client" or "gateway". `accepts` p2b messages decide a slot. The node `here` receives the load.
   stages(const std::string& asks, std::vector<node_id> nodes, size_t accepts, node_id here);
 
-  /// From now on it counts.
+  /// Durations are recorded only between `begin` and `end`.
   void begin();
   void end();
 
-  // What a role has got. Actors are named by their ids.
+  // Called for each message that a role receives.
   void to_client(caf::actor_id client, const caf::message& what);
   void to_replica(node_id node, const caf::message& what, caf::actor_id from);
   void to_leader(const caf::message& what);
   void to_acceptor(node_id node, const caf::message& what);
-  /// That client has answered so many commands that were decided.
+  /// Called when a client actor has returned the replies to `count` writes.
   void answered(caf::actor_id client, size_t count);
 
-  // A gateway is one client for many, and what it sends is not looked into: a write counts from the first bytes of its turn.
+  // The bytes on a gateway's sockets are not parsed, so a write counts from the first bytes received in the same turn.
   void to_gateway(const caf::message& what);
   void to_gateways_sockets();
   void gateways_turn_ends();
   void gateway_answers();
 
-  /// Those that have happened.
+  /// Returns the stages that have samples, in the order in which a write passes them.
   std::vector<stage> found() const;
 
 private:
@@ -63,7 +63,7 @@ private:
 
   struct request {
     clock::time_point at_replica;
-    uint64_t next_cid; // that is not answered
+    uint64_t next_cid; // the first unanswered command
     uint64_t end_cid;
     slot_number slot = 0; // 0: not proposed yet
   };
@@ -91,13 +91,13 @@ private:
   std::vector<stage> stages_;
   std::map<std::pair<uint64_t, uint64_t>, request> requests_; // by session and first cid
   std::map<slot_number, slot> slots_;
-  std::map<caf::actor_id, std::deque<clock::time_point>> asked_; // when a client was, and has not asked a replica yet
-  std::map<caf::actor_id, clock::time_point> responses_;         // when a client got the last ones
-  clock::time_point turn_{};                                     // of the gateway: when it had something from its sockets
-  clock::time_point gateways_responses_{};                       // if nothing else came since
+  std::map<caf::actor_id, std::deque<clock::time_point>> asked_; // by client: arrivals of writes that no replica has received
+  std::map<caf::actor_id, clock::time_point> responses_;         // by client: arrival of the last responses
+  clock::time_point turn_{};                                     // when the gateway received the first bytes of this turn
+  clock::time_point gateways_responses_{};                       // arrival of the last responses; reset by any other input
 };
 
-/// A role that tells what it gets: `Tell` is called with the stages, the message, and the ids of the role and the sender.
+/// Wraps a role. For each incoming message, calls `Tell` with the stages, the message, and the ids of the role and the sender.
 template <class Role, class Tell>
 class told_of : public Role {
 public:

@@ -13,7 +13,7 @@ namespace synod::ctl {
 
 namespace {
 
-/// Nodes that are asked at the same time.
+/// Sends requests to several nodes in parallel, and keeps the connections between requests.
 class conversation {
 public:
   explicit conversation(const cluster& file) : file_{file} {}
@@ -24,7 +24,7 @@ public:
   conversation(const conversation&) = delete;
   conversation& operator=(const conversation&) = delete;
 
-  /// It is with these from now on; connects with those that it has not been with.
+  /// Selects the nodes for the following requests. Connects to each node that was never selected before.
   void turn_to(const std::vector<node_description>& nodes) {
     auto ask = [this](const party& x) {
       return self_->request(x.connector, answer_limit, caf::connect_atom::value, x.node.address.host, x.node.address.port);
@@ -43,7 +43,7 @@ public:
                          [&to = parties_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
   }
 
-  /// Asks all that are there; gives each answer with its node.
+  /// Sends a request to each selected node that is connected. Calls `take` for each response.
   template <class Answer, class... Question>
   void ask(const std::function<void(const node_description&, const Answer&)>& take, const Question&... xs) {
     auto ask_one = [&](const party& x) { return self_->request(caf::actor_cast<node_actor>(x.actor), answer_limit, xs...); };
@@ -56,7 +56,7 @@ public:
                    [&to = parties_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
   }
 
-  /// Of those that it is with, what each has told, by its name; or why it has not.
+  /// Returns the status of each selected node, or the reason why it is missing. `told` is indexed by node name.
   std::vector<answer> answers(const std::map<std::string, message<schema::NodeStatus>>& told) const {
     std::vector<answer> all;
     for (auto i : present_) {
@@ -65,7 +65,7 @@ public:
       if (found == told.end())
         all.push_back({x.node, {}, x.problem});
       else if (std::string name = found->second->getNode().cStr(); name != x.node.name)
-        all.push_back({x.node, {}, "node " + name + " is there"});
+        all.push_back({x.node, {}, "its address is used by node " + name});
       else
         all.push_back({x.node, found->second, {}});
     }
@@ -76,8 +76,8 @@ private:
   struct party {
     node_description node;
     connector_actor connector;
-    caf::strong_actor_ptr actor; // null: it is not reached, and
-    std::string problem;         // why not
+    caf::strong_actor_ptr actor; // null if the connection failed
+    std::string problem;         // the last error
   };
 
   size_t find(const node_description& x) const {
@@ -92,11 +92,12 @@ private:
   caf::actor_system system_{settings_};
   caf::scoped_actor self_{system_};
   std::vector<party> parties_;
-  std::vector<size_t> present_;
+  std::vector<size_t> present_; // indexes into `parties_`
 };
 
-/// The members, as far as a node of the file tells (until a change was decided it is the file that says), and those of the file
-/// that are there all the same, one that is about to join, or to leave; or that one `only`, if anybody knows it.
+/// Returns the members of the latest configuration that a node reports, or the nodes of the cluster file if no change was
+/// decided. Adds other running nodes of the file, which are about to join or leave. A non-empty `only` selects the node with that
+/// name.
 std::vector<node_description> nodes_to_ask(conversation& with, const cluster& file, const std::string& only) {
   with.turn_to(file.nodes);
   membership latest;

@@ -1,4 +1,4 @@
-// What nodes say of themselves.
+// Requests the status of nodes.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -11,26 +11,27 @@
 
 namespace synod::ctl {
 
-/// What one node says, of itself or of a slot.
+/// One node's report about itself or about a slot.
 struct answer {
   node_description node;
-  message<schema::NodeStatus> status; ///< null: it is not reached, and
-  std::string problem;                ///< why not
+  message<schema::NodeStatus> status; ///< null if the node is unreachable
+  std::string problem;                ///< why `status` is null
 };
 
-/// Asks the members, or that one `only`, all at the same time: for their status, or of a slot. Each step, to connect and to
-/// answer, has `answer_limit`. Members are those of the latest configuration that a node of the cluster file tells; other nodes
-/// of the file are asked, too, if they are there. In the order of the file, those that it does not name behind.
+/// Asks nodes in parallel for their status, or for their records of `slot`. Each connect and each request may take
+/// `answer_limit`. Asks the members of the latest reported configuration and all other running nodes of the cluster file. A
+/// non-empty `only` selects one node. Returns the answers in the order of the file, followed by members that the file does not
+/// list.
 std::vector<answer> ask_nodes(const cluster& config, const std::string& only, std::optional<uint64_t> slot = {});
 constexpr std::chrono::seconds answer_limit{5};
 
-/// True: every node has answered.
+/// Returns whether every node has answered.
 bool all_reached(const std::vector<answer>& answers);
 
-/// The entry of that role's of that node; none: it does not tell.
+/// Return the value of a status entry of a role, or `nullopt` if the node did not report it.
 std::optional<int64_t> number_of(const answer& from, const std::string& role, const std::string& entry);
 std::optional<std::string> text_of(const answer& from, const std::string& role, const std::string& entry);
-/// Null: the node has no such role, or that does not tell.
+/// Returns the status of a role, or `nullopt` if the node lacks the role or the role did not answer.
 std::optional<schema::RoleStatus::Reader> role_of(const answer& from, const std::string& role);
 
 } // namespace synod::ctl

@@ -29,17 +29,17 @@ using clock = std::chrono::steady_clock;
 
 constexpr seconds ask_again{2};
 constexpr seconds read_limit{15};      // for a majority to answer
-constexpr seconds silence_limit{30};   // of a node
-constexpr seconds snapshot_limit{600}; // until a node that answers has begun to give one
+constexpr seconds silence_limit{30};   // between two valid replies
+constexpr seconds snapshot_limit{600}; // until the first snapshot chunk arrives
 constexpr milliseconds poll_interval{200};
 
-/// What ended a try to fetch a snapshot; empty: nothing, all is there.
+/// The result of one attempt to fetch a snapshot.
 struct ending {
-  std::string problem;
-  bool is_here = false; ///< it is this side's, and no other node is better
+  std::string problem;  ///< empty on success
+  bool is_here = false; ///< the failure is on this host, so trying another node does not help
 };
 
-/// Fetches a snapshot from the replica of one node, at that rate at most. Blocks.
+/// Fetches a snapshot from the replica of one node, with at most `bytes_per_second`. Blocks.
 class fetching {
 public:
   fetching(caf::scoped_actor& self, node_connection& from, const node_description& node, unfinished_file& to,
@@ -47,12 +47,12 @@ public:
     : self_{self}, from_{from}, node_{node}, to_{to}, shown_{shown}, bytes_per_second_{bytes_per_second} {}
 
   ending run() {
-    shown_.show("node " + node_.name + ": reads where the cluster is");
+    shown_.show("node " + node_.name + ": reading the latest slot");
     if (!reads_through())
-      return {"it gives no linearizable read: it does not reach a majority, or does not answer"};
+      return {"no linearizable read succeeded, because the node cannot reach a majority or does not answer"};
     auto slot_out = number_of({{}, from_.status(), {}}, "replica", "slot_out");
     if (!slot_out)
-      return {from_.problem().empty() ? "its replica does not tell its status" : from_.problem()};
+      return {from_.problem().empty() ? "the replica did not report its status" : from_.problem()};
     return fetch(download{node_.id, static_cast<slot_number>(*slot_out)});
   }
 
@@ -66,7 +66,7 @@ private:
     self_->receive([] {}, caf::after(so_long) >> [] {});
   }
 
-  /// A read of nothing: when it is answered, the replica has performed all that clients were told of before.
+  /// Runs an empty linearizable read. Returns true on success: the replica has then performed all writes acknowledged earlier.
   bool reads_through() {
     auto number = random_number();
     for (auto begun = clock::now(); clock::now() - begun < read_limit;) {
@@ -93,14 +93,14 @@ private:
 
   ending fetch(download x) {
     auto begun = clock::now();
-    auto progressed = begun; // or was told that it has to wait
+    auto progressed = begun; // the last valid reply, with or without bytes
     progress shown;
     while (!x.complete()) {
       if (clock::now() - progressed > silence_limit)
-        return {"it does not answer any more, or not with what it is asked for"};
+        return {fmt::format("no valid reply to a snapshot request for {} s", silence_limit.count())};
       if (!x.begun() && clock::now() - begun > snapshot_limit)
-        return {fmt::format("it has given no snapshot of slot {} or later for {} min: see its log", x.slot_out(),
-                            std::chrono::duration_cast<std::chrono::minutes>(snapshot_limit).count())};
+        return {fmt::format("the replica offered no snapshot of slot {} or later within {} min; check the node's log",
+                            x.slot_out(), std::chrono::duration_cast<std::chrono::minutes>(snapshot_limit).count())};
       auto got = ask(x);
       if (!got)
         continue;
@@ -116,14 +116,14 @@ private:
           break;
         case download::outcome::nothing:
           progressed = clock::now();
-          shown_.show("node " + node_.name + ": waits for a snapshot of slot " + std::to_string(x.slot_out()));
+          shown_.show("node " + node_.name + ": waiting for a snapshot of slot " + std::to_string(x.slot_out()));
           pause(poll_interval);
           break;
         case download::outcome::useless:
           pause(poll_interval);
           break;
         case download::outcome::failed:
-          return {"the snapshot that was begun with is not there any more"};
+          return {"the snapshot became unavailable during the download; run the backup again"};
       }
     }
     return {};
@@ -135,7 +135,7 @@ private:
     send(question);
     message<schema::SnapshotChunk> got;
     self_->receive([&](const message<schema::SnapshotChunk>& chunk) { got = chunk; },
-                   [](const message<schema::Answers>&) {}, // One of a query that was asked again.
+                   [](const message<schema::Answers>&) {}, // A late reply to a repeated query.
                    caf::after(ask_again) >> [] {});
     return got;
   }
@@ -154,7 +154,7 @@ private:
   uint64_t bytes_per_second_;
 };
 
-/// Nodes with a replica that are reached, the active leader's last.
+/// Returns the reachable nodes that have a replica. The active leader's node is last.
 std::vector<answer> sources(const cluster& file, const std::string& only) {
   auto found = ask_nodes(file, only);
   std::erase_if(found, [](auto& x) { return !role_of(x, "replica"); });
@@ -182,17 +182,17 @@ int show(const std::filesystem::path& path, const snapshot_description& x, const
   return exit_status::clean;
 }
 
-/// The file is there, under another name; looks at what has come, and gives it its own.
+/// Verifies the downloaded temporary file and renames it to `to`.
 ending finish(disk& files, unfinished_file& there, const std::filesystem::path& to, terminal_progress& shown, bool json) {
   auto path = there.flush();
   if (!path)
     return {synod::text_of(path.error()), true};
   auto checked = check_backup(files, *path, shown);
   if (!checked)
-    return {"its snapshot is damaged: " + synod::text_of(checked.error())};
+    return {"the downloaded snapshot is damaged: " + synod::text_of(checked.error())};
   std::error_code none;
   if (std::filesystem::exists(to, none))
-    return {to.string() + ": is there meanwhile", true};
+    return {to.string() + ": was created by another process during the backup", true};
   if (auto failure = there.finish())
     return {synod::text_of(failure), true};
   show(to, *checked, "written", json);
@@ -204,7 +204,7 @@ ending finish(disk& files, unfinished_file& there, const std::filesystem::path& 
 int backup(const cluster& file, const std::string& only, const std::filesystem::path& to, bool json) {
   std::error_code none;
   if (std::filesystem::exists(to, none))
-    return failure(to.string() + ": is there already: expected a new file");
+    return failure(to.string() + ": already exists; choose a new file name");
   terminal_progress shown;
   system_config settings;
   caf::actor_system system{settings};
@@ -214,14 +214,14 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
   if (from.empty() && !only.empty() && !file.find(only))
     return bad_arguments("unknown node '" + only + "'");
   if (from.empty())
-    return failure(only.empty() ? "no node with a replica is reached at an address of the cluster file"
-                                : "node " + only + " is not reached, or has no replica");
+    return failure(only.empty() ? "no node with a replica is reachable; check the addresses in the cluster file"
+                                : "node " + only + " is unreachable or has no replica");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
-  auto mark = fmt::format(".{:08x}", random_number() >> 32); // Nobody else writes there.
+  auto mark = fmt::format(".{:08x}", random_number() >> 32); // Concurrent backups use different temporary files.
   std::string problems;
   for (auto& each : from) {
     unfinished_file unfinished{files, std::filesystem::absolute(to), mark.c_str()};
-    if (auto problem = unfinished.append({})) // Before anybody is asked for anything.
+    if (auto problem = unfinished.append({})) // Detects an unwritable file before a replica creates a snapshot.
       return failure(synod::text_of(problem));
     node_connection node{self, file, each.node.address};
     ending end{node.problem()};
@@ -237,7 +237,7 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     if (end.is_here)
       break;
   }
-  return failure("no backup: " + problems);
+  return failure("backup failed: " + problems);
 }
 
 caf::expected<snapshot_description> check_backup(disk& files, const std::filesystem::path& path, terminal_progress& shown) {
@@ -253,7 +253,7 @@ int verify_backup(const std::filesystem::path& file, bool json) {
   terminal_progress shown;
   local_disk files;
   auto found = check_backup(files, file, shown);
-  return found ? show(file, *found, "is whole", json) : failure(synod::text_of(found.error()));
+  return found ? show(file, *found, "is intact", json) : failure(synod::text_of(found.error()));
 }
 
 } // namespace synod::ctl

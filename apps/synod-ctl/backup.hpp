@@ -10,15 +10,15 @@
 
 namespace synod::ctl {
 
-/// Writes the state of a running cluster, as every slot below one has led to it, to a file that is not there yet: all that was
-/// acknowledged before is in it. A replica is asked, better one that is not beside the active leader; `only`: that node's.
-/// Prints what the file holds; gives the exit status.
+/// Writes a snapshot of a running cluster to the new file `to`. The snapshot contains every write acknowledged before the call.
+/// The source is the replica of node `only`, or any replica if `only` is empty; the active leader's node is tried last.
+/// Prints a summary and returns the exit status.
 int backup(const cluster& file, const std::string& only, const std::filesystem::path& to, bool json);
 
-/// Reads a backup, and prints what it holds, or what is wrong with it. Gives the exit status.
+/// Checks a backup and prints a summary or the damage. Returns the exit status.
 int verify_backup(const std::filesystem::path& file, bool json);
 
-/// Reads all of it.
+/// Reads the whole backup. Returns its description, or an error if it is unreadable or damaged.
 caf::expected<snapshot_description> check_backup(disk& files, const std::filesystem::path& path, terminal_progress& shown);
 
 } // namespace synod::ctl

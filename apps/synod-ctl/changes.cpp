@@ -25,7 +25,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using clock = std::chrono::steady_clock;
 
-constexpr seconds change_silence_limit{30}; // of a node that carries a change out
+constexpr seconds change_silence_limit{30}; // between two replies of the node that makes the change
 constexpr milliseconds change_poll_interval{200};
 constexpr seconds leader_limit{15};
 
@@ -40,7 +40,7 @@ int tell(schema::ChangeState::Outcome outcome, const std::string& text, bool jso
   return done ? exit_status::clean : exit_status::failed;
 }
 
-/// And a majority follows it.
+/// Returns whether the node's leader is active and a majority answers it.
 bool leads(node_connection& node) {
   answer told{{}, node.status(), {}};
   return text_of(told, "leader", "state") == "active" && text_of(told, "leader", "majority") != "does not answer";
@@ -48,7 +48,7 @@ bool leads(node_connection& node) {
 
 volatile std::sig_atomic_t interrupted = 0;
 
-/// From now on Ctrl-C and SIGTERM are noted once; the next one ends the process.
+/// The first SIGINT or SIGTERM sets `interrupted`. Repeating the signal terminates the process.
 void note_interruption() {
   for (auto each : {SIGINT, SIGTERM})
     std::signal(each, [](int number) {
@@ -59,15 +59,14 @@ void note_interruption() {
 
 /// Reports why the command stops waiting, and whether the change may still be decided. `missed`: an answer was lost.
 int stop_waiting(std::string why, uint64_t configuration, bool missed, bool json) {
-  why +=
-    configuration > 0
-      ? fmt::format("; the change was proposed as configuration {}, and may still be decided: look at the status", configuration)
-    : missed ? "; the change may have been proposed, and may still be decided: look at the status"
-             : "; nothing was proposed";
+  why += configuration > 0 ? fmt::format(
+           "; the change was proposed as configuration {}, and may still be decided; check synod-ctl status", configuration)
+         : missed ? "; the change may have been proposed, and may still be decided; check synod-ctl status"
+                  : "; nothing was proposed";
   return tell(schema::ChangeState::Outcome::WAITS, why, json);
 }
 
-/// Asks until it is done or refused.
+/// Repeats the request until the change is done or refused. Returns the exit status.
 int follow(caf::scoped_actor& self, const cluster& file, const endpoint& where, builder<schema::Change>& change, bool json) {
   std::string shown;
   auto heard = clock::now();
@@ -87,7 +86,7 @@ int follow(caf::scoped_actor& self, const cluster& file, const endpoint& where, 
       change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));
       std::string said = state->getText().cStr();
       if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED && change->getConfiguration() == 0)
-        said += "; an answer before was lost, and the change may have been made: look at the status";
+        said += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
       if (state->getOutcome() != schema::ChangeState::Outcome::WAITS)
         return tell(state->getOutcome(), said, json);
       if (std::string text = state->getText().cStr(); std::exchange(shown, text) != text)
@@ -101,7 +100,7 @@ int follow(caf::scoped_actor& self, const cluster& file, const endpoint& where, 
   return stop_waiting("node at " + to_string(where) + " does not answer", change->getConfiguration(), missed, json);
 }
 
-/// A member that can propose, and is better not the one that goes.
+/// Returns the address of a reachable member with a replica, or `nullopt` if there is none. Prefers a node other than `goes`.
 std::optional<endpoint> who_can(caf::scoped_actor& self, const cluster& file, const std::string& only, const std::string& goes) {
   std::optional<endpoint> last;
   for (auto& each : file.nodes) {
@@ -114,7 +113,7 @@ std::optional<endpoint> who_can(caf::scoped_actor& self, const cluster& file, co
     auto members = configurations_of(hello->getConfigurations());
     auto* node = members.empty() ? nullptr : members.latest().find(hello->getId());
     if (!only.empty())
-      return each.address; // It says itself why it cannot.
+      return each.address; // If this node cannot propose, its refusal explains why.
     if (!node || !node->has("replica"))
       continue;
     last = each.address;
@@ -137,8 +136,8 @@ int change_members(const cluster& file, const std::string& only, builder<schema:
   auto where = who_can(self, file, only, goes);
   if (!where)
     return tell(schema::ChangeState::Outcome::REFUSED,
-                only.empty() ? "no member with a replica is reached at an address of the cluster file"
-                             : "node " + only + " is not reached",
+                only.empty() ? "no member with a replica is reachable; check the addresses in the cluster file"
+                             : "node " + only + " is unreachable",
                 json);
   what->setToken(random_number());
   return follow(self, file, *where, what, json);
@@ -155,10 +154,11 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
     return tell(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + found.front().problem, json);
   node_connection node{self, file, found.front().node.address};
   auto begun = clock::now();
-  std::string waits_for = "it has to hear the active one, and a majority has to answer it";
+  std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
   while (node.problem().empty() && !leads(node)) {
     if (clock::now() - begun > leader_limit)
-      return tell(schema::ChangeState::Outcome::REFUSED, "the leader of node " + to + " does not lead: " + waits_for, json);
+      return tell(schema::ChangeState::Outcome::REFUSED, "the leader of node " + to + " did not become active: " + waits_for,
+                  json);
     builder<schema::Change> what;
     what->setToken(random_number());
     what->setMoveLeader();

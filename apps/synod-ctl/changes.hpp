@@ -1,4 +1,4 @@
-// synod-ctl changes which nodes a cluster has, and which one leads.
+// synod-ctl add-node, remove-node, replace-node, set-address and move-leader.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -9,11 +9,11 @@
 
 namespace synod::ctl {
 
-/// Has a member carry it out, `only` if that is not empty, and says on standard error what it waits for. Prints what has become
-/// of it; gives the exit status.
+/// Asks node `only`, or any member if `only` is empty, to make the change. Prints the progress to standard error, and then the
+/// result. Returns the exit status.
 int change_members(const cluster& file, const std::string& only, builder<schema::Change>& what, bool json);
 
-/// The leader of that node becomes the active one.
+/// Makes the leader of node `to` the active leader. Returns the exit status.
 int move_leader(const cluster& file, const std::string& to, bool json);
 
 } // namespace synod::ctl

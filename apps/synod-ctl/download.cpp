@@ -11,7 +11,7 @@ void download::write(schema::AskSnapshot::Builder question) const {
 }
 
 download::outcome download::take(schema::SnapshotChunk::Reader chunk) {
-  if (chunk.getNode() != from_) // Of one that was asked before.
+  if (chunk.getNode() != from_) // A late reply from a node that was tried earlier.
     return outcome::useless;
   if (chunk.getToken() == 0)
     return begun() ? outcome::failed : outcome::nothing;

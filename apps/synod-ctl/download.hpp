@@ -1,4 +1,4 @@
-// A snapshot on its way from a replica to a backup.
+// The state of a snapshot download for a backup.
 #pragma once
 
 #include "synod/messages/ballot.hpp"
@@ -8,21 +8,21 @@
 
 namespace synod::ctl {
 
-/// Asks one replica for a snapshot, piece by piece, and says what becomes of each answer. Knows no actors and no clock: whoever
-/// uses it sends the questions, writes the bytes, and knows how long to wait.
+/// Builds the requests for the snapshot chunks of one replica, and validates the replies. Has no actor and no clock: the caller
+/// sends the requests, stores the bytes and applies timeouts.
 class download {
 public:
-  /// `at_least`: an earlier slot_out is of no use.
+  /// Accepts only a snapshot whose slot_out is `at_least` or higher.
   download(node_id from, uint64_t at_least) : from_{from}, slot_out_{at_least} {}
 
-  /// What is to be asked now.
+  /// Fills in the request for the next chunk.
   void write(schema::AskSnapshot::Builder question) const;
 
   enum class outcome {
-    taken,   ///< the chunk's bytes come next
-    nothing, ///< the replica has nothing to give now: it is about to take a snapshot, or gives others theirs
-    useless, ///< not what was asked for, or damaged on its way: the same is to be asked again
-    failed,  ///< the snapshot that was begun with is not there any more
+    taken,   ///< the caller appends the bytes of the chunk
+    nothing, ///< the replica is creating a snapshot or serving other downloads; ask again later
+    useless, ///< the chunk is unexpected or damaged; repeat the request
+    failed,  ///< the replica no longer offers the partly downloaded snapshot
   };
   outcome take(schema::SnapshotChunk::Reader chunk);
 
@@ -30,13 +30,13 @@ public:
   bool complete() const { return begun() && offset_ == bytes_; }
   uint64_t bytes_there() const { return offset_; }
   uint64_t bytes() const { return bytes_; }
-  /// Of the snapshot; the one that it has to have at least, until it has begun.
+  /// Returns the slot_out of the snapshot, or `at_least` before the first chunk.
   uint64_t slot_out() const { return slot_out_; }
 
 private:
   node_id from_;
   uint64_t slot_out_;
-  uint64_t token_ = 0; // of the snapshot that was begun with; 0: of none
+  uint64_t token_ = 0; // identifies the snapshot; 0 before the first chunk
   uint64_t offset_ = 0;
   uint64_t bytes_ = 0;
 };

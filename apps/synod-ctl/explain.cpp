@@ -14,16 +14,16 @@ namespace {
 
 constexpr auto remembered = recent_slots<int>::max_entries;
 
-/// What is known of the slot's decided value.
+/// The known facts about the decided value of a slot.
 struct chosen_value {
-  std::string ballot; // empty: it is not known whether anything was chosen
+  std::string ballot; // empty if no node reports a decision
   int64_t proposer = 0;
   std::optional<int64_t> requests;
   std::optional<int64_t> bytes;
   std::optional<std::string> commands;
 };
 
-/// As that role tells it: of an acceptor, that is the value only if its pvalue has the ballot under which the slot was decided.
+/// Fills missing fields from the report of a role. An acceptor's report is valid only if its pvalue has the deciding ballot.
 void complete(chosen_value& x, const answer& from, const std::string& role) {
   if (x.proposer == 0)
     x.proposer = number_of(from, role, "proposer").value_or(0);
@@ -35,8 +35,8 @@ void complete(chosen_value& x, const answer& from, const std::string& role) {
     x.commands = text_of(from, role, "commands");
 }
 
-/// The ballot is that of a decision: a leader's, or one that a replica was told of. Of several any one will do: under a later
-/// ballot the same value was chosen once more (C2).
+/// Uses the ballot of any decision that a leader or a replica reports. If the slot was decided under several ballots, all of them
+/// have the same value (C2).
 chosen_value chosen_in(const std::vector<answer>& answers) {
   chosen_value x;
   for (auto& each : answers)
@@ -56,12 +56,12 @@ chosen_value chosen_in(const std::vector<answer>& answers) {
   return x;
 }
 
-/// By its id, as the cluster file names it.
+/// Returns the name of the node with this id, or a placeholder if that node was not asked.
 std::string name_of(int64_t id, const std::vector<answer>& answers) {
   for (auto& each : answers)
     if (each.node.id == id)
       return each.node.name;
-  return id == 0 ? "not known" : fmt::format("id {}", id);
+  return id == 0 ? "unknown" : fmt::format("id {}", id);
 }
 
 struct event {
@@ -80,50 +80,48 @@ std::vector<event> events_of(const std::vector<answer>& answers) {
   std::vector<event> all;
   for (auto& each : answers) {
     note(all, each, "leader", "proposed at ms",
-         fmt::format("begins a commander under {}, for the proposal of {}", cell(text_of(each, "leader", "ballot")),
+         fmt::format("starts a commander under {}, for the proposal of {}", cell(text_of(each, "leader", "ballot")),
                      name_of(number_of(each, "leader", "proposer").value_or(0), answers)));
     note(all, each, "leader", "decided at ms", "decided: a quorum has accepted");
     note(all, each, "acceptor", "accepted at ms", "accepts under " + cell(text_of(each, "acceptor", "last ballot")));
-    note(all, each, "acceptor", "durable at ms", "has it durably, and says so");
-    note(all, each, "replica", "decision heard at ms", "hears the decision");
-    note(all, each, "replica", "performed at ms", "performs it");
+    note(all, each, "acceptor", "durable at ms", "vote is durable, sends p2b");
+    note(all, each, "replica", "decision heard at ms", "receives the decision");
+    note(all, each, "replica", "performed at ms", "performs the commands");
   }
   std::stable_sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.ms < b.ms; });
   return all;
 }
 
-/// Of an acceptor that does not tell when it accepted; empty: it does.
+/// Returns why an acceptor's report is incomplete, or an empty string if it is complete.
 std::string unknown_of_acceptor(const answer& from) {
   auto state = text_of(from, "acceptor", "state").value_or("");
   auto when_known = number_of(from, "acceptor", "accepted at ms").has_value();
   auto first_kept = number_of(from, "acceptor", "first kept slot").value_or(0);
   if (state == "collected")
     return fmt::format(
-      "has collected the slot (its first kept slot is {}): f+1 replicas hold durably what it led to; its value is not "
-      "kept{}",
-      first_kept, when_known ? "" : ", nor when it was accepted");
+      "has truncated the slot (its first kept slot is {}), because f+1 replicas store the result durably; it no longer has "
+      "the value{}",
+      first_kept, when_known ? "" : " or the time of its vote");
   if (state == "nothing accepted")
-    return "has accepted nothing for it";
+    return "has accepted no pvalue for the slot";
   if (state == "accepted, not durable yet")
     return "has accepted a pvalue that is not durable yet";
   if (!when_known)
-    return fmt::format("has accepted it under {}, as its log says; when, it remembers of the last {} slots only, since its start",
+    return fmt::format("has a vote under {} in its log; it keeps times only for the last {} slots since its start",
                        cell(text_of(from, "acceptor", "ballot")), remembered);
   return {};
 }
 
-/// The same of a replica.
+/// Returns why a replica's report is incomplete, or an empty string if it is complete.
 std::string unknown_of_replica(const answer& from, uint64_t slot) {
   auto slot_out = static_cast<uint64_t>(number_of(from, "replica", "slot_out").value_or(1));
   if (slot >= slot_out)
-    return fmt::format("has not performed it: its slot_out is {}", slot_out);
+    return fmt::format("has not performed the slot: its slot_out is {}", slot_out);
   if (!number_of(from, "replica", "performed at ms"))
     return fmt::format(
-      "has performed it, or has its outcome by a snapshot; when, it remembers of the last {} slots only, since its "
-      "start",
-      remembered);
+      "has performed the slot or loaded a later snapshot; it keeps times only for the last {} slots since its start", remembered);
   if (!number_of(from, "replica", "decision heard at ms"))
-    return "was not told the decision: it has learned it from acceptors";
+    return "did not receive the decision from a leader; it learned the value from acceptors";
   return {};
 }
 
@@ -136,7 +134,7 @@ std::vector<std::string> unknown_in(uint64_t slot, const std::vector<answer>& an
   auto led = false;
   for (auto& each : answers) {
     if (!each.status) {
-      all.push_back(fmt::format("Node {} at {} is not reached: {}.", each.node.name, to_string(each.node.address), each.problem));
+      all.push_back(fmt::format("Node {} at {} is unreachable: {}.", each.node.name, to_string(each.node.address), each.problem));
       continue;
     }
     led |= number_of(each, "leader", "proposed at ms").has_value();
@@ -147,9 +145,9 @@ std::vector<std::string> unknown_in(uint64_t slot, const std::vector<answer>& an
   }
   if (!led)
     all.push_back(
-      fmt::format("No leader remembers it: each does of the last {} slots that it proposed since its start.", remembered));
+      fmt::format("No leader has a record of the slot; a leader records its last {} proposals since its start.", remembered));
   if (!chosen.ballot.empty() && !chosen.commands)
-    all.push_back("Its commands are not known any more: no acceptor keeps the value.");
+    all.push_back("The commands are unknown, because no acceptor reported the decided value.");
   return all;
 }
 
@@ -192,7 +190,7 @@ std::string explain_text(uint64_t slot, const std::vector<answer>& answers) {
   auto chosen = chosen_in(answers);
   std::string all;
   if (chosen.ballot.empty()) {
-    all = fmt::format("Slot {}: nobody that was asked remembers its decision.\n", slot);
+    all = fmt::format("Slot {}: no queried node has a record of a decision.\n", slot);
   } else {
     all = fmt::format("Slot {}: chosen under ballot {}, proposed by node {}.\n", slot, chosen.ballot,
                       name_of(chosen.proposer, answers));
@@ -202,7 +200,7 @@ std::string explain_text(uint64_t slot, const std::vector<answer>& answers) {
                          : chosen.commands->empty() ? ": nothing to perform (a no-op)"
                                                     : ": " + *chosen.commands);
   }
-  table x{{{"when (UTC, each host's own clock)", false}, {"node", false}, {"role", false}, {"what", false}}};
+  table x{{{"when (UTC, each host's own clock)", false}, {"node", false}, {"role", false}, {"event", false}}};
   for (auto& each : events_of(answers))
     x.add({time_text(each.ms), each.node, each.role, each.text});
   if (!x.empty())

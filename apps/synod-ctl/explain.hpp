@@ -10,10 +10,10 @@
 
 namespace synod::ctl {
 
-/// What became of a slot, as far as the nodes together know.
+/// Returns the history of a slot, merged from the answers of the nodes.
 nlohmann::json explain_json(uint64_t slot, const std::vector<answer>& answers);
 
-/// For people: what was chosen and by whom, then what happened when and where, then what is not known, and why.
+/// Returns the history as text: the decided value and its proposer, a timeline, and the reasons for missing information.
 std::string explain_text(uint64_t slot, const std::vector<answer>& answers);
 
 } // namespace synod::ctl

@@ -1,4 +1,4 @@
-// synod-ctl: looks at a running cluster, and at data directories; changes its members.
+// synod-ctl: inspects a cluster and its data directories, makes and restores backups, and changes the members.
 #include "asking.hpp"
 #include "backup.hpp"
 #include "changes.hpp"
@@ -27,7 +27,7 @@
 
 namespace {
 
-/// Prints the status of the nodes; 1 when there is a problem.
+/// Prints the status of the nodes. Returns exit status 1 if there is a problem.
 int show_status(const synod::cluster& config, const std::string& only, bool json) {
   auto answers = synod::ctl::ask_nodes(config, only);
   if (answers.empty())
@@ -40,7 +40,7 @@ int show_status(const synod::cluster& config, const std::string& only, bool json
   return synod::ctl::problems_of(answers, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
-/// Prints what became of a slot; 1 when a node was not reached.
+/// Prints the history of a slot. Returns exit status 1 if a node is unreachable.
 int show_slot(const synod::cluster& config, const std::string& only, uint64_t slot, bool json) {
   auto answers = synod::ctl::ask_nodes(config, only, slot);
   if (answers.empty())
@@ -52,7 +52,7 @@ int show_slot(const synod::cluster& config, const std::string& only, uint64_t sl
   return all_reached(answers) ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
-/// Prints what is found in a data directory, as it is found; 1 when something is wrong.
+/// Verifies a data directory and prints the findings. Returns exit status 1 if there is a problem.
 int show_directory(const std::string& directory, bool json) {
   synod::local_disk files;
   auto all = nlohmann::json::array();
@@ -70,7 +70,7 @@ int show_directory(const std::string& directory, bool json) {
   if (json)
     std::cout << nlohmann::json{{"directory", directory}, {"good", good}, {"findings", all}}.dump(2) << std::endl;
   else
-    std::cout << directory << (good ? ": nothing is wrong" : ": something is wrong") << std::endl;
+    std::cout << directory << (good ? ": no problems found" : ": verification failed; see the PROBLEM lines above") << std::endl;
   return good ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
@@ -94,30 +94,29 @@ int restore_from(const synod::cluster& config, const std::string& node, const st
 }
 
 int run(int argc, char** argv) {
-  std::signal(SIGXFSZ, SIG_IGN); // A file size limit is an error of the write, told like a full disk.
+  std::signal(SIGXFSZ, SIG_IGN); // A write beyond the file size limit then returns an error, like on a full disk.
   std::string config_file, node, directory, file, name, by, address;
   bool json = false;
   uint64_t slot = 0;
-  CLI::App app{"Looks at a Synod cluster, and at what its nodes have stored, and changes its members.", "synod-ctl"};
+  CLI::App app{"Inspects a Synod cluster and its data directories, makes and restores backups, and changes the members.",
+               "synod-ctl"};
   app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)");
-  app.add_option("--node", node, "Only this node");
+  app.add_option("--node", node, "Use only the node with this name");
   app.add_flag("--json", json, "Print JSON");
   app.set_version_flag("--version", std::string{SYNOD_VERSION});
   auto* status = app.add_subcommand(
-    "status", "Who leads, ballots, slot_in and slot_out of every replica, connections, problems; status 1 if there is a problem");
+    "status", "Shows the active leader, the progress of each role, connections and problems; exits with 1 if there is a problem");
   auto* explain =
-    app.add_subcommand("explain", "What became of a slot: who proposed it, in which ballot it was chosen, who accepted"
-                                  " and performed it when, as far as nodes remember");
+    app.add_subcommand("explain", "Shows the history of a slot: its proposer, the ballot of its decision, and when each node "
+                                  "accepted and performed it");
   explain->add_option("SLOT", slot, "The slot's number")
     ->required()
-    ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT")); // It takes -1 for the largest one.
+    ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT")); // CLI11 reads -1 as UINT64_MAX.
   auto* verify =
-    app.add_subcommand("verify", "Reads a node's data directory while the node does not run, or a backup, changes nothing, and"
-                                 " says what is there and what is wrong with it");
-  verify->add_option("DIR", directory, "The data directory, or the backup's file")->required();
-  auto* backup =
-    app.add_subcommand("backup", "Writes all that the cluster holds to a file, consistent at one slot, while it runs");
-  backup->add_option("FILE", file, "The file, which is not there yet")->required();
+    app.add_subcommand("verify", "Checks the data directory of a stopped node, or a backup, for damage; changes nothing");
+  verify->add_option("DIR", directory, "The data directory or the backup file")->required();
+  auto* backup = app.add_subcommand("backup", "Writes a consistent snapshot of the running cluster to a file");
+  backup->add_option("FILE", file, "The file to create; it must not exist")->required();
   auto* restore = app.add_subcommand(
     "restore", "Creates the data directories of a new cluster that starts with a backup: for --node, or for all nodes of the "
                "cluster file in DIR/NAME. After the loss of a majority of disks, give the surviving data directories instead of "
@@ -136,14 +135,14 @@ int run(int argc, char** argv) {
                  "With surviving data directories: all commands of this slot count as failed")
     ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT"));
   auto* add =
-    app.add_subcommand("add-node", "Makes a node a member: it was started with --join, gets the state first, and counts then");
-  auto* remove = app.add_subcommand("remove-node", "A node is to be no member any more; it ends by itself when it is not needed");
-  auto* replace = app.add_subcommand("replace-node", "Both in one step: NAME goes, and BY, which has joined, takes its place");
-  auto* move = app.add_subcommand("set-address", "Where other nodes find it from now on");
-  auto* lead = app.add_subcommand("move-leader", "The leader of that node becomes the active one");
+    app.add_subcommand("add-node", "Adds a node that was started with --join; the node catches up before it becomes a member");
+  auto* remove = app.add_subcommand("remove-node", "Removes a member; the node exits when the cluster no longer needs it");
+  auto* replace = app.add_subcommand("replace-node", "Removes the member NAME and adds the node BY in one step");
+  auto* move = app.add_subcommand("set-address", "Changes the address at which other nodes connect to a member");
+  auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
   for (auto* each : {add, remove, replace, move, lead})
-    each->add_option("NAME", name, "The node")->required();
-  replace->add_option("BY", by, "The node that takes its place")->required();
+    each->add_option("NAME", name, "The name of the node")->required();
+  replace->add_option("BY", by, "The name of the new node, which was started with --join")->required();
   move->add_option("ADDRESS", address, "HOST:PORT")->required();
   auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
   auto* hash = app.add_subcommand("hash-password", "Prints a random password for a client, and its hash for the users-file");
@@ -151,7 +150,7 @@ int run(int argc, char** argv) {
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
   for (auto* each : {status, explain, verify, backup, restore, add, remove, replace, move, lead, secret, hash})
-    each->fallthrough(); // Options may stand behind it, too.
+    each->fallthrough(); // Global options may also follow the subcommand.
   if (auto exit = synod::parse_command_line(app, argc, argv))
     return *exit;
   if (secret->parsed())
@@ -167,7 +166,7 @@ int run(int argc, char** argv) {
   auto config = synod::read_cluster(config_file, synod::built_in().accept_unknown());
   if (!config)
     return synod::bad_arguments(synod::text_of(config.error()));
-  if (restore->parsed() && !node.empty() && !config->find(node)) // Others may have been decided.
+  if (restore->parsed() && !node.empty() && !config->find(node)) // A running cluster may have members that the file lacks.
     return synod::bad_arguments("unknown node '" + node + "'");
   if (backup->parsed())
     return synod::ctl::backup(*config, node, file, json);
@@ -207,6 +206,6 @@ int main(int argc, char** argv) {
   auto status = run(argc, argv);
   if (!std::cout.flush() && status == synod::exit_status::clean)
     status = synod::exit_status::failed;
-  // Threads of detached actors may be about to end yet: they would meet objects that the process has destroyed.
+  // Skips static destructors, because threads of detached actors may still be running.
   ::_exit(status);
 }

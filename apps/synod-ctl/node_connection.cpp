@@ -16,7 +16,7 @@ node_connection::node_connection(caf::scoped_actor& self, const cluster& file, c
     .receive([&](const caf::strong_actor_ptr& found) { node_ = found; },
              [&](const caf::error& why) { problem_ = synod::text_of(why); });
   if (!node_ && problem_.empty())
-    problem_ = "nobody is there";
+    problem_ = "the process at this address has no node actor";
 }
 
 message<schema::ChangeState> node_connection::ask(const message<schema::Change>& what) {

@@ -13,7 +13,7 @@
 
 namespace synod::ctl {
 
-/// A connection with a node of the cluster, for as long as it is needed. Blocks, each step for `answer_limit` at most.
+/// A blocking connection to one node. Connecting and each request take at most `answer_limit`.
 class node_connection {
 public:
   node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where);
@@ -21,11 +21,11 @@ public:
   node_connection(const node_connection&) = delete;
   node_connection& operator=(const node_connection&) = delete;
 
-  /// Why there is none, or what went wrong last; empty: nothing.
+  /// Returns the last error of connecting or of a request, or an empty string if there was none.
   const std::string& problem() const { return problem_; }
   const caf::strong_actor_ptr& node() const { return node_; }
 
-  /// Null: `problem` says why.
+  /// Both requests return null on failure, and set `problem`.
   message<schema::ChangeState> ask(const message<schema::Change>& what);
   message<schema::NodeStatus> status();
 
@@ -36,7 +36,7 @@ private:
   std::string problem_;
 };
 
-/// Names a question, a change, a file: nobody else draws the same.
+/// Returns 64 random bits, for use as the unique id of a request, a change or a file.
 uint64_t random_number();
 
 } // namespace synod::ctl

@@ -29,7 +29,7 @@ namespace {
 
 constexpr slot_number max_lost_slots = 10'000'000; // Each takes a record in the new log.
 
-constexpr const char* delete_first = " (before another try, delete this directory and those of other nodes that were created)";
+constexpr const char* delete_first = " (delete all data directories that this command created before you try again)";
 
 /// Reads the whole snapshot into a state machine. A user's state machine is not known here, so only the records are checked.
 caf::error check_state(disk& files, const fs::path& backup, const cluster& config, terminal_progress& shown) {
@@ -69,7 +69,7 @@ caf::error restore_node(disk& files, const fs::path& directory, const cluster& c
 }
 
 void print_created(const fs::path& directory, const node_description& node, const cluster& config) {
-  std::cout << fmt::format("{}: node {} of cluster '{}' begins here with {}", directory.string(), node.name, config.name,
+  std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}", directory.string(), node.name, config.name,
                            config.origin)
             << std::endl;
 }
@@ -107,7 +107,7 @@ int restore_backup(const cluster& file, const std::string& only, const fs::path&
   return exit_status::clean;
 }
 
-// -- what is left of a cluster ------------------------------------------------
+// -- restoring from surviving data directories --------------------------------
 
 namespace {
 
@@ -131,8 +131,9 @@ public:
         return wrong;
       auto from = origin_in((*found)->getAgreement().cStr());
       if (!names.empty() && from != origin_)
-        return fmt::format("{}: is of another cluster than {}: one was restored from {}, the other from {}", each.string(),
-                           directories.front().string(), from.empty() ? "nothing" : from, origin_.empty() ? "nothing" : origin_);
+        return fmt::format("{}: belongs to a different cluster than {}: one was restored from {}, the other from {}",
+                           each.string(), directories.front().string(), from.empty() ? "nothing" : from,
+                           origin_.empty() ? "nothing" : origin_);
       origin_ = from;
       names.emplace_back((*found)->getNode().cStr());
       if (!fs::is_directory(each / "acceptor", none))
@@ -173,12 +174,12 @@ private:
   /// The state machine must compute the same state again, so its options must not differ.
   static std::string mismatch(const fs::path& directory, schema::Identity::Reader x, const cluster& file) {
     if (x.getFormatVersion() != data_directory::format_version && x.getFormatVersion() != data_directory::oldest_format_version)
-      return fmt::format("{}: has format version {}, this program knows {}", directory.string(), x.getFormatVersion(),
-                         data_directory::format_version);
+      return fmt::format("{}: has format version {}, but this program supports version {}", directory.string(),
+                         x.getFormatVersion(), data_directory::format_version);
     auto same = file;
     same.origin = origin_in(x.getAgreement().cStr());
     auto differs = change_since(without_members(x.getAgreement().cStr()), without_members(shared_settings_of(same)));
-    return differs ? fmt::format("{}: was begun with \"{}\", and the cluster file says \"{}\"", directory.string(),
+    return differs ? fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(),
                                  differs->first, differs->second)
                    : std::string{};
   }
@@ -267,7 +268,7 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
   if (auto first = slots.first(); first && !state.snapshot.empty())
     log.first = state.slot_out = *first; // The gap after the snapshot may be huge, so the state moves on to its end.
   if (auto lost = slots.end() - log.first - slots.size(); lost > max_lost_slots)
-    return failure(fmt::format("{} slots are lost, expected at most {}: too little is left", lost, max_lost_slots));
+    return failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
   state.decided = [&](const restore_context::append& append) {
     return slots.restore(log, append, shown.of("writing the accepted slots"));
   };

@@ -12,7 +12,7 @@ namespace synod::ctl {
 
 namespace {
 
-/// Those that the cluster file gives the node, and that did not tell of themselves.
+/// Returns the configured roles of the node that reported no status.
 std::vector<std::string> silent_roles(const answer& from) {
   auto silent = from.node.roles;
   for (auto role : from.status->getRoles())
@@ -48,7 +48,7 @@ nlohmann::json json_of(const answer& got) {
 
 using answers_ref = const std::vector<answer>&;
 
-/// The highest that any node tells.
+/// Returns the highest value of an entry on any node, or `nullopt` if no node reports it.
 std::optional<int64_t> highest(answers_ref answers, const std::string& role, const std::string& entry) {
   std::optional<int64_t> most;
   for (auto& each : answers)
@@ -80,7 +80,7 @@ std::string nodes_table(answers_ref answers) {
     auto resident = status ? static_cast<int64_t>(status->getResidentBytes()) : 0;
     x.add({each.node.name, to_string(each.node.address), status ? status->getVersion().cStr() : "",
            status ? duration_text(status->getUptimeMs()) : "", resident > 0 ? mib(resident) : "",
-           status ? connections_of(each) : "not reached"});
+           status ? connections_of(each) : "unreachable"});
   }
   return x.text();
 }
@@ -132,7 +132,7 @@ std::string gateways_table(answers_ref answers) {
   return x.empty() ? "" : "\n" + x.text();
 }
 
-/// Roles that others brought: whatever they tell.
+/// Lists all status entries of user-defined roles.
 std::string other_roles(answers_ref answers) {
   const std::set<std::string> known{"leader", "replica", "acceptor", "gateway"};
   std::string all;
@@ -155,8 +155,9 @@ std::string other_roles(answers_ref answers) {
 constexpr int64_t silent_disk_ms = 1000;
 
 constexpr const char* legend =
-  "\nlag: slots behind the highest of all nodes; decided below: every slot below is known to be decided; durable below: what is\n"
-  "in two snapshots of the replica; first kept slot: those below were collected; memory: of the node's process.\n";
+  "\nlag: distance to the most advanced node, in slots; decided below: all lower slots are known to be decided;\n"
+  "durable below: all lower slots are in two snapshots of the replica; first kept slot: all lower slots were truncated;\n"
+  "memory: resident size of the node's process.\n";
 
 std::string who_leads(answers_ref answers) {
   std::string all;
@@ -176,7 +177,7 @@ constexpr uint64_t connected_after_ms = 5000; // of uptime: until then nodes may
 std::vector<problem> problems_of(answers_ref answers, uint64_t window, bool whole) {
   std::vector<problem> all;
   auto has_just_started = [](const answer& x) { return x.status && x.status->getUptimeMs() < connected_after_ms; };
-  auto may_lack_connection = [&](const std::string& node) { // A node that is not reached is a problem of its own.
+  auto may_lack_connection = [&](const std::string& node) { // An unreachable node is reported separately.
     return std::any_of(answers.begin(), answers.end(),
                        [&](auto& x) { return x.node.name == node && (!x.status || has_just_started(x)); });
   };
@@ -185,38 +186,49 @@ std::vector<problem> problems_of(answers_ref answers, uint64_t window, bool whol
     auto& name = each.node.name;
     auto say = [&](const char* code, std::string text) { all.push_back({code, name, std::move(text)}); };
     if (!each.status) {
-      say("not-reached", fmt::format("node {} at {} is not reached: {}", name, to_string(each.node.address), each.problem));
+      say("not-reached", fmt::format("node {} at {} is unreachable: {}; check the node's process, its address and the network",
+                                     name, to_string(each.node.address), each.problem));
       continue;
     }
     for (auto& role : silent_roles(each))
-      say("role-silent", fmt::format("role {} of the cluster file is not there, or does not answer, at node {}", role, name));
+      say("role-silent", fmt::format("role {} of node {} is not running or does not answer; check the node's log", role, name));
     for (auto link : each.status->getConnections())
       if (link.getProblem().size() > 0)
-        say("node-refused",
-            fmt::format("node {} does not take node {}: {}", name, link.getNode().cStr(), link.getProblem().cStr()));
+        say("node-refused", fmt::format("node {} rejects node {}: {}; check the logs of both nodes", name, link.getNode().cStr(),
+                                        link.getProblem().cStr()));
       else if (!link.getUp() && !has_just_started(each) && !may_lack_connection(link.getNode().cStr()))
-        say("not-connected", fmt::format("node {} is not connected with node {}", name, link.getNode().cStr()));
+        say("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
+                                         name, link.getNode().cStr()));
     if (text_of(each, "leader", "majority") == "does not answer")
-      say("no-majority", fmt::format("no majority of acceptors answers the leader of node {}: commands are not performed", name));
+      say("no-majority", fmt::format("no majority of acceptors answers the leader of node {}, so it cannot decide commands; "
+                                     "start or reconnect the missing acceptors",
+                                     name));
     if (auto decided = number_of(each, "leader", "decided below");
         whole && leads(each) && most && decided && *decided - *most >= static_cast<int64_t>(window))
       say("not-performed",
-          fmt::format("slots below {} are decided, and no replica has performed those from {} on", *decided, *most));
+          fmt::format("slots below {} are decided, but no replica has performed slot {}; check the logs of the replicas",
+                      *decided, *most));
     if (auto lag = behind(most, number_of(each, "replica", "slot_out")); lag && *lag >= static_cast<int64_t>(window))
-      say("replica-behind", fmt::format("the replica of node {} is {} slots behind: it has still to catch up", name, *lag));
+      say("replica-behind",
+          fmt::format(
+            "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",
+            name, *lag));
     if (auto count = number_of(each, "replica", "snapshots fetched without catching up"); count && *count >= 3)
-      say("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots and is behind again each time: raise "
+      say("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots without catching up; raise "
                                            "snapshot-rate of [replica], or spare-limit of [acceptor]",
                                            name, *count));
     if (auto waits = number_of(each, "acceptor", "pending write ms"); waits && *waits >= silent_disk_ms)
-      say("disk-silent", fmt::format("the disk of node {} has not answered the acceptor for {}", name,
-                                     duration_text(static_cast<uint64_t>(*waits))));
+      say("disk-silent", fmt::format("the acceptor of node {} has waited {} for a disk write; check the disk's health and load",
+                                     name, duration_text(static_cast<uint64_t>(*waits))));
     if (text_of(each, "acceptor", "full") == "yes")
-      say("disk-full", fmt::format("the disk of node {} is full: its acceptor accepts nothing new", name));
+      say("disk-full",
+          fmt::format("the disk of node {} is full, so its acceptor refuses new values; free disk space or enlarge the disk",
+                      name));
   }
   auto has_leader = std::any_of(answers.begin(), answers.end(), [](auto& x) { return role_of(x, "leader").has_value(); });
   if (whole && has_leader && std::none_of(answers.begin(), answers.end(), leads))
-    all.push_back({"no-leader", "", "none of the leaders that were reached leads"});
+    all.push_back(
+      {"no-leader", "", "no reachable leader is active; check that a majority of acceptors is running and connected"});
   return all;
 }
 

@@ -10,20 +10,20 @@
 
 namespace synod::ctl {
 
-/// Something that an operator has to look at.
+/// A condition that needs an operator's attention.
 struct problem {
   const char* code; ///< for alerts: it stays the same from version to version
   std::string node; ///< empty: the whole cluster
-  std::string text;
+  std::string text; ///< states the problem and what to do
 };
 
-/// `window`: of the cluster file. `whole`: all nodes were asked.
+/// Returns the problems in `answers`. A lag of `window` slots or more is a problem. Cluster-wide checks run only if `whole`.
 std::vector<problem> problems_of(const std::vector<answer>& answers, uint64_t window, bool whole = true);
 
-/// The status and the problems of each node, for machines.
+/// Returns the status and the problems of each node as JSON.
 nlohmann::json status_json(const std::vector<answer>& answers, uint64_t window, bool whole = true);
 
-/// For people: a table for each role, a line for each node; then the problems, a sentence each.
+/// Returns one table per role with one row per node, followed by one line per problem.
 std::string status_text(const std::vector<answer>& answers, uint64_t window, bool whole = true);
 
 } // namespace synod::ctl

@@ -8,7 +8,7 @@
 
 namespace synod::ctl {
 
-/// Lines of cells under titles, each column as wide as it has to be: numbers to the right, words to the left.
+/// A text table with a title row. Each column is as wide as its widest cell.
 class table {
 public:
   struct column {
@@ -18,7 +18,7 @@ public:
 
   explicit table(std::vector<column> columns) : columns_{std::move(columns)} {}
 
-  /// As many as there are columns; an empty one is shown as "-".
+  /// Adds a row. Empty and missing cells are shown as "-".
   void add(std::vector<std::string> cells);
   bool empty() const { return lines_.empty(); }
   std::string text() const;
@@ -28,14 +28,14 @@ private:
   std::vector<std::vector<std::string>> lines_;
 };
 
-/// Of what is perhaps not known: nothing.
+/// Returns the value as text, or an empty string for `nullopt`.
 std::string cell(std::optional<int64_t> number);
 std::string cell(const std::optional<std::string>& text);
-/// With one digit behind the point.
+/// Formats bytes as MiB with one decimal place. Returns an empty string for `nullopt`.
 std::string mib(std::optional<int64_t> bytes);
-/// The two largest units: "3 d 4 h", "12 min 5 s".
+/// Formats a duration with its two largest units: "3 d 4 h", "12 min 5 s".
 std::string duration_text(uint64_t milliseconds);
-/// UTC: "2026-11-26 23:38:30.123".
+/// Formats a time in UTC: "2026-11-26 23:38:30.123".
 std::string time_text(int64_t ms_since_1970);
 
 } // namespace synod::ctl

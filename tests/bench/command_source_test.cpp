@@ -28,7 +28,7 @@ TEST_CASE("without skew each key is drawn as often as any other") {
     CHECK(each == doctest::Approx(0.1).epsilon(0.05));
 }
 
-TEST_CASE("with skew the most frequent key is drawn as often as the distribution says, and so are others by their rank") {
+TEST_CASE("with skew the key frequencies follow the zipfian distribution") {
   constexpr uint64_t count = 1000;
   constexpr double skew = 0.9;
   auto found = shares({count, skew}, count, 500'000);
@@ -46,7 +46,7 @@ TEST_CASE("with skew the most frequent key is drawn as often as the distribution
   CHECK(first_tenth == doctest::Approx(expected).epsilon(0.05));
 }
 
-TEST_CASE("commands are what the options ask for") {
+TEST_CASE("commands have the configured share of reads, keys and value sizes") {
   bench::options asked;
   asked.reads_percent = 25;
   asked.keys = 50;
@@ -85,7 +85,7 @@ TEST_CASE("the same seed gives the same commands") {
   CHECK(first_key() != first);
 }
 
-TEST_CASE("keys are filled by their numbers, named as redis-benchmark does") {
+TEST_CASE("fill writes the key with the given number, in the format of redis-benchmark") {
   bench::options asked;
   bench::command_source subject{asked};
   auto first = subject.fill(7);

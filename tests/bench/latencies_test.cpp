@@ -6,7 +6,7 @@ namespace synod::latencies_test {
 
 using synod::bench::latencies;
 
-TEST_CASE("quantiles are exact to a hundredth") {
+TEST_CASE("quantiles have a precision of one percent") {
   latencies subject;
   for (int i = 1; i <= 10'000; ++i)
     subject.add(i);
@@ -20,7 +20,7 @@ TEST_CASE("quantiles are exact to a hundredth") {
   CHECK(subject.quantile(1) == 10'000);
 }
 
-TEST_CASE("what is shorter or longer than the histogram goes is counted at its ends") {
+TEST_CASE("durations outside the range of the histogram count in its first or last bucket") {
   latencies subject;
   subject.add(0);
   subject.add(0.2);
@@ -33,7 +33,7 @@ TEST_CASE("what is shorter or longer than the histogram goes is counted at its e
   CHECK(last == 3);
 }
 
-TEST_CASE("one may stand for many") {
+TEST_CASE("a weighted sample counts several times") {
   latencies subject;
   subject.add(10, 99);
   subject.add(1000);

@@ -35,12 +35,12 @@ struct fixture {
     built->initReplies(count);
     return caf::make_message(built.finish());
   }
-  /// A request of two commands, all the way to the decision of slot 5.
+  /// Passes a request with two commands through all stages up to the decision of slot 5.
   void decide() {
     auto request = request_of(9, 1, {{"SET", "k", "v"}, {"SET", "l", "v"}});
     subject.to_client(77, caf::make_message(perform_atom_v, message<schema::Operations>{}));
     subject.to_replica(1, caf::make_message(request), 77);
-    subject.to_replica(1, caf::make_message(request), 77); // Asked again.
+    subject.to_replica(1, caf::make_message(request), 77); // A retransmission.
     auto pvalue = pvalue_of({0, 1}, 5, {request});
     subject.to_leader(caf::make_message(propose_atom_v, pvalue, uint64_t{0}));
     for (node_id each : {1, 2, 3})
@@ -48,7 +48,7 @@ struct fixture {
     subject.to_leader(p2b(1, 5));
     subject.to_leader(p2b(3, 5));
     subject.to_replica(1, caf::make_message(decision_atom_v, pvalue, uint64_t{0}), 5);
-    subject.to_replica(2, caf::make_message(decision_atom_v, pvalue, uint64_t{0}), 5); // Nobody asked that one.
+    subject.to_replica(2, caf::make_message(decision_atom_v, pvalue, uint64_t{0}), 5); // Node 2 receives no load.
     subject.to_leader(p2b(2, 5));
   }
 
@@ -57,11 +57,11 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a write is followed from its client to its slot and back; commands count, or slots") {
+TEST_CASE_FIXTURE(fixture, "each stage of a write is recorded once per command or per slot") {
   decide();
   subject.to_client(77, responses(9, 1, 1));
   subject.to_client(77, responses(9, 2, 1));
-  subject.to_client(77, responses(9, 1, 2)); // Once more.
+  subject.to_client(77, responses(9, 1, 2)); // A duplicate.
   subject.answered(77, 2);
   CHECK(counts()
         == std::map<std::string, uint64_t>{{"client", 2},
@@ -75,13 +75,13 @@ TEST_CASE_FIXTURE(fixture, "a write is followed from its client to its slot and 
                                            {"reply", 2}});
 }
 
-TEST_CASE_FIXTURE(fixture, "what comes while nothing is measured does not count") {
+TEST_CASE_FIXTURE(fixture, "no stage is recorded outside the measurement") {
   subject.end();
   decide();
   CHECK(counts().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "what was not seen to begin has no stages") {
+TEST_CASE_FIXTURE(fixture, "no stage is recorded for a write whose start was not observed") {
   subject.to_leader(p2b(1, 8));
   subject.to_acceptor(1, caf::make_message(p2a_atom_v, pvalue_of({0, 1}, 8), uint64_t{0}));
   subject.to_client(77, responses(9, 1, 1));

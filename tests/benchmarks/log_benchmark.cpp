@@ -1,5 +1,5 @@
-// One durable append to the acceptor's log, by way of the disk's thread, against a plain pwrite and fdatasync to a pre-written
-// file, side by side. Usage: log-benchmark [DIRECTORY [APPENDS [BYTES]]]
+// Compares a durable append to the acceptor's log, through the disk thread, with pwrite and fdatasync on a pre-written file.
+// Usage: log-benchmark [DIRECTORY [APPENDS [BYTES]]]
 #include "synod/actors/acceptor/log/log.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 
@@ -39,7 +39,7 @@ double percentile(std::vector<double> times, double share) {
   std::exit(1);
 }
 
-/// Hands work to the disk's thread and waits for its end.
+/// Submits an append to the disk thread and waits for its completion.
 class wakeable {
 public:
   caf::error wait_for(disk& files, const disk::records& x) {
@@ -84,7 +84,7 @@ int main(int argc, char** argv) {
       log.written();
     }
   };
-  // Beforehand, as it is in a node; not a part of what is measured.
+  // A node prepares segments in advance, so this step is not measured.
   auto prepare = [&] {
     if (auto segment = log.next_segment()) {
       if (segment->run())
@@ -108,7 +108,7 @@ int main(int argc, char** argv) {
   off_t offset = 0;
   std::vector<double> of_log, of_plain;
   for (int i = 0; i < appends; ++i) {
-    // In turns, so that a slow moment of the disk meets both.
+    // The two methods alternate, so that a slow period of the disk affects both.
     prepare();
     of_log.push_back(time_us([&] { append(pvalue.content()); }));
     of_plain.push_back(time_us([&] {
@@ -119,7 +119,7 @@ int main(int argc, char** argv) {
     offset = (offset + static_cast<off_t>(pvalue.size_bytes())) % static_cast<off_t>(plain_bytes - 2 * pvalue.size_bytes());
   }
   ::close(plain);
-  std::printf("%d appends of %zu bytes in turns, us: log p50 %.0f p99 %.0f, plain p50 %.0f p99 %.0f, ratio of medians %.2f\n",
+  std::printf("%d alternating appends of %zu bytes, us: log p50 %.0f p99 %.0f, plain p50 %.0f p99 %.0f, ratio of medians %.2f\n",
               appends, pvalue.size_bytes(), percentile(of_log, 0.5), percentile(of_log, 0.99), percentile(of_plain, 0.5),
               percentile(of_plain, 0.99), percentile(of_log, 0.5) / percentile(of_plain, 0.5));
   if (argc > 1)

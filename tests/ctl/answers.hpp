@@ -1,4 +1,4 @@
-// Nodes that say what the test wants.
+// Builds the answers of nodes for tests of synod-ctl.
 #pragma once
 
 #include "../../apps/synod-ctl/asking.hpp"
@@ -25,7 +25,7 @@ inline ctl::answer reached(const std::string& name, node_id id, const std::vecto
     x.node.roles.push_back(roles[i].first);
     list.setWithCaveats(i, *role_status(roles[i].first.c_str(), roles[i].second));
   }
-  // To a node with "up", "down", or why it is not taken.
+  // Each connection is a node name with "up", "down" or the reason for a rejection.
   auto links = built->initConnections(static_cast<unsigned>(connections.size()));
   for (unsigned i = 0; i < links.size(); ++i) {
     links[i].setNode(connections[i].first);

@@ -50,7 +50,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a snapshot that is recent enough is fetched piece by piece, each once") {
+TEST_CASE_FIXTURE(fixture, "a download accepts each chunk of a recent snapshot exactly once") {
   CHECK(asked()->getAbove() == 9);
   CHECK(asked()->getToken() == 0);
   CHECK(take_nothing() == outcome::nothing);
@@ -59,13 +59,13 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that is recent enough is fetched piece by
   CHECK(subject.slot_out() == 12);
   CHECK(asked()->getToken() == 99);
   CHECK(asked()->getOffset() == 4);
-  CHECK(take({}) == outcome::useless); // Asked for twice.
+  CHECK(take({}) == outcome::useless); // A duplicate.
   CHECK_FALSE(subject.complete());
   CHECK(take({.offset = 4, .bytes = "ef"}) == outcome::taken);
   CHECK(subject.complete());
 }
 
-TEST_CASE_FIXTURE(fixture, "what does not fit is not taken") {
+TEST_CASE_FIXTURE(fixture, "a download ignores unexpected and damaged chunks") {
   for (auto& each : {piece{.node = 3}, piece{.slot_out = 9}, piece{.file_bytes = 3}, piece{.offset = 8}, piece{.bytes = ""},
                      piece{.damaged = true}}) {
     CHECK(take(each) == outcome::useless);
@@ -73,7 +73,7 @@ TEST_CASE_FIXTURE(fixture, "what does not fit is not taken") {
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "a snapshot that goes away while it is fetched is not waited for") {
+TEST_CASE_FIXTURE(fixture, "a download fails if its snapshot becomes unavailable") {
   REQUIRE(take({}) == outcome::taken);
   CHECK(take({.token = 7, .offset = 4, .bytes = "ef"}) == outcome::failed);
   CHECK(take_nothing() == outcome::failed);

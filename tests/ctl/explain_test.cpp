@@ -47,18 +47,19 @@ role_told leader() {
 
 } // namespace
 
-TEST_CASE("a slot's story is told in the order of time") {
+TEST_CASE("explain lists the events of a slot in chronological order") {
   auto text = ctl::explain_text(
     42, {reached("a", 1, {acceptor("<3,1.1>"), leader(), replica()}), reached("b", 2, {acceptor("<3,1.1>"), replica()})});
   CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node b.\n1 request, 200 bytes: SET 2\n"));
-  CHECK(has(text, "2025-11-26 12:00:00.000            a     leader    begins a commander under <3,1.1>, for the proposal of b\n"
+  CHECK(has(text, "2025-11-26 12:00:00.000            a     leader    starts a commander under <3,1.1>, for the proposal of b\n"
                   "2025-11-26 12:00:00.001            a     acceptor  accepts under <3,1.1>\n"));
-  CHECK(text.find("decided: a quorum has accepted") < text.find("hears the decision"));
-  CHECK(text.find("hears the decision") < text.find("performs it"));
+  CHECK(text.find("decided: a quorum has accepted") < text.find("receives the decision"));
+  CHECK(text.find("receives the decision") < text.find("performs the commands"));
   CHECK_FALSE(has(text, "not"));
+  CHECK(text.ends_with("performs the commands\n")); // No remarks about missing information follow.
 }
 
-TEST_CASE("the value is that of the ballot under which the slot was decided") {
+TEST_CASE("explain shows the value of the ballot that decided the slot") {
   auto x =
     ctl::explain_json(42, {reached("a", 1, {acceptor("<2,1.1>", "DEL")}), reached("b", 2, {replica(), acceptor("<3,1.1>")})});
   CHECK(x["chosen"]["ballot"] == "<3,1.1>");
@@ -67,31 +68,31 @@ TEST_CASE("the value is that of the ballot under which the slot was decided") {
   CHECK(x["nodes"][0]["roles"]["acceptor"]["commands"] == "DEL");
 }
 
-TEST_CASE("what is not known is told, and why") {
+TEST_CASE("explain gives the reason for missing information") {
   role_told collected{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
   role_told from_log{"acceptor",
                      {{"first kept slot", int64_t{1}}, {"state", std::string{"accepted"}}, {"ballot", std::string{"<3,1.1>"}}}};
   role_told by_snapshot{"replica", {{"slot_out", int64_t{1000}}}};
   auto text = ctl::explain_text(42, {reached("a", 1, {collected, by_snapshot}), reached("b", 2, {from_log, replica(false)}),
                                      not_reached("c", 3, "it is gone")});
-  CHECK(text.starts_with("Slot 42: nobody that was asked remembers its decision.\n"));
-  CHECK(has(text, "The acceptor of node a has collected the slot (its first kept slot is 900)"));
+  CHECK(text.starts_with("Slot 42: no queried node has a record of a decision.\n"));
+  CHECK(has(text, "The acceptor of node a has truncated the slot (its first kept slot is 900)"));
   CHECK(
-    has(text, "The replica of node a has performed it, or has its outcome by a snapshot; when, it remembers of the last 4096 "));
-  CHECK(has(text, "The acceptor of node b has accepted it under <3,1.1>, as its log says"));
-  CHECK(has(text, "The replica of node b has not performed it: its slot_out is 42.\n"));
-  CHECK(has(text, "Node c at 127.0.0.1:7303 is not reached: it is gone.\n"));
-  CHECK(has(text, "No leader remembers it"));
+    has(text, "The replica of node a has performed the slot or loaded a later snapshot; it keeps times only for the last 4096 "));
+  CHECK(has(text, "The acceptor of node b has a vote under <3,1.1> in its log"));
+  CHECK(has(text, "The replica of node b has not performed the slot: its slot_out is 42.\n"));
+  CHECK(has(text, "Node c at 127.0.0.1:7303 is unreachable: it is gone.\n"));
+  CHECK(has(text, "No leader has a record of the slot"));
   auto json = ctl::explain_json(42, {reached("a", 1, {collected, by_snapshot})});
   CHECK(json["chosen"].is_null());
   CHECK(json["not known"].size() == 3);
 }
 
-TEST_CASE("that the commands of a decided slot are gone is told") {
+TEST_CASE("explain reports that the commands of a truncated slot are unknown") {
   role_told collected{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
   auto text = ctl::explain_text(42, {reached("a", 1, {collected, leader(), replica()})});
   CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node id 2.\n1 request, 200 bytes\n"));
-  CHECK(has(text, "Its commands are not known any more: no acceptor keeps the value.\n"));
+  CHECK(has(text, "The commands are unknown, because no acceptor reported the decided value.\n"));
 }
 
 } // namespace synod::explain_test

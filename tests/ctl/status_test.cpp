@@ -32,7 +32,7 @@ role_told replica(int64_t slot_out) {
 
 } // namespace
 
-TEST_CASE("columns of a table are as wide as they have to be, numbers to the right") {
+TEST_CASE("table columns fit their widest cell, and numbers are right-aligned") {
   ctl::table subject{{{"node", false}, {"slots"}, {"state", false}}};
   CHECK(subject.empty());
   subject.add({"a", "1000000", "active"});
@@ -43,7 +43,7 @@ TEST_CASE("columns of a table are as wide as they have to be, numbers to the rig
            "beta        7  -\n");
 }
 
-TEST_CASE("bytes, durations and times are told in units") {
+TEST_CASE("bytes, durations and times are formatted in readable units") {
   CHECK(ctl::mib(3 << 19) == "1.5");
   CHECK(ctl::mib(std::nullopt).empty());
   CHECK(ctl::duration_text(59'999) == "59 s");
@@ -67,11 +67,11 @@ TEST_CASE("a cluster's status is a table for each role, and a line for each node
   CHECK_FALSE(has(text, "PROBLEM"));
 }
 
-TEST_CASE("where there are leases it is told whether the active leader holds its own") {
+TEST_CASE("status shows whether the active leader holds its lease, if leases are on") {
   auto with = [](const char* lease) {
-    role_told told{"leader",
-                   {{"state", std::string{"active"}}, {"ballot", std::string{"<3,1.1>"}}, {"lease", std::string{lease}}}};
-    return ctl::status_text({reached("a", 1, {told})}, 256);
+    role_told active{"leader",
+                     {{"state", std::string{"active"}}, {"ballot", std::string{"<3,1.1>"}}, {"lease", std::string{lease}}}};
+    return ctl::status_text({reached("a", 1, {active})}, 256);
   };
   CHECK(with("held").starts_with("Node a leads: state active, ballot <3,1.1>, lease held.\n"));
   CHECK(with("not held").starts_with("Node a leads: state active, ballot <3,1.1>, lease not held.\n"));
@@ -91,51 +91,52 @@ TEST_CASE("a node that has just started may still be connecting") {
   CHECK(told(5000) == 1);
 }
 
-TEST_CASE("what is wrong is told in sentences") {
+TEST_CASE("status states each problem and what to do") {
   auto a = reached("a", 1, {leader("passive", 1000), replica(1000)}, {{"b", "down"}, {"c", "down"}});
   a.node.roles.push_back("gateway");
   auto text =
     ctl::status_text({a, reached("b", 2, {replica(744)}, {{"a", "no, thanks"}}), not_reached("c", 3, "connection refused")}, 256);
-  CHECK(has(text, "PROBLEM: role gateway of the cluster file is not there, or does not answer, at node a\n"));
-  CHECK(has(text, "PROBLEM: node b does not take node a: no, thanks\n"));
-  CHECK(has(text, "PROBLEM: node a is not connected with node b\n"));
-  CHECK_FALSE(has(text, "connected with node c\n")); // It is not there at all.
-  CHECK(has(text, "PROBLEM: the replica of node b is 256 slots behind: it has still to catch up\n"));
-  CHECK(has(text, "PROBLEM: node c at 127.0.0.1:7303 is not reached: connection refused\n"));
-  CHECK(has(text, "PROBLEM: none of the leaders that were reached leads\n"));
-  CHECK(has(text, "c     127.0.0.1:7303  -                -           -  not reached\n"));
+  CHECK(has(text, "PROBLEM: role gateway of node a is not running or does not answer; check the node's log\n"));
+  CHECK(has(text, "PROBLEM: node b rejects node a: no, thanks; check the logs of both nodes\n"));
+  CHECK(has(text, "PROBLEM: node a is not connected to node b; check the network and firewalls between them\n"));
+  CHECK_FALSE(has(text, "connected to node c")); // Node c is reported as unreachable instead.
+  CHECK(has(text, "PROBLEM: the replica of node b lags by 256 slots; wait for it to catch up"));
+  CHECK(has(text, "PROBLEM: node c at 127.0.0.1:7303 is unreachable: connection refused; check the node's process"));
+  CHECK(has(text, "PROBLEM: no reachable leader is active; check that a majority of acceptors is running and connected\n"));
+  CHECK(has(text, "c     127.0.0.1:7303  -                -           -  unreachable\n"));
 }
 
-TEST_CASE("a leader that no majority answers is told of") {
+TEST_CASE("status reports a leader that no majority answers") {
   auto a = leader("active", 5);
   a.second.push_back({"majority", std::string{"does not answer"}});
   auto text = ctl::status_text({reached("a", 1, {a})}, 256);
-  CHECK(has(text, "PROBLEM: no majority of acceptors answers the leader of node a: commands are not performed\n"));
+  CHECK(has(text, "PROBLEM: no majority of acceptors answers the leader of node a, so it cannot decide commands; start"));
 }
 
-TEST_CASE("a disk that does not answer, decisions that nobody performs, and snapshots in vain are problems") {
+TEST_CASE("status reports a stalled disk, unperformed decisions and a replica that snapshots do not help") {
   auto a = replica(100);
   a.second.push_back({"snapshots fetched without catching up", int64_t{3}});
   auto found = ctl::problems_of({reached("a", 1, {leader("active", 356), a, {"acceptor", {{"pending write ms", int64_t{1000}}}}}),
                                  reached("b", 2, {{"acceptor", {{"pending write ms", int64_t{999}}}}})},
                                 256);
   REQUIRE(found.size() == 3);
-  CHECK(found[0].text == "slots below 356 are decided, and no replica has performed those from 100 on");
+  CHECK(found[0].text == "slots below 356 are decided, but no replica has performed slot 100; check the logs of the replicas");
   CHECK(std::string{found[1].code} == "snapshots-in-vain");
-  CHECK(found[2].text == "the disk of node a has not answered the acceptor for 1 s");
+  CHECK(found[2].text == "the acceptor of node a has waited 1 s for a disk write; check the disk's health and load");
   CHECK(ctl::problems_of({reached("a", 1, {leader("active", 355), replica(100)})}, 256).empty());
 }
 
-TEST_CASE("of a role that somebody has brought all is told") {
+TEST_CASE("status lists all entries of a user-defined role") {
   auto text = ctl::status_text({reached("a", 1, {{"auditor", {{"slots", int64_t{7}}, {"mood", std::string{"fine"}}}}})}, 256);
   CHECK(has(text, "auditor of node a: slots 7, mood fine\n"));
 }
 
-TEST_CASE("machines are told everything") {
+TEST_CASE("the JSON status contains roles, connections and problems") {
   auto json = ctl::status_json({reached("a", 1, {replica(120)}, {{"b", "why not"}}), not_reached("c", 3, "it is gone")}, 256);
   CHECK(json[0]["roles"]["replica"]["slot_out"] == 120);
   CHECK(json[0]["connections"]["b"] == false);
-  CHECK(json[0]["problems"] == nlohmann::json{{{"code", "node-refused"}, {"text", "node a does not take node b: why not"}}});
+  CHECK(json[0]["problems"]
+        == nlohmann::json{{{"code", "node-refused"}, {"text", "node a rejects node b: why not; check the logs of both nodes"}}});
   CHECK(json[0]["resident bytes"] == 150 << 20);
   CHECK(json[0]["uptime ms"] == 3'723'000);
   CHECK(json[1]["reached"] == false);

@@ -49,7 +49,7 @@ class Restored(Cluster):
 
     def __enter__(self):
         told = good("--config-file=" + self.config, "restore", self.backup, self.dir)
-        check(told.count("begins here") == len(self.layout), told)
+        check(told.count("was restored from") == len(self.layout), told)
         return super().__enter__()
 
 
@@ -119,8 +119,8 @@ def consistent_at_one_slot(cluster, path):
     for key in after:
         after[key] += 1  # One may be under way.
     check(told["cluster"] == "test" and told["bytes"] == os.path.getsize(path), told)
-    check("is whole" in good("verify", path), "verify")
-    refused("is there already", "--config-file=" + cluster.config, "backup", path)
+    check("is intact" in good("verify", path), "verify")
+    refused("already exists", "--config-file=" + cluster.config, "backup", path)
     check(os.listdir(os.path.dirname(path)) == [os.path.basename(path)], "a backup leaves something behind")
     return before, after, took
 
@@ -212,7 +212,7 @@ def wrong(cluster, path, scratch):
     elsewhere = os.path.join(scratch, "elsewhere.conf")
     with open(elsewhere, "w") as f:
         f.write('cluster = "test"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica"]\n' % free_ports(1)[0])
-    refused("is reached", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
+    refused("is reachable", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
 
 
 def one_that_was_forgotten(path):

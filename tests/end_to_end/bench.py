@@ -146,7 +146,7 @@ def what_servers_send_does_no_harm():
     check(found["errors"] == {"???[31m": 5} and found["answered"] == 0, found)
     closing = "--target=127.0.0.1:%d" % Server(lambda n: None).port
     error = bench(closing, "--fill", "--keys=5", expect=1).stderr
-    check("keys with it that were not written" in error, error)
+    check("lost with writes in flight" in error, error)
     error = bench("--target=127.0.0.1:%d" % Server(lambda n: b"-OOM no room\r\n").port, "--fill", "--keys=5", expect=1).stderr
     check("a key was not written: OOM no room" in error, error)
     bench(closing, "--rate=2000", "--pipeline=50", "--seconds=1", expect=1)  # Writes to what is closed.
@@ -166,15 +166,15 @@ def bad_options_and_servers_are_told():
     says("--clients", "--clients=0")
     for target in ("127.0.0.1:0", "127.0.0.1:72091", "[::1:6379", ":6379", "[]:6379"):
         says("is not HOST:PORT", "--target=" + target)
-    says("are numbers", "--rate=nan")
-    says("may be under way together", "--clients=100", "--pipeline=100", "--value-bytes=8000000")
-    says("has no --target", "--in-process=client", "--target=127.0.0.1:1")
+    says("must be finite numbers", "--rate=nan")
+    says("may be in flight", "--clients=100", "--pipeline=100", "--value-bytes=8000000")
+    says("cannot be combined with --target", "--in-process=client", "--target=127.0.0.1:1")
     says("need --in-process", "--stages")
     says("need --in-process", "--nodes=1")
     says("--in-process", "--in-process=both")
     says("1000 clients", "--in-process=client", "--clients=1001")
-    says("a replica takes", "--in-process=client", "--clients=100", "--value-bytes=1000000")
-    says("is no directory", "--histogram=/nowhere/file")
+    says("a replica accepts at most", "--in-process=client", "--clients=100", "--value-bytes=1000000")
+    says("is not a directory", "--histogram=/nowhere/file")
     says("not the Redis protocol", "--target=127.0.0.1:%d" % Server(lambda n: b"HTTP/1.1 400 Bad Request\r\n").port, "--requests=5", status=1)
 
 

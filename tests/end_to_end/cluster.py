@@ -295,7 +295,7 @@ class Cluster:
 
     def refusal(self, at, of):
         """Why one node does not take another one, as its status tells; empty: it does."""
-        begin = "node %s does not take node %s: " % (at, of)
+        begin = "node %s rejects node %s: " % (at, of)
         texts = [x["text"] for x in self.status().get(at, {}).get("problems", [])]
         return "".join(x[len(begin):] for x in texts if x.startswith(begin))
 

@@ -72,7 +72,7 @@ def remembered(cluster):
     check(when == sorted(when), "one thing behind the other: %s" % when)
     text = ctl(cluster, "explain", str(slot))[1]
     for part in ("Slot %d: chosen under ballot %s, proposed by node %s" % (slot, chosen["ballot"], leader), "SETRANGE",
-                 "begins a commander", "has it durably", "performs it"):
+                 "starts a commander", "vote is durable", "performs the commands"):
         check(part in text, "%r is not in\n%s" % (part, text))
     return slot, text
 
@@ -92,15 +92,15 @@ def forgotten(cluster, slot):
             break
         before = told["chosen"]["ballot"]  # It was proposed once more, for a replica that reached too few acceptors yet.
     check(all("accepted at ms" not in x for x in acceptors), "but not when: %s" % told)
-    check("as its log says; when, it remembers" in ctl(cluster, "explain", str(slot))[1], "which is said")
+    check("in its log; it keeps times only" in ctl(cluster, "explain", str(slot))[1], "which is said")
     c = cluster.client("a")
     deadline = time.monotonic() + 60
     while any(role(explain(cluster, slot), name, "acceptor")["state"] != "collected" for name in "abc"):
         check(time.monotonic() < deadline, "the slot is not collected: %s" % explain(cluster, slot))
         c.pipeline([["SET", "key:%d" % k, "x" * 1000] for k in range(500)])
-    check("has collected the slot" in ctl(cluster, "explain", str(slot))[1], "which is said")
+    check("has truncated the slot" in ctl(cluster, "explain", str(slot))[1], "which is said")
     status, text = ctl(cluster, "explain", "1000000000")
-    check(status == 0 and "nobody that was asked remembers" in text and "has not performed it" in text, text)
+    check(status == 0 and "no queried node has a record" in text and "has not performed the slot" in text, text)
 
 
 def a_node_is_away(cluster):

@@ -268,7 +268,7 @@ def in_place_of_another(cluster):
     change(cluster, "replace-node", "b", "d", config=file_for(cluster, "d", "a"))
     found = cluster.status()
     check(sorted(found) == ["a", "c", "d"], "status shows %s" % sorted(found))
-    refused(cluster, "node d is there", "move-leader", "b")
+    refused(cluster, "its address is used by node d", "move-leader", "b")
 
 
 def all_moved(cluster):

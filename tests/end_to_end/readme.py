@@ -59,7 +59,7 @@ def three_processes():
     script += "\npids=$(jobs -p)\nkill $pids\nfor p in $pids; do wait $p; done\nrm -r \"$DATA\"\necho ended\n"
     done = bash("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n" + script)  # None is left when a command fails.
     check(done.returncode == 0 and done.stdout.endswith("ended\n"), "three processes: %s" % done.stdout)
-    check("today.backup: is whole" in done.stdout and done.stdout.count("begins here with backup") == 3, "backup: %s" % done.stdout)
+    check("today.backup: is intact" in done.stdout and done.stdout.count("was restored from backup") == 3, "backup: %s" % done.stdout)
     check("\nOK\nhello\n" in done.stdout and "state active" in done.stdout, "three processes: %s" % done.stdout)
 
 

@@ -112,7 +112,7 @@ def starts_again(cluster):
         cluster.terminate(name)
     for name in cluster.layout:
         status, told = verify(cluster.data(name))
-        check(status == 0 and "nothing is wrong" in told, "verify of %s says\n%s" % (name, told))
+        check(status == 0 and "no problems found" in told, "verify of %s says\n%s" % (name, told))
     cluster.start(*cluster.layout)
     for name in cluster.layout:
         reads(cluster, name, "away")

@@ -149,7 +149,7 @@ def behind_a_gap():
         client.close()
         cluster.kill("c")
         status, _, said = ctl(cluster, "--node=c", "restore", cluster.data("c"), kept, os.path.join(cluster.dir, "new"))
-        check(status == 1 and "is of another cluster" in said, "directories of two clusters are mixed: " + said)
+        check(status == 1 and "belongs to a different cluster" in said, "directories of two clusters are mixed: " + said)
 
 
 def a_slot_fails():
