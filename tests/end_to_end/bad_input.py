@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Bad input from options, files, disks and clients: always a clear error, never a crash, a hang or lost data."""
+"""Bad options, files, disks and client input cause a clear error, and never a crash, a hang or data loss."""
 
 import contextlib
 import os
@@ -27,7 +27,7 @@ def refused(status, text, *args, program="synod-node", environment=None):
     code, out, err = run(*args, program=program, environment=environment)
     check(code == status, "%s: exit status %d, expected %d: %s" % (args, code, status, err))
     check(text in err, "%s: expected '%s' in: %s" % (args, text, err))
-    check("ready" not in out, "it said that it was ready")
+    check("ready" not in out, "the node printed `ready` despite the error")
 
 
 def options(cluster, node="a", config=None, data=None):
@@ -54,30 +54,30 @@ def bad_options():
 
 
 def bad_cluster_files(cluster):
-    sound = open(cluster.config).read()
+    valid = open(cluster.config).read()
     path = os.path.join(cluster.dir, "bad.conf")
-    for text, expected in [("clustr = 'x'\n" + sound, ":1: unknown key 'clustr'"), (sound + "[replica]\nwindow = 'x'\n", "wrong type"),
-                           (sound.replace('"b"', '"a"', 1), "duplicate"), (sound.replace('"acceptor", ', ""), "no majority of acceptors"),
-                           (sound.replace("127.0.0.1", "10.0.0.1", 1), "secret-file"), ("[[[", "bad.conf:1"),
-                           (sound.replace("127.0.0.1", "127.evil.example.org", 1), "others can reach 127.evil.example.org"),
-                           (sound.replace('resp = "127.0.0.1', 'resp = "0.0.0.0', 1), ":6: key 'resp': node 'a': others can reach"),
-                           (sound.replace('resp = "127.0.0.1', 'resp = "elsewhere', 1), ":6: key 'resp': node 'a': others can reach elsewhere"),
-                           (sound.replace('resp = "127.0.0.1:', 'resp = "elsewhere/', 1), ":6: key 'resp': expected \"HOST:PORT\""),
-                           (sound.replace(str(cluster.resp["b"]), str(cluster.resp["a"])), "has the resp of node 'a' in line 6")]:
+    for text, expected in [("clustr = 'x'\n" + valid, ":1: unknown key 'clustr'"), (valid + "[replica]\nwindow = 'x'\n", "wrong type"),
+                           (valid.replace('"b"', '"a"', 1), "duplicate"), (valid.replace('"acceptor", ', ""), "no majority of acceptors"),
+                           (valid.replace("127.0.0.1", "10.0.0.1", 1), "secret-file"), ("[[[", "bad.conf:1"),
+                           (valid.replace("127.0.0.1", "127.evil.example.org", 1), "others can reach 127.evil.example.org"),
+                           (valid.replace('resp = "127.0.0.1', 'resp = "0.0.0.0', 1), ":6: key 'resp': node 'a': others can reach"),
+                           (valid.replace('resp = "127.0.0.1', 'resp = "elsewhere', 1), ":6: key 'resp': node 'a': others can reach elsewhere"),
+                           (valid.replace('resp = "127.0.0.1:', 'resp = "elsewhere/', 1), ":6: key 'resp': expected \"HOST:PORT\""),
+                           (valid.replace(str(cluster.resp["b"]), str(cluster.resp["a"])), "has the resp of node 'a' in line 6")]:
         with open(path, "w") as f:
             f.write(text)
         refused(2, expected, *options(cluster, config=path))
 
 
 def content_of(directory):
-    """The names of all files below, and what is in them."""
+    """Returns the content of all files below `directory`, by path."""
     paths = [os.path.join(at, name) for at, _, names in os.walk(directory) for name in names]
     return {path: open(path, "rb").read() for path in paths}
 
 
-def bad_surroundings(cluster):
+def conflicts_at_startup(cluster):
     refused(1, "another process uses this data directory", *options(cluster))
-    lock = os.path.join(cluster.data("a"), "lock")  # Of an earlier version.
+    lock = os.path.join(cluster.data("a"), "lock")  # Earlier versions created this file.
 
     def changes_nothing(with_lock):
         if with_lock:
@@ -85,8 +85,8 @@ def bad_surroundings(cluster):
         before = content_of(cluster.data("a"))
         refused(1, "another process uses this data directory", *options(cluster))
         return content_of(cluster.data("a")) == before
-    for there in (False, True):  # The running node also writes now and then.
-        wait_until(lambda: changes_nothing(there), "refused without a change of the directory", 60)
+    for has_lock in (False, True):  # Retry, because the running node also writes occasionally.
+        wait_until(lambda: changes_nothing(has_lock), "a refused start leaves the directory unchanged", 60)
     os.remove(lock)
     cluster.kill("b")
     refused(2, "belongs to node 'b'", *options(cluster, data=cluster.data("b")))
@@ -101,14 +101,14 @@ def bad_surroundings(cluster):
         taken.listen(1)
         before = content_of(cluster.data("b"))
         refused(1, "node b: cannot listen at 127.0.0.1:%d" % port, *options(cluster, node="b"))
-        check(content_of(cluster.data("b")) == before, "a port was found to be taken when the data directory had been changed")
+        check(content_of(cluster.data("b")) == before, "the node changed its data directory before it noticed the port conflict")
         taken.close()
     refused(1, "/proc/none", *options(cluster, node="b", data="/proc/none"))
     cluster.start("b")
 
 
 def foreign_directories(cluster):
-    """What is somebody else's is left as it is."""
+    """A node does not modify a directory that is not a Synod data directory."""
     foreign = os.path.join(cluster.dir, "photos")
     os.mkdir(foreign)
     with open(os.path.join(foreign, "photo.jpg"), "w"):
@@ -117,18 +117,18 @@ def foreign_directories(cluster):
     with open(os.path.join(foreign, "identity"), "w") as f:
         f.write("John Doe")
     refused(2, "identity: is damaged", *options(cluster, data=foreign))
-    check(sorted(os.listdir(foreign)) == ["identity", "photo.jpg"], "a directory that is refused: %s" % os.listdir(foreign))
+    check(sorted(os.listdir(foreign)) == ["identity", "photo.jpg"], "the refused directory was modified: %s" % os.listdir(foreign))
 
 
-def ports_that_are_free():
-    """Port 0 is any that is free: the one that it became is told, and is used."""
+def port_zero():
+    """With port 0, the program listens on a free port and prints it."""
     first = free_ports(3)
     with tempfile.TemporaryDirectory() as scratch:
         config = os.path.join(scratch, "cluster.conf")
         with open(config, "w") as f:
             f.write('cluster = "one"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nresp = "localhost:0"\n' % first[0])
             f.write('roles = ["replica", "leader", "acceptor", "gateway"]\n')
-        for program, extra, said in (("synod-node", ["--node=a"], r"ready node=a resp=127\.0\.0\.1:(\d+)\n"),
+        for program, extra, pattern in (("synod-node", ["--node=a"], r"ready node=a resp=127\.0\.0\.1:(\d+)\n"),
                                      ("synod-dev", [], r"redis-cli -h 127\.0\.0\.1 -p (\d+) set greeting hello\n")):
             args = [os.path.join(BIN, program), "--config-file=" + config, "--data-dir=" + os.path.join(scratch, program), *extra]
             process = subprocess.Popen(args, stdout=subprocess.PIPE, text=True)
@@ -136,24 +136,24 @@ def ports_that_are_free():
                 found = None
                 while not found:
                     line = process.stdout.readline()
-                    check(line, "%s does not tell its port" % program)
-                    found = re.search(said, line)
-                check(Client(int(found.group(1)))("PING") == "PONG", "%s is where it says" % program)
+                    check(line, "%s does not print its port" % program)
+                    found = re.search(pattern, line)
+                check(Client(int(found.group(1)))("PING") == "PONG", "%s must listen on the printed port" % program)
             finally:
                 process.terminate()
-                check(process.wait(10) == 0, "%s ends in order" % program)
+                check(process.wait(10) == 0, "%s did not stop cleanly" % program)
 
 
 def interrupted_starts():
-    """Who ends synod-dev while it starts gets no error."""
+    """Stopping synod-dev during startup produces no error."""
     port = free_ports(3)[0]
     for milliseconds in range(0, 400, 40):
         dev = subprocess.Popen([os.path.join(BIN, "synod-dev"), "--resp-port=%d" % port], stderr=subprocess.PIPE, text=True,
                                stdout=subprocess.DEVNULL)
-        time.sleep(0.03 + milliseconds / 1000)  # Signals are blocked early: before that one ends the process by itself.
-        dev.terminate()  # A test may run where SIGINT is ignored.
-        said = dev.communicate(timeout=30)[1]
-        check(dev.returncode in (0, -15) and "error" not in said, "ended after %d ms with status %d: %s" % (milliseconds, dev.returncode, said))
+        time.sleep(0.03 + milliseconds / 1000)  # Until the program has blocked signals, SIGTERM kills it (status -15).
+        dev.terminate()  # Not SIGINT, which the test's environment may ignore.
+        output = dev.communicate(timeout=30)[1]
+        check(dev.returncode in (0, -15) and "error" not in output, "stopped after %d ms with status %d: %s" % (milliseconds, dev.returncode, output))
 
 
 def damaged_logs(cluster):
@@ -180,10 +180,11 @@ def damaged_logs(cluster):
         f.write(b"torn")
     os.remove(kept)
     cluster.start("c")
+    cluster.wait_for_service("c")
     lines = open(cluster.log("c")).read()
-    check("cut " in lines, "a torn tail is reported")
-    check(re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d [A-Z] c: ", lines), "a line has a date: %s" % lines[:100])
-    check(cluster.client("c")("GET", "k299") == b"x" * 200, "nothing acknowledged is lost by a torn tail")
+    check("cut " in lines, "the torn tail was not logged")
+    check(re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d [A-Z] c: ", lines), "a log line must start with a timestamp: %s" % lines[:100])
+    check(cluster.client("c")("GET", "k299") == b"x" * 200, "the torn tail lost an acknowledged write")
 
 
 def full_disk(cluster):
@@ -194,11 +195,12 @@ def full_disk(cluster):
                           stderr=subprocess.PIPE, text=True, timeout=60)
     check(done.returncode != 0 and "cannot write" in done.stderr, "a full disk: %s %s" % (done.returncode, done.stderr))
     cluster.start("c")
-    check(cluster.client("c")("GET", "k299") == b"x" * 200, "what was acknowledged is there when there is room again")
+    cluster.wait_for_service("c")
+    check(cluster.client("c")("GET", "k299") == b"x" * 200, "the full disk lost an acknowledged write")
 
 
 def raw(port, data, expected, closes, limit=30.0):
-    """Sends bytes; what comes back: what is expected, and all that follows until the server closes, or is silent for a moment."""
+    """Sends bytes and returns (reply, closed). Reads until the server closes the connection, or pauses after `expected`."""
     s = socket.create_connection(("127.0.0.1", port), timeout=limit)
     got = b""
     try:
@@ -234,13 +236,13 @@ def bad_bytes_from_clients(cluster):
         got, closed = raw(port, data, expected, closes)
         check(expected in got, "%r: got %r" % (data[:60], got[:200]))
         check(closed == closes, "%r: closed %s" % (data[:60], closed))
-    check(got.endswith(b"+PONG\r\n"), "after a command that was too large the connection goes on")
+    check(got.endswith(b"+PONG\r\n"), "the connection must survive an oversized command")
     half = socket.create_connection(("127.0.0.1", port))
     half.sendall(b"*3\r\n$3\r\nSET\r\n$4\r\nha")
     c = cluster.client("a")
-    chance = random.Random(7)
+    rng = random.Random(7)
     for _ in range(300):
-        data = bytes(chance.choice(b"*$:+-0123456789\r\n\"' abGETSET\0\xff") for _ in range(chance.randint(1, 200)))
+        data = bytes(rng.choice(b"*$:+-0123456789\r\n\"' abGETSET\0\xff") for _ in range(rng.randint(1, 200)))
         s = socket.create_connection(("127.0.0.1", port))
         s.sendall(data)
         s.close()
@@ -249,7 +251,7 @@ def bad_bytes_from_clients(cluster):
     check(c("GET", key) == b"binary", "binary keys")
     half.sendall(b"lf\r\n$1\r\nv\r\n")
     check(half.recv(100) == b"+OK\r\n", "half a command, silence, then the rest")
-    # A client that sends and never reads costs a bounded amount.
+    # A client that never reads its replies uses bounded memory.
     c("SET", "large", "x" * 1000000)
     before = cluster.resident_bytes("a")
     greedy = socket.create_connection(("127.0.0.1", port))
@@ -264,7 +266,7 @@ def bad_bytes_from_clients(cluster):
     grown = cluster.resident_bytes("a") - before
     check(grown < 400 << 20, "a client that does not read cost %d MiB" % (grown >> 20))
     greedy.close()
-    # One that goes on writing is disconnected.
+    # If such a client keeps sending, it is disconnected.
     flood = socket.create_connection(("127.0.0.1", port), timeout=30)
     try:
         while True:
@@ -272,13 +274,13 @@ def bad_bytes_from_clients(cluster):
     except (ConnectionError, socket.timeout) as ended:
         check(not isinstance(ended, socket.timeout), "a client that writes and does not read is blocked for ever")
     flood.close()
-    wait_until(lambda: "disconnected a client that read no replies within unread-timeout" in open(cluster.log("a")).read(), "told why")
-    check(c("GET", "inline") == b"a b", "others are served")
+    wait_until(lambda: "disconnected a client that read no replies within unread-timeout" in open(cluster.log("a")).read(), "the reason is logged")
+    check(c("GET", "inline") == b"a b", "other clients must still be served")
 
 
 @contextlib.contextmanager
 def cluster_with_open_files(count, **how):
-    """Of nodes that may have so many."""
+    """Runs a cluster whose nodes may open at most `count` files."""
     with tempfile.TemporaryDirectory() as scratch:
         program = os.path.join(scratch, "synod-node")
         with open(program, "w") as f:
@@ -290,26 +292,26 @@ def cluster_with_open_files(count, **how):
 
 
 def few_descriptors():
-    """A log of many segments needs no more open files than one of few: not while it is written, not when it is read back."""
+    """The number of open files does not grow with the number of log segments, neither during writes nor during recovery."""
     with cluster_with_open_files(100, extra='[acceptor]\nsegment-size = "64KiB"\ncache-size = 0\n') as cluster:
         c = cluster.client("a")
         for i in range(160):
             check(c("SET", "k%d" % i, "%d" % i * 10000) == "OK", "a write")
         c.close()
         segments = [n for n in os.listdir(os.path.join(cluster.data("a"), "acceptor")) if n.endswith(".log")]
-        check(len(segments) > 50, "there are many segments: %d" % len(segments))
+        check(len(segments) > 50, "too few segments for this test: %d" % len(segments))
         used = {name: os.listdir("/proc/%d/fd" % cluster.processes[name].pid) for name in "abc"}
         check(all(len(x) < 50 for x in used.values()), "descriptors in use: %s" % {n: len(x) for n, x in used.items()})
         for name in "abc":
-            check(cluster.terminate(name) == 0, "node %s has gone on, and ends in order" % name)
+            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
         cluster.start("a", "b", "c")
         cluster.wait_for_service()
         for name in "abc":
-            check(cluster.client(name)("GET", "k159") == b"159" * 10000, "node %s has it again" % name)
+            check(cluster.client(name)("GET", "k159") == b"159" * 10000, "node %s did not recover its data" % name)
 
 
 def hardly_any_descriptors():
-    """Wherever a descriptor is missing at a start: the node runs, or ends with the reason."""
+    """With any limit on descriptors, the node either starts or exits with the reason."""
     with tempfile.TemporaryDirectory() as scratch, Cluster() as cluster:
         cluster.kill("a")
         refusals = 0
@@ -321,14 +323,14 @@ def hardly_any_descriptors():
                 process.terminate()
             _, err = process.communicate(timeout=20)
             refusals += not started
-            check(process.returncode == 0 if started else process.returncode in (1, 127),  # 127: its libraries are not found.
+            check(process.returncode == 0 if started else process.returncode in (1, 127),  # 127: loading libraries failed
                   "%d descriptors: status %d: %s" % (count, process.returncode, err))
-            check(started or "oo many open files" in err or "open files is too low" in err or process.returncode == 127, "%d descriptors: it does not say why: %s" % (count, err))
-        check(0 < refusals < 57, "some were too few, others enough: %d" % refusals)
+            check(started or "oo many open files" in err or "open files is too low" in err or process.returncode == 127, "%d descriptors: the error lacks the reason: %s" % (count, err))
+        check(0 < refusals < 57, "some starts must fail and some succeed: %d failed" % refusals)
 
 
-def crowds_with_few_descriptors():
-    """Clients and strangers, far more than there may be open files: other nodes get in, and so do as many clients as are told."""
+def connection_flood():
+    """With far more connections than descriptors, excess clients get an error and other nodes can still connect."""
     with cluster_with_open_files(64) as cluster:
         cluster.kill("b")
         held = [socket.create_connection(("127.0.0.1", port), timeout=20)
@@ -337,22 +339,23 @@ def crowds_with_few_descriptors():
         while len(refused_ones := select.select(held[:100], [], [], 1)[0]) <= 50:
             check(time.monotonic() < deadline, "%d clients of 100 are refused" % len(refused_ones))
             time.sleep(0.05)
-        told = [s.recv(100) for s in refused_ones]
-        check(all(b"max number of clients" in x for x in told), "the reason is told: %s" % told)
+        replies = [s.recv(100) for s in refused_ones]
+        check(all(b"max number of clients" in x for x in replies), "refused clients must receive the reason: %s" % replies)
         cluster.start("b")
+        cluster.wait_for_service("b")
         b = cluster.client("b", timeout=30)
         for i in range(100):
-            check(b("SET", "k%d" % i, "v") == "OK", "a write, to which node a belongs")
+            check(b("SET", "k%d" % i, "v") == "OK", "a write failed while node a was flooded")
         wait_until(lambda: open(cluster.log("a")).read().count("connected with node b") >= 2, "connected with node b again")
         for s in held:
             s.close()
-        check(cluster.terminate("a") == 0, "node a has gone on, and ends in order")
+        check(cluster.terminate("a") == 0, "node a did not stop cleanly")
 
 
 def few_threads():
-    """Wherever a thread can't be made: the node runs, or ends with the reason."""
+    """With any limit on threads, the node either starts or exits with the reason."""
     if os.getuid() != 0:
-        return  # Who is not root has other threads that count.
+        return  # The limit counts all threads of a user, and only root can switch to an unused user.
     user = 54321
     with tempfile.TemporaryDirectory() as scratch, Cluster() as cluster:
         cluster.kill("a")
@@ -370,8 +373,8 @@ def few_threads():
             refusals += not started
             check(process.returncode == (0 if started else 1), "%d threads: status %d: %s" % (count, process.returncode, err))
             check(started or ("node a: " in err and "cannot create a thread: Resource temporarily unavailable" in err),
-                  "%d threads: it does not say why: %s" % (count, err))
-        check(0 < refusals < 23, "some were too few, others enough: %d" % refusals)
+                  "%d threads: the error lacks the reason: %s" % (count, err))
+        check(0 < refusals < 23, "some starts must fail and some succeed: %d failed" % refusals)
 
 
 def limits_of_clients():
@@ -381,20 +384,20 @@ def limits_of_clients():
 
         def five_are_served():
             c = cluster.client("a")
-            with contextlib.suppress(OSError, ReplyError):  # The one that has waited for service may still count.
+            with contextlib.suppress(OSError, ReplyError):  # The connection of wait_for_service may still count.
                 c("PING")
                 clients.append(c)
             return len(clients) == 5
         wait_until(five_are_served, "five clients are served")
         full = b"-ERR max number of clients reached\r\n"
         got, closed = raw(cluster.resp["a"], b"", full, closes=True)
-        check(got == full and closed, "one more is turned away: %r" % got)
+        check(got == full and closed, "the sixth client must be refused: %r" % got)
         clients[0].sock.settimeout(30)
-        check(clients[0].file.read() == b"", "an idle connection is closed")
+        check(clients[0].file.read() == b"", "an idle connection must be closed")
 
 
-def nobody_reads_the_logs():
-    """A pipe that is full takes nothing: the nodes go on, and tell later how much they could not say."""
+def blocked_log_pipe():
+    """Nodes keep serving while their log pipe is full, and later report the number of dropped lines."""
     cluster = Cluster()
     pipes = {}
     for name in cluster.layout:
@@ -410,17 +413,17 @@ def nobody_reads_the_logs():
         cluster.wait_for_service()
         cluster.kill("b")
         cluster.wait_for_service(["a", "c"])
-        check(b"x" * 65536 == os.read(pipes["a"][0], 65536), "the pipe was full")
+        check(b"x" * 65536 == os.read(pipes["a"][0], 65536), "the pipe was not full")
         cluster.start("b")
         cluster.wait_for_service()
-        check(b"log lines were dropped" in os.read(pipes["a"][0], 65536), "what was dropped is told")
+        check(b"log lines were dropped" in os.read(pipes["a"][0], 65536), "dropped lines were not reported")
     for each in pipes.values():
         os.close(each[0])
         os.close(each[1])
 
 
-def nobody_reads_the_terminal():
-    """A terminal takes part of a line, and then nothing."""
+def blocked_terminal():
+    """Nodes keep serving when their terminal blocks in the middle of a line."""
     cluster = Cluster()
     terminal, side = pty.openpty()
     tty.setraw(side)
@@ -438,7 +441,7 @@ def nobody_reads_the_terminal():
         cluster.wait_for_service(["a", "c"])
         cluster.start("b")
         cluster.wait_for_service()
-        check(cluster.terminate("c") == 0, "a node whose terminal stands still ends in order")
+        check(cluster.terminate("c") == 0, "a node with a blocked terminal did not stop cleanly")
     os.close(side)
     os.close(terminal)
 
@@ -450,32 +453,32 @@ def no_standard_descriptors():
         closed = subprocess.Popen(["bash", "-c", "exec %s %s <&- >&- 2>&-" % (cluster.program, " ".join(options(cluster, node="c")))])
         cluster.wait_for_service(["c"])
         closed.terminate()
-        check(closed.wait(10) == 0, "a node without standard descriptors serves, and ends in order")
+        check(closed.wait(10) == 0, "a node without standard descriptors did not stop cleanly")
 
 
 bad_options()
-nobody_reads_the_logs()
-nobody_reads_the_terminal()
+blocked_log_pipe()
+blocked_terminal()
 no_standard_descriptors()
-# A value of 9 MB is written: on a busy machine that takes longer than the usual request-timeout.
+# On a busy machine, writing the 9 MB value takes longer than the default request-timeout.
 with Cluster(extra="[gateway]\nunread-timeout = \"1s\"\nrequest-timeout = \"60s\"\n") as cluster:
     bad_cluster_files(cluster)
     cluster.wait_for_service()
     bad_bytes_from_clients(cluster)
-    bad_surroundings(cluster)
+    conflicts_at_startup(cluster)
     foreign_directories(cluster)
     for name in "abc":
-        check(cluster.terminate(name) == 0, "node %s ends in order" % name)
-with Cluster() as cluster:  # Its logs are short, so each is a single file.
+        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+with Cluster() as cluster:  # A new cluster, so that each log is a single segment.
     damaged_logs(cluster)
     full_disk(cluster)
     for name in "abc":
-        check(cluster.terminate(name) == 0, "node %s ends in order" % name)
+        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
 limits_of_clients()
 few_descriptors()
-crowds_with_few_descriptors()
+connection_flood()
 hardly_any_descriptors()
 few_threads()
-ports_that_are_free()
+port_zero()
 interrupted_starts()
 print("bad input: refused")

@@ -11,7 +11,7 @@ import redis
 
 from cluster import BIN, Client, Cluster, ReplyError, check, wait_until
 
-PATIENCE = 60  # seconds: a slow machine is no error here
+PATIENCE = 60  # seconds; generous, so that a slow machine does not fail the test
 
 
 def run(*args, **kwargs):
@@ -44,15 +44,15 @@ def use_redis_cli_interactively(port):
     cli = subprocess.Popen(["redis-cli", "-p", str(port)], stdin=side, stdout=side, stderr=side, env={**os.environ, "TERM": "dumb"})
     os.close(side)
     os.write(terminal, b"help getex\nhelp config get\nquit\n")
-    said = b""
+    output = b""
     try:
-        while cli.poll() is None or said.count(b"summary") < 2:
-            said += os.read(terminal, 65536)
+        while cli.poll() is None or output.count(b"summary") < 2:
+            output += os.read(terminal, 65536)
     except OSError:
-        pass  # It has ended.
+        pass  # redis-cli has exited.
     cli.wait(PATIENCE)
     os.close(terminal)
-    check(b"GETEX" in said and b"|PERSIST]" in said and b"CONFIG GET" in said, "help: %r" % said)
+    check(b"GETEX" in output and b"|PERSIST]" in output and b"CONFIG GET" in output, "help: %r" % output)
 
 
 def use_redis_cli_stat(port):
@@ -70,19 +70,19 @@ def use_redis_cli_stat(port):
 
 
 def use_many_clients(port):
-    """What one client sees of others, and does to them."""
+    """One client lists and disconnects another."""
     first, second = Client(port, PATIENCE), Client(port, PATIENCE)
     first("CLIENT", "SETNAME", "first")
     mine, other = first("CLIENT", "ID"), second("CLIENT", "ID")
     listed = second("CLIENT", "LIST").decode()
     check("id=%d " % mine in listed and "id=%d " % other in listed and "name=first" in listed, listed)
     check(second("CLIENT", "KILL", "ID", mine) == 1, "CLIENT KILL")
-    check(first.file.read() == b"", "it is disconnected")
-    check("id=%d " % mine not in second("CLIENT", "LIST").decode(), "and not listed")
+    check(first.file.read() == b"", "the killed client is still connected")
+    check("id=%d " % mine not in second("CLIENT", "LIST").decode(), "the killed client is still listed")
 
 
 def write_before_reading(port, count=300000):
-    """All commands first, then all replies."""
+    """Sends all commands before reading any reply."""
     c = Client(port, PATIENCE)
     c("SET", "hundred", "x" * 100)
     begin = time.monotonic()
@@ -101,13 +101,13 @@ def write_before_reading(port, count=300000):
 def use_largest_value(port):
     c = Client(port, PATIENCE)
     value = b"x" * (8 << 20)
-    check(c("SET", "the key of a large value", value) == "OK", "a value as large as value-limit, with its key")
-    check(c("GET", "the key of a large value") == value, "comes back")
+    check(c("SET", "the key of a large value", value) == "OK", "SET of a value as large as value-limit")
+    check(c("GET", "the key of a large value") == value, "GET of a value as large as value-limit")
     c.send(["MULTI"], ["SET", "the key of a large value", value], ["EXEC"])
-    check([c.read() for _ in range(3)] == ["OK", "QUEUED", ["OK"]], "and in a transaction")
+    check([c.read() for _ in range(3)] == ["OK", "QUEUED", ["OK"]], "a value as large as value-limit in a transaction")
     try:
         c("SET", "k", value + b"x")
-        check(False, "a value above the limit")
+        check(False, "a value above the limit was accepted")
     except ReplyError as error:
         check("value-limit" in str(error), str(error))
     c("DEL", "the key of a large value")
@@ -147,14 +147,14 @@ def use_redis_py(port):
         p.set("k", "lost")
         try:
             p.execute()
-            check(False, "a watched key changed")
+            check(False, "EXEC succeeded although a watched key changed")
         except redis.WatchError:
             pass
-    check(r.get("k") == "changed", "nothing of it was performed")
+    check(r.get("k") == "changed", "the aborted transaction had an effect")
     for wrong in (["GET"], ["NOPE", "x"], ["INCR", "k"], ["SET", "k", "v", "EX", "0"], ["SELECT", "5"]):
         try:
             r.execute_command(*wrong)
-            check(False, "%s was taken" % wrong)
+            check(False, "%s was accepted" % wrong)
         except redis.ResponseError:
             pass
     binary = redis.Redis(port=port)
@@ -165,38 +165,35 @@ def use_redis_py(port):
     check(len(r.time()) == 2 and r.dbsize() > 500 and redis.Redis(port=port).randomkey(), "TIME, DBSIZE, RANDOMKEY")
     r.pexpire("k", 50)
     r2 = redis.Redis(port=port, decode_responses=True)
-    waited = 0
-    while r2.exists("k"):
-        waited += 1
-        check(waited < 5000, "a key expires in an idle cluster")
-    check(r.pttl("k") == -2, "and is gone")
+    wait_until(lambda: not r2.exists("k"), "a key expires in an idle cluster", 5)
+    check(r.pttl("k") == -2, "PTTL of an expired key")
     r.flushdb()
 
 
-def count_at_a_node_that_ends(cluster, name, other):
-    """A client is told of all that was performed for it."""
-    told = []
+def replies_before_shutdown(cluster, name, other):
+    """A node that stops cleanly first replies to every command that was performed."""
+    acknowledged = []
 
     def count():
         client = Client(cluster.resp[name], PATIENCE)
         try:
             while True:
                 client("INCR", "counted")
-                told.append(1)
-        except OSError:  # The node has gone.
+                acknowledged.append(1)
+        except OSError:  # The node has stopped.
             client.close()
 
     for clients in (1, 40, 40):
-        before = len(told)
+        before = len(acknowledged)
         threads = [threading.Thread(target=count) for _ in range(clients)]
         for each in threads:
             each.start()
-        wait_until(lambda: len(told) > before + 10 * clients, "clients count", PATIENCE)
-        check(cluster.terminate(name) == 0, "node %s ends in order" % name)
+        wait_until(lambda: len(acknowledged) > before + 10 * clients, "the clients make progress", PATIENCE)
+        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
         for each in threads:
             each.join()
         counted = int(Client(cluster.resp[other], PATIENCE)("GET", "counted"))
-        check(counted == len(told), "%d were performed, %d clients were told of %d" % (counted, clients, len(told)))
+        check(counted == len(acknowledged), "%d increments were performed, but %d clients received %d replies" % (counted, clients, len(acknowledged)))
         cluster.start(name)
         cluster.wait_for_service([name])
 
@@ -214,4 +211,4 @@ with Cluster(extra='[gateway]\nrequest-timeout = "%ds"\n' % PATIENCE) as cluster
         print("clients: redis-cli, redis-benchmark, redis-py, hiredis at node %s" % node, flush=True)
     write_before_reading(cluster.resp["a"])
     use_largest_value(cluster.resp["a"])
-    count_at_a_node_that_ends(cluster, "a", "b")
+    replies_before_shutdown(cluster, "a", "b")

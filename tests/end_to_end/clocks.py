@@ -1,18 +1,18 @@
 #!/usr/bin/python3
-"""The wall clock of the leader's node steps, ahead and behind: nothing ends early, nothing lives on, no session ends."""
+"""The wall clock of the leader's node jumps forward and back. Keys expire neither early nor late, and sessions survive."""
 
 import glob
 import os
 import sys
 import time
 
-from cluster import Cluster, check
+from cluster import Cluster, check, wait_until
 
 FAKETIME = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
 
 
 class Clock:
-    """What a node takes for the time of day; its steady clock is right."""
+    """Fakes the wall clock of a node. Its monotonic clock is unaffected."""
 
     def __init__(self, cluster, name):
         self.file = os.path.join(cluster.dir, name + ".clock")
@@ -26,9 +26,10 @@ class Clock:
         os.rename(self.file + ".new", self.file)
 
 
-def lives(client, key, limit):
-    """Until it is gone, seconds."""
-    begin = time.monotonic()
+def measure_lifetime(client, key, limit):
+    """Sets the key with EX 2 and returns the seconds until it has expired."""
+    begin = time.monotonic()  # Before the SET, so that a slow reply does not shorten the result.
+    check(client("SET", key, "v", "EX", 2) == "OK", "SET with EX 2 failed")
     while client("GET", key) is not None:
         check(time.monotonic() - begin < limit, "%s lives longer than %s s" % (key, limit))
         time.sleep(0.01)
@@ -37,7 +38,7 @@ def lives(client, key, limit):
 
 def main():
     if not FAKETIME:
-        print("clocks: left out: libfaketime is missing (tests/run installs it)")
+        print("clocks: skipped: libfaketime is missing (tests/run installs it)")
         sys.exit(77)
     cluster = Cluster()
     clocks = {name: Clock(cluster, name) for name in cluster.layout}
@@ -45,21 +46,19 @@ def main():
         cluster.wait_for_service()
         leader = cluster.leader()
         clock, c = clocks[leader], cluster.client(leader)
-        check(c("TIME")[0].isdigit() and abs(int(c("TIME")[0]) - time.time()) < 3, "the clock is right at first")
+        check(c("TIME")[0].isdigit() and abs(int(c("TIME")[0]) - time.time()) < 3, "the clock must be correct at the start")
         check(c("SET", "lock", "v", "EX", 30) == "OK", "a lock for 30 s")
         taken = time.monotonic()
         for step in (60, 3600, -40, 0):
             clock.step(step)
-            check(abs(int(c("TIME")[0]) - time.time() - step) < 3, "the clock has stepped by %d s" % step)
-            check(c("SET", "short", "v", "EX", 2) == "OK", "a key for 2 s")
-            lived = lives(c, "short", 15)
+            check(abs(int(c("TIME")[0]) - time.time() - step) < 3, "the clock did not jump by %d s" % step)
+            lived = measure_lifetime(c, "short", 15)
             check(lived > 1.8, "with the clock %+d s off, EX 2 lives %.2f s" % (step, lived))
             left, wanted = c("PTTL", "lock") / 1000, 30 - (time.monotonic() - taken)
             check(abs(left - wanted) < 10, "with the clock %+d s off, the lock has %.2f s left, not %.2f" % (step, left, wanted))
-        with open(cluster.log(leader)) as f:
-            check("wall clock is far from the others'" in f.read(), "a wrong clock is reported")
+        wait_until(lambda: cluster.logged(leader, "wall clock is far from the others'"), "the wrong clock is logged")
 
-        # After an outage of all of them, what ran out meanwhile is gone at once.
+        # Keys that expire during an outage of all nodes are gone immediately afterwards.
         check(c("SET", "old", "v", "EX", 3) == "OK" and c("SET", "long", "v", "EX", 1000) == "OK", "two keys")
         for name in list(cluster.processes):
             cluster.kill(name)
@@ -68,9 +67,9 @@ def main():
         cluster.start(*cluster.layout)
         cluster.wait_for_service()
         c = cluster.client(leader)
-        check(c("GET", "old") is None, "what ran out during an outage is gone")
-        check(450 < c("TTL", "long") < 510, "what did not is there: %s" % c("TTL", "long"))
-    print("clocks: steps of a wall clock change no time to live")
+        check(c("GET", "old") is None, "a key that expired during the outage still exists")
+        check(450 < c("TTL", "long") < 510, "wrong TTL after the outage: %s" % c("TTL", "long"))
+    print("clocks: jumps of one wall clock do not affect expiry")
 
 
 main()

@@ -18,7 +18,7 @@ EVERY_ROLE = ["replica", "leader", "acceptor", "gateway"]
 
 
 class Failure(Exception):
-    """A check that did not hold."""
+    """A failed check."""
 
 
 def check(condition, text):
@@ -29,7 +29,7 @@ def check(condition, text):
 def wait_until(holds, what, limit=15):
     deadline = time.monotonic() + limit
     while not holds():
-        check(time.monotonic() < deadline, "after %s s: not %s" % (limit, what))
+        check(time.monotonic() < deadline, "timed out after %s s waiting for this: %s" % (limit, what))
         time.sleep(0.05)
 
 
@@ -54,8 +54,9 @@ def make_certificate(stem, expired=False):
 
 
 def claim_ports():
-    """Claims a block of ports for this test, so that tests can run at the same time: listens at its first port until the test ends.
-    The kernel never gives these ports to outgoing connections. Returns the socket."""
+    """Reserves a block of ports by listening on its first port, so that tests can run in parallel. Returns the socket.
+
+    The blocks lie below the range that the kernel uses for outgoing connections."""
     for first in range(10000, 32000, PORTS_PER_TEST):
         claim = socket.socket()
         try:
@@ -83,7 +84,7 @@ def is_free(port):
 
 
 def free_ports(count):
-    """Consecutive ports without a listener. A port is given again only after all others of this test."""
+    """Returns consecutive free ports. A port is reused only after all other ports of this test's block."""
     global next_port
     while True:
         if next_port + count > PORTS_PER_TEST:
@@ -99,7 +100,7 @@ class ReplyError(Exception):
 
 
 class Client:
-    """One connection, RESP2 unless asked otherwise. Commands are lists of str, bytes or int."""
+    """One connection. Uses RESP2 until the test sends HELLO 3. Commands are lists of str, bytes or int."""
 
     def __init__(self, port, timeout=10.0, tls=None):
         self.sock = socket.create_connection(("127.0.0.1", port), timeout=timeout)
@@ -169,7 +170,7 @@ class Client:
 
 
 class Cluster:
-    """Nodes as processes, on ports of their own."""
+    """One process per node, on free loopback ports. `layout` maps node names to roles."""
 
     def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None):
         """`top` and `extra` are the first and the last lines of the cluster file."""
@@ -180,9 +181,9 @@ class Cluster:
         self.resp = {}
         self.address = {}
         self.processes = {}
-        self.stderr = {}  # of a node's process, by name: a descriptor, instead of its log
-        self.environment = {}  # of a node's process, by name: variables beside those of the test
-        self.keep = False  # the directory, when all is over
+        self.stderr = {}  # by node: a descriptor that replaces the log file
+        self.environment = {}  # by node: additional environment variables
+        self.keep = False  # whether to keep the directory after the test
         self.state_machine, self.top, self.extra = state_machine, top, extra
         if secret:
             write_private(os.path.join(self.dir, "secret"), secret)
@@ -214,20 +215,20 @@ class Cluster:
             shutil.rmtree(self.dir, ignore_errors=True)
 
     def write_config(self, path, nodes):
-        """A cluster file that names these nodes; one that was not there from the beginning has every role."""
+        """Writes a cluster file with these nodes. Nodes that are not in the layout get every role."""
         with open(path, "w") as f:
             f.write(self.top + 'cluster = "test"\n')
             if self.state_machine:
                 f.write('state-machine = "%s"\n' % self.state_machine)
             for each in nodes:
                 f.write('[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nroles = %s\n' % (
-                    self.called(each), self.address[each], json.dumps(self.layout.get(each, EVERY_ROLE))))
+                    self.node_name(each), self.address[each], json.dumps(self.layout.get(each, EVERY_ROLE))))
                 if each in self.resp:
                     f.write('resp = "127.0.0.1:%d"\n' % self.resp[each])
             f.write(self.extra)
 
-    def called(self, name):
-        """How its cluster file names it."""
+    def node_name(self, name):
+        """Returns the node's name in the cluster file. The soak test overrides this."""
         return name
 
     def log(self, name):
@@ -242,15 +243,15 @@ class Cluster:
         return os.path.join(self.dir, name)
 
     def start(self, *names):
-        """Starts nodes and waits until each says that it is ready."""
+        """Starts the nodes and waits for their `ready` lines."""
         for name in names:
             self.launch(name)
         for name in names:
             line = self.processes[name].stdout.readline()
-            check(line.startswith("ready node=" + self.called(name)), "node %s is not ready: %r" % (name, line))
+            check(line.startswith("ready node=" + self.node_name(name)), "node %s is not ready: %r" % (name, line))
 
     def launch(self, name, *options, config=None):
-        args = [self.program, "--config-file=" + (config or self.config), "--node=" + self.called(name), "--data-dir=" + self.data(name)]
+        args = [self.program, "--config-file=" + (config or self.config), "--node=" + self.node_name(name), "--data-dir=" + self.data(name)]
         with open(self.log(name), "a") as log:
             self.processes[name] = subprocess.Popen([*args, *options], stdout=subprocess.PIPE, stderr=self.stderr.get(name, log),
                                                     text=True, env={**os.environ, **self.environment.get(name, {})})
@@ -259,7 +260,7 @@ class Cluster:
         self.processes[name].send_signal(number)
 
     def kill(self, *names):
-        """At once."""
+        """Sends SIGKILL to all these nodes, then waits for them."""
         processes = [self.processes.pop(name) for name in names]
         for process in processes:
             process.kill()
@@ -268,7 +269,7 @@ class Cluster:
             process.stdout.close()
 
     def terminate(self, name, limit=10):
-        """Ends a node in order; returns its exit status."""
+        """Stops a node with SIGTERM and returns its exit status."""
         process = self.processes.pop(name)
         process.send_signal(signal.SIGTERM)
         status = process.wait(limit)
@@ -286,21 +287,21 @@ class Cluster:
         return 0
 
     def status(self):
-        """synod-ctl status by node name."""
+        """Returns the output of `synod-ctl status --json`, by node name."""
         ended = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + self.config, "--json", "status"],
                                stdout=subprocess.PIPE, timeout=60, text=True)
         if not ended.stdout:
-            raise Failure("synod-ctl status said nothing and ended with %d" % ended.returncode)
+            raise Failure("synod-ctl status printed nothing and exited with status %d" % ended.returncode)
         return {x["node"]: x for x in json.loads(ended.stdout)}
 
     def refusal(self, at, of):
-        """Why one node does not take another one, as its status tells; empty: it does."""
+        """Returns why node `at` rejects node `of` according to its status, or an empty string."""
         begin = "node %s rejects node %s: " % (at, of)
         texts = [x["text"] for x in self.status().get(at, {}).get("problems", [])]
         return "".join(x[len(begin):] for x in texts if x.startswith(begin))
 
     def leader(self):
-        """The node of the active leader, waiting until there is one."""
+        """Waits for an active leader and returns its node."""
         deadline = time.monotonic() + 15
         while time.monotonic() < deadline:
             for name, x in self.status().items():
@@ -325,7 +326,7 @@ class Cluster:
 
 
 class Load:
-    """Clients in threads, ended together; what goes wrong in one is raised by stop()."""
+    """Runs clients in threads. An exception in one thread stops all of them, and stop() raises it."""
 
     def __init__(self):
         self.stopping = threading.Event()
@@ -336,7 +337,7 @@ class Load:
         def body():
             try:
                 function(*args)
-            except Exception as problem:  # Told by stop().
+            except Exception as problem:
                 self.problems.append(problem)
                 self.stopping.set()
         thread = threading.Thread(target=body, daemon=True)

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Synod beside Debian's redis-server: the same random commands get the same replies, byte for byte.
+"""Sends the same random commands to Synod and to Debian's redis-server, and compares the replies byte for byte.
 
 differential.py [--seed=N] [--count=M] [--seconds=S] [--nodes=1..3]
-A sequence that is answered differently is made smaller and told with both replies; exit status 1. The same seed makes the same
-sequences. Without options: a few seeds that are always the same, and one that nobody has seen.
+If replies differ, prints a minimized sequence with both replies and exits with status 1.
+The seed determines the sequences. The default is three fixed seeds and a random one.
 """
 
 import argparse
@@ -20,11 +20,11 @@ import redis_commands
 from cluster import Client, Cluster, Failure, check, free_ports
 
 SHORT = [1, 2, 3]  # seeds of the short run
-PATIENCE = 15.0  # seconds for a reply; nothing takes so long unless it never comes
+PATIENCE = 15.0  # seconds after which a reply counts as missing
 
 
 class Reader:
-    """Replies as they are, a tree of (type, content)."""
+    """Parses replies into trees of (type, content)."""
 
     def __init__(self, sock):
         self.sock, self.file = sock, sock.makefile("rb")
@@ -54,7 +54,7 @@ class Peer:
         self.control = [Client(port, PATIENCE) for port in ports]
         self.connections = {}
 
-    def begin(self):
+    def reset(self):
         self.close()
         for each in self.control:
             each("FLUSHALL")
@@ -70,7 +70,7 @@ class Peer:
         return sock, Reader(sock)
 
     def send(self, index, commands):
-        """Replies to pipelined commands; fewer when the connection ends."""
+        """Sends a pipeline and returns the replies. The list is shorter if the connection closes."""
         if index not in self.connections:
             self.connections[index] = self.connect(index)
         sock, reader = self.connections[index]
@@ -87,7 +87,7 @@ class Peer:
         return replies
 
     def raw(self, data):
-        """All that comes back for bytes behind which nothing more is sent."""
+        """Sends bytes on a new connection, shuts down its sending side, and returns all replies."""
         sock, reader = self.connect(0)
         replies = []
         try:
@@ -109,16 +109,16 @@ class Peer:
             time.sleep(0.005)
 
 
-# -- what may differ ----------------------------------------------------------------
+# -- allowed differences ------------------------------------------------------------
 
-TIMES = {b"ttl": 2, b"pttl": 3000, b"expiretime": 2, b"pexpiretime": 3000}  # The two are asked at different moments.
-# What each server tells of itself. DBSIZE counts keys that are over and still to be removed.
-OF_THE_SERVER = {b"time", b"info", b"randomkey", b"dbsize", b"command", (b"client", b"id"), (b"client", b"list"), (b"client", b"info"),
+TIMES = {b"ttl": 2, b"pttl": 3000, b"expiretime": 2, b"pexpiretime": 3000}  # tolerances; the servers are asked in turn
+# Replies that are specific to each server. DBSIZE includes expired keys that are not removed yet.
+SERVER_SPECIFIC = {b"time", b"info", b"randomkey", b"dbsize", b"command", (b"client", b"id"), (b"client", b"list"), (b"client", b"info"),
                  (b"client", b"help"), (b"command", b"count"), (b"command", b"help"), (b"config", b"help")}
 
 
 def same(command, a, b):
-    """Whether Synod's reply `b` is that of Redis, `a`."""
+    """Returns whether Synod's reply `b` is equivalent to Redis's reply `a`."""
     if a == b:
         return True
     name = command[0].lower() if command else b""
@@ -126,26 +126,26 @@ def same(command, a, b):
     if a[0] != b[0]:
         return False
     if a[0] == b"-":
-        return a[1].replace(b"(proto-max-bulk-len)", b"(value-limit)") == b[1]  # Synod's limit of a value has a name of its own.
+        return a[1].replace(b"(proto-max-bulk-len)", b"(value-limit)") == b[1]  # Synod's option has a different name.
     if name in TIMES and a[0] == b":":
         return min(a[1], b[1]) > 0 and abs(a[1] - b[1]) <= TIMES[name]
-    if (name in OF_THE_SERVER and both is None) or name in (b"info",) or both in OF_THE_SERVER:
+    if (name in SERVER_SPECIFIC and both is None) or name in (b"info",) or both in SERVER_SPECIFIC:
         return True
     if not isinstance(a[1], list) or not isinstance(b[1], list):
         return False
     if name == b"hello" or a[1][:1] == [(b"$", b"server")]:
-        return [x for x in a[1] if x[0] != b":"] == [x for x in b[1] if x[0] != b":"]  # The client's id.
+        return [x for x in a[1] if x[0] != b":"] == [x for x in b[1] if x[0] != b":"]  # Ignore the client id.
     if name == b"keys":
         return sorted(a[1]) == sorted(b[1])
-    if name == b"scan":  # Cursors are each server's own; a count that large brings all.
+    if name == b"scan":  # Cursors differ, so compare only scans that return all keys at once.
         return b"1000000" not in command or command[1] != b"0" or sorted(a[1][1][1]) == sorted(b[1][1][1])
     if both == (b"command", b"info") and len(command) == 2:
         return True
     if both == (b"command", b"info"):
-        return all(x == y or sound_info(x, y) for x, y in zip(a[1], b[1]))
+        return all(x == y or same_command_info(x, y) for x, y in zip(a[1], b[1]))
     if both == (b"config", b"get"):
         return settings(a[1]) == settings(b[1]) or any(b"*" in x or b"?" in x for x in command[2:])
-    if not command:  # Of a transaction in raw bytes.
+    if not command:  # the reply to an EXEC that was sent as raw bytes
         return len(a[1]) == len(b[1]) and all(same([], x, y) for x, y in zip(a[1], b[1]))
     return False
 
@@ -154,13 +154,13 @@ def settings(items):
     return sorted(zip(items[::2], items[1::2]))
 
 
-def sound_info(a, b):
+def same_command_info(a, b):
     """Synod leaves out most flags, and everything after the key positions."""
     return a[1] and b[1] and a[1][:2] + a[1][3:6] == b[1][:2] + b[1][3:6] and set(b[1][2][1]) <= set(a[1][2][1])
 
 
 class Comparison:
-    """Follows a connection's transaction, to know whose replies EXEC's are."""
+    """Compares replies. Tracks each connection's transaction, to match the elements of EXEC's reply with their commands."""
 
     def __init__(self):
         self.queued = {}
@@ -186,22 +186,22 @@ class Comparison:
 
 
 class Outage(Exception):
-    """Synod had no majority in time: that says nothing of its replies."""
+    """Synod was temporarily unavailable, so the sequence must be repeated."""
 
 
 def run(steps, theirs, ours):
-    """Performs the steps at both; the first difference as text, or None."""
+    """Runs the steps on both servers. Returns the first difference as text, or None."""
     for _ in range(5):
         try:
             return run_once(steps, theirs, ours)
         except Outage as outage:
-            print("differential: once more: %s" % outage, flush=True)
-    raise Failure("there is no majority")
+            print("differential: retrying after: %s" % outage, flush=True)
+    raise Failure("Synod was unavailable in all five attempts")
 
 
 def run_once(steps, theirs, ours):
-    theirs.begin()
-    ours.begin()
+    theirs.reset()
+    ours.reset()
     comparison = Comparison()
     for step in steps:
         if step[0] == "expire":
@@ -218,24 +218,24 @@ def run_once(steps, theirs, ours):
             raise Outage(outages[0].decode())
         if where is not None:
             asked = commands[where] if where < len(commands) else send
-            return "%r\n  Redis: %s\n  Synod: %s" % (asked, told(replies[0], where), told(replies[1], where))
+            return "%r\n  Redis: %s\n  Synod: %s" % (asked, format_reply(replies[0], where), format_reply(replies[1], where))
         if step[0] == "expire" and replies[0] == [(b"+", b"QUEUED")]:  # After EXEC, later commands would race with the expiry.
             persist = [[b"PERSIST", step[2]]]
             comparison.differs(step[1], persist, theirs.send(step[1], persist), ours.send(step[1], persist))
         if step[0] == "expire" and replies[0] == [(b":", 1)]:  # Within MULTI it was only queued.
             ours.wait_until_gone(step[2])
             time.sleep(0.03)
-            if len(step[2]) % 2 == 0:  # Redis removes it now; otherwise it may still lie there when it is next asked for.
+            if len(step[2]) % 2 == 0:  # Test both cases: Redis has removed the expired key, or may still store it.
                 theirs.wait_until_gone(step[2])
     return None
 
 
-def told(replies, where):
+def format_reply(replies, where):
     return repr(replies[where])[:1500] if where < len(replies) else "nothing"
 
 
 def smaller(steps):
-    """Each way to leave something out."""
+    """Yields each variant of `steps` that lacks one step, command or argument."""
     for i in reversed(range(len(steps))):
         yield steps[:i] + steps[i + 1:]
     for i, step in enumerate(steps):
@@ -251,17 +251,17 @@ def smaller(steps):
                     yield steps[:i] + [step[:-1] + (parts[:j] + [fewer] + parts[j + 1:],)] + steps[i + 1:]
 
 
-def shrunk(steps, theirs, ours, most=400):
-    """The smallest sequence found that differs still."""
+def shrunk(steps, theirs, ours, max_tries=400):
+    """Returns the smallest sequence found whose replies still differ."""
     tries, again = 0, True
-    while again and tries < most:
+    while again and tries < max_tries:
         again = False
         for candidate in smaller(steps):
             tries += 1
             if candidate and run(candidate, theirs, ours):
                 steps, again = candidate, True
                 break
-            if tries >= most:
+            if tries >= max_tries:
                 break
     return steps
 
@@ -279,16 +279,16 @@ def compare(seed, theirs, ours):
     if not any(run(steps, theirs, ours) for _ in range(REPETITIONS)):
         print("differential: sequence %d differed once, and not in %d repetitions: %s" % (seed, REPETITIONS, first), flush=True)
         return None
-    print("differential: sequence %d differs; making it smaller" % seed, flush=True)
+    print("differential: sequence %d differs; minimizing it" % seed, flush=True)
     steps = shrunk(steps, theirs, ours)
     difference = run(steps, theirs, ours) or first
     return "seed %d:\n%s\n%s" % (seed, "\n".join("  %r" % (x,) for x in steps), difference)
 
 
-# -- all of them --------------------------------------------------------------------
+# -- main ---------------------------------------------------------------------------
 
 
-# The same program under two names: the package that has the server's own would start one wherever it is installed.
+# redis-check-rdb is the server's binary under another name. Installing the redis-server package would start a service.
 REDIS_SERVER = shutil.which("redis-check-rdb")
 
 
@@ -316,10 +316,10 @@ class RedisServer:
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seed", type=int, action="append")
-    parser.add_argument("--count", type=int, default=150, help="sequences of each seed")
-    parser.add_argument("--seconds", type=float, default=0, help="go on with further seeds so long")
+    parser.add_argument("--count", type=int, default=150, help="sequences per seed")
+    parser.add_argument("--seconds", type=float, default=0, help="continue with further seeds for this long")
     parser.add_argument("--nodes", type=int, default=3)
-    parser.add_argument("--all", action="store_true", help="go on after a difference")
+    parser.add_argument("--all", action="store_true", help="continue after a difference")
     options = parser.parse_args()
     if not REDIS_SERVER:
         print("differential: redis-tools is not installed")
@@ -346,11 +346,11 @@ def main():
                     failures += 1
                     print(difference, flush=True)
                     if not options.all:
-                        raise Failure("Synod answers otherwise than Redis")
+                        raise Failure("Synod's replies differ from Redis's")
             if not seeds and time.monotonic() < until:
                 seeds.append(seed + 1)
-        check(failures == 0, "of %d sequences %d are answered otherwise than by Redis" % (sequences, failures))
-    print("differential: %d sequences are answered as by Redis" % sequences)
+        check(failures == 0, "of %d sequences, %d have different replies" % (sequences, failures))
+    print("differential: %d sequences have the same replies as in Redis" % sequences)
 
 
 main()

@@ -1,4 +1,4 @@
-"""Small file systems that a test fills up. Takes the right to mount."""
+"""Small file systems that a test can fill up. Needs permission to mount."""
 
 import os
 import shutil
@@ -6,8 +6,8 @@ import subprocess
 import sys
 
 
-def among_own_mounts():
-    """The script that runs, once more, where what it mounts is seen by nobody else, and gone with it; False: that cannot be had."""
+def enter_mount_namespace():
+    """Re-executes the script in a private mount namespace, so that its mounts vanish with it. Returns False if not permitted."""
     if os.environ.get("SYNOD_TEST_MOUNTS"):
         return True
     if not shutil.which("unshare") or subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
@@ -17,8 +17,9 @@ def among_own_mounts():
 
 
 class Disk:
-    """Of so many bytes, at a path: in memory, where syncs take no time; or, if `synced`, in a file beside it, where a file can be mounted.
-    OSError: neither can be."""
+    """Mounts a file system of `size` bytes at `path`, or raises OSError.
+
+    The default is tmpfs, where syncs take no time. With `synced`, uses ext4 on a loop device if possible."""
 
     def __init__(self, path, size, synced=False):
         self.path, self.ballast = path, os.path.join(path, "ballast")
@@ -36,7 +37,7 @@ class Disk:
         except OSError:
             return False
         finally:
-            os.remove(image)  # It is there as long as it is mounted.
+            os.remove(image)  # The mount keeps the content alive.
         return True
 
     @staticmethod
@@ -46,7 +47,7 @@ class Disk:
             raise OSError("%s: %s" % (" ".join(command), done.stderr.strip()))
 
     def fill(self, left=0):
-        """Takes what there is, but for so many bytes."""
+        """Allocates all free space except for `left` bytes."""
         with open(self.ballast, "ab") as f:
             size = f.seek(0, os.SEEK_END)
             for step in (1 << 20, 1 << 12):
@@ -55,14 +56,14 @@ class Disk:
                         os.posix_fallocate(f.fileno(), size, step)
                         size += step
                 except OSError:
-                    pass  # That was all, in such steps.
+                    pass  # Less than one step is free.
             f.truncate(max(0, size - left))
 
     def free(self):
         os.remove(self.ballast)
 
     def close(self, keep=False):
-        """What is to be kept lies at its path afterwards."""
+        """Unmounts the disk. With `keep`, a copy of its files remains at the same path."""
         kept = self.path + ".kept"
         if keep:
             shutil.copytree(self.path, kept, ignore=shutil.ignore_patterns("ballast", "lost+found"))

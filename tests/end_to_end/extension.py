@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""A user's state machine and roles, named in a cluster file, as processes and in one process; nothing built in is edited for them."""
+"""Runs the example's state machine and roles against an unmodified Synod, as separate processes and in one process."""
 
 import os
 import subprocess
 
 from cluster import EVERY_ROLE, Client, Cluster, Failure, ReplyError, check, wait_until
 
-BANK = os.environ["BANK_BIN"]  # where the example's programs are
+BANK = os.environ["BANK_BIN"]  # the directory of the example's programs
 LAYOUT = {"a": EVERY_ROLE + ["auditor"], "b": EVERY_ROLE + ["branch"], "c": EVERY_ROLE + ["branch"], "d": ["payer", "head-office"]}
 
 
@@ -20,10 +20,10 @@ def use_bank(ports):
         except ReplyError as problem:
             check("not enough money" in str(problem), str(problem))
     for c in clients:
-        check(c("BANK.TOTAL") == 400, "no money comes or goes")
+        check(c("BANK.TOTAL") == 400, "transfers changed the total")
     try:
         clients[0]("BANK.OPEN", "rich", 10**9)
-        raise Failure("the limit of the cluster file is not kept")
+        raise Failure("the limit in the cluster file is not enforced")
     except ReplyError as problem:
         check("from 0 to 1000" in str(problem), str(problem))
     check(clients[0].pipeline([["MULTI"], ["BANK.MOVE", "account0", "account1", 0], ["BANK.BALANCE", "account1"], ["EXEC"]])[3][1] >= 0,
@@ -31,19 +31,20 @@ def use_bank(ports):
 
 
 def check_auditor(cluster):
-    auditor = cluster.status()["a"]["roles"]["auditor"]
-    check(auditor["disagreements"] == 0, "replicas agree: %s" % auditor)
-    check(auditor["compared"] > 100, "the auditor compares: %s" % auditor)
+    auditor = lambda: cluster.status()["a"]["roles"]["auditor"]
+    wait_until(lambda: auditor()["compared"] > 100, "the auditor has made 100 comparisons")
+    status = auditor()
+    check(status["disagreements"] == 0, "replicas disagree: %s" % status)
 
 
 def check_payer(cluster, kills):
-    """A standing order is paid exactly as often as the payer was told, although the replica that it asks is lost."""
+    """Each payment of a standing order is performed exactly once, even if the payer's replica is killed."""
     c = Client(cluster.resp["c"])
 
     def balance(account):
         try:
             return c("BANK.BALANCE", account)
-        except ReplyError:  # While nobody leads.
+        except ReplyError:  # during an election
             return -1
 
     c("BANK.OPEN", "landlord", 0)
@@ -51,15 +52,15 @@ def check_payer(cluster, kills):
     wait_until(lambda: balance("landlord") > 20, "the standing order is paid")
     if kills:
         before = balance("landlord")
-        cluster.kill("a")  # The first one, which a client asks that has none beside it.
-        wait_until(lambda: balance("landlord") > before + 20, "it is paid by the other nodes")
+        cluster.kill("a")  # A client without a local replica uses the first one.
+        wait_until(lambda: balance("landlord") > before + 20, "payments continue through the other nodes")
         cluster.start("a")
     wait_until(lambda: balance("rent") == 0, "all rent is paid", 60)
     payer = lambda: cluster.status()["d"]["roles"]["payer"]
-    wait_until(lambda: payer()["refused"] > 0 and payer()["paid"] > 0, "the payer is told")
-    told = payer()
-    check(told["unknown"] == 0 and told["paid"] == 1000, "each payment is made once: %s" % told)
-    check(balance("landlord") == 1000, "and all of them have come")
+    wait_until(lambda: payer()["refused"] > 0 and payer()["paid"] > 0, "the payer has received its results")
+    status = payer()
+    check(status["unknown"] == 0 and status["paid"] == 1000, "each payment is made once: %s" % status)
+    check(balance("landlord") == 1000, "payments are missing from the balance")
 
 
 def check_offices(cluster, kills):
@@ -96,17 +97,18 @@ def in_one_process(cluster):
         check_offices(cluster, False)
     finally:
         process.terminate()
-        check(process.wait(10) == 0, "bank-dev ends in order")
+        check(process.wait(10) == 0, "bank-dev did not stop cleanly")
 
 
 def main():
     with Cluster(LAYOUT, extra="[auditor]\nwindow = 2048\n[payer]\ninterval = \"1ms\"\n[state-machine]\nname = \"bank\"\nmost = 1000\n", program=os.path.join(BANK, "bank-node")) as cluster:
+        cluster.leader()
         use_bank(cluster.resp.values())
         check_auditor(cluster)
         check_payer(cluster, True)
         check_offices(cluster, True)
         for name in "dabc":
-            check(cluster.terminate(name) == 0, "node %s ends in order" % name)
+            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
         in_one_process(cluster)
     print("extension: a bank and its roles, as processes and in one process")
 

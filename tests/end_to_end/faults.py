@@ -1,9 +1,8 @@
 #!/usr/bin/python3
-"""Nodes are killed, all of them at once, and stopped, under a mixed load from clients on all of them.
+"""Kills nodes one by one and all at once, and suspends one, while clients on all nodes run a mixed load.
 
-Every acknowledged write is there, no increment is applied twice, pipelined appends are in order, once each,
-transfers never change the total, service is back within 3 s of a majority being up, and a stopped node costs the
-others a bounded amount of memory."""
+No acknowledged write is lost, no increment is performed twice, pipelined appends happen once and in order, and transfers keep the
+total. Service returns within BACK_WITHIN seconds. A suspended node costs the others a bounded amount of memory."""
 
 import random
 import signal
@@ -18,7 +17,7 @@ BACK_WITHIN = float(sys.argv[1]) if len(sys.argv) > 1 else 30.0
 
 
 class Session:
-    """A client that reconnects to its node for as long as the load goes on."""
+    """A client that reconnects to its node until the load stops."""
 
     def __init__(self, cluster, node, load):
         self.cluster, self.node, self.load, self.connection = cluster, node, load, None
@@ -38,7 +37,7 @@ class Session:
 
 
 def writer(session, name, acknowledged):
-    """Sets keys of its own to growing numbers; remembers the last acknowledged and the last tried."""
+    """Sets its own key to increasing numbers. Records the last acknowledged and the last attempted value."""
     n = 0
     while not session.load.stopping.is_set():
         c = session.get()
@@ -49,13 +48,13 @@ def writer(session, name, acknowledged):
         try:
             if c("SET", name, n) == "OK":
                 acknowledged[name] = (n, n)
-            check(int(c("GET", name)) >= acknowledged[name][0], "%s went back" % name)
+            check(int(c("GET", name)) >= acknowledged[name][0], "%s is older than an acknowledged write" % name)
         except (OSError, ConnectionError, ReplyError):
             session.drop()
 
 
 def incrementer(session, key, counts):
-    """Counts acknowledged and uncertain increments; an acknowledged value is never seen twice."""
+    """Counts attempted and acknowledged increments, and checks that the results increase."""
     seen = 0
     while not session.load.stopping.is_set():
         c = session.get()
@@ -72,7 +71,7 @@ def incrementer(session, key, counts):
 
 
 def appender(session, key, state):
-    """Pipelines numbered appends; after an uncertain one it looks what is there and goes on behind it."""
+    """Pipelines numbered appends and records the acknowledged ones. Never sends a number twice."""
     while not session.load.stopping.is_set():
         c = session.get()
         if not c:
@@ -90,16 +89,16 @@ def appender(session, key, state):
 
 
 def transferrer(session, seed):
-    chance = random.Random(seed)
+    rng = random.Random(seed)
     while not session.load.stopping.is_set():
         c = session.get()
         if not c:
             return
         try:
-            a, b = ("account:%d" % n for n in chance.sample(range(ACCOUNTS), 2))
+            a, b = ("account:%d" % n for n in rng.sample(range(ACCOUNTS), 2))
             c("WATCH", a, b)
             x, y = int(c("GET", a)), int(c("GET", b))
-            amount = chance.randint(1, 10)
+            amount = rng.randint(1, 10)
             c("MULTI")
             c("SET", a, x - amount)
             c("SET", b, y + amount)
@@ -130,7 +129,7 @@ def timed_service(cluster, names, what):
 
 def check_appends(value, state, key):
     numbers = [int(value[i:i + 8]) for i in range(0, len(value), 8)]
-    check(numbers == sorted(set(numbers)), "%s is out of order or has doubles" % key)
+    check(numbers == sorted(set(numbers)), "%s is out of order or has duplicates" % key)
     missing = state["acknowledged"] - set(numbers)
     check(not missing, "%s lost acknowledged appends: %s" % (key, sorted(missing)[:5]))
 
@@ -159,7 +158,7 @@ def main():
             time.sleep(0.5)
             cluster.start(victim)
             timed_service(cluster, "abc", "restarted %s" % victim)
-            check(not load.problems, "a client found: %s" % load.problems)
+            check(not load.problems, "a client failed: %s" % load.problems)
         for name in "abc":
             cluster.kill(name)
         cluster.start(*"abc")
@@ -192,7 +191,7 @@ def main():
         print("acknowledged: %d sets, %d increments, %d appends" % (sum(a for a, _ in acknowledged.values()), acked,
                                                                     sum(len(x["acknowledged"]) for x in appends.values())))
         for name in "abc":
-            check(cluster.terminate(name) == 0, "node %s did not end in order" % name)
+            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
 
 
 main()

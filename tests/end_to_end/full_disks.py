@@ -15,7 +15,7 @@ import sys
 import time
 
 from cluster import Cluster, Load, ReplyError, check, wait_until
-from disks import Disk, among_own_mounts
+from disks import Disk, enter_mount_namespace
 
 DISK = 48 << 20
 RESERVE = 12 << 20
@@ -263,7 +263,7 @@ def failing(cluster, fails, why):
 
 
 def main():
-    if not among_own_mounts():
+    if not enter_mount_namespace():
         skip("no file system may be mounted here")
     with SmallDisks("%dMiB" % (RESERVE >> 20)) as cluster:
         cluster.wait_for_service()

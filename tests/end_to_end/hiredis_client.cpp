@@ -1,5 +1,5 @@
-// A client on hiredis, as programs in C and C++ use it: synchronous and pipelined.
-// Debian's hiredis knows RESP2 only; redis-cli, which contains a later one, is the client for RESP3.
+// Tests synchronous and pipelined commands with hiredis, the usual client library for C and C++.
+// Debian's hiredis supports only RESP2. RESP3 is tested with redis-cli, which bundles a newer version.
 #include <hiredis/hiredis.h>
 
 #include <cstdio>
@@ -39,7 +39,7 @@ void use(redisContext* context) {
     check(redisGetReply(context, &next) == REDIS_OK, "pipeline");
     auto reply = owned(next);
     auto number = reply->type == REDIS_REPLY_INTEGER ? reply->integer : std::atoll(reply->str);
-    check(number == i / 2 + 1, "a pipelined read sees the write before it, and nothing behind it");
+    check(number == i / 2 + 1, "a pipelined read must see all earlier writes and no later one");
   }
   check(owned(redisCommand(context, "NOPE"))->type == REDIS_REPLY_ERROR, "error");
 }

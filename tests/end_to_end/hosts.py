@@ -64,13 +64,13 @@ class Hosts:
         for name in self.processes if failure else []:
             print("---- log of node %s\n%s" % (name, open(os.path.join(self.dir, name + ".log")).read()[-4000:]))
         for name in HOSTS:
-            ip("link", "delete", TAG + name, needed=False)  # First, because the kernel deletes those of a namespace later.
+            ip("link", "delete", TAG + name, needed=False)  # Explicitly, because deleting a namespace removes links only later.
             ip("netns", "delete", TAG + name, needed=False)
         ip("link", "delete", TAG, needed=False)
         shutil.rmtree(self.dir, ignore_errors=True)
 
     def cut(self, one, other=None):
-        """One host from all others, or from one other only."""
+        """Cuts host `one` off from `other`, or from all hosts if `other` is None."""
         if other is None:
             return ip("link", "set", TAG + one, "nomaster")
         ip("-n", TAG + one, "route", "add", "blackhole", HOSTS[other] + "/32")
@@ -88,7 +88,7 @@ class Hosts:
                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def slow_down(self):
-        """What hosts send to each other: 2 MB a second; False: the kernel does not do that."""
+        """Limits each host's outgoing traffic to 2 MB/s. Returns False if the kernel does not support this."""
         return all(subprocess.run(["ip", "netns", "exec", TAG + name, "tc", "qdisc", "add", "dev", "e0", "root", "tbf", "rate", "16mbit",
                                    "burst", "20kb", "latency", "100ms"], stderr=subprocess.DEVNULL).returncode == 0 for name in HOSTS)
 
@@ -96,12 +96,12 @@ class Hosts:
         for name in HOSTS:
             subprocess.run(["ip", "netns", "exec", TAG + name, "tc", "qdisc", "delete", "dev", "e0", "root"], check=True)
 
-    def told(self, text):
-        """How often any node has said that."""
+    def logged(self, text):
+        """Returns how often the nodes have logged this text in total."""
         return sum(open(os.path.join(self.dir, name + ".log")).read().count(text) for name in HOSTS)
 
-    def use_own_replicas(self):
-        """Whether each gateway uses the one beside it."""
+    def uses_local_replicas(self):
+        """Returns whether every gateway uses its local replica."""
         logs = [open(os.path.join(self.dir, name + ".log")).read() for name in HOSTS]
         return all(re.findall(r"uses the replica of (\w+)", log)[-1] == "this" for log in logs)
 
@@ -122,11 +122,11 @@ class Hosts:
               % (name, out, took, expected, within))
 
     def leader(self):
-        """The node that said last that its leader is active."""
-        said = {}
+        """Returns the node that has logged an active leader with the highest round."""
+        by_round = {}
         for name in HOSTS:
             for line in open(os.path.join(self.dir, name + ".log")):
                 found = re.search(r"leader is active under ballot <(\d+),", line)
                 if found:
-                    said[int(found.group(1))] = name
-        return said[max(said)]
+                    by_round[int(found.group(1))] = name
+        return by_round[max(by_round)]

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Replies that are large, or many and not read: bounded, and no client that reads is disconnected."""
+"""Large replies and many unread replies use bounded memory. A client that reads its replies is never disconnected."""
 
 import socket
 
@@ -9,7 +9,7 @@ MIB = 1 << 20
 
 
 def peak_bytes(cluster, node, since_now=False):
-    """The most that the node's process has had in memory."""
+    """Returns the peak resident memory of the node. `since_now` resets the peak first."""
     pid = cluster.processes[node].pid
     if since_now:
         with open("/proc/%d/clear_refs" % pid, "w") as f:
@@ -36,12 +36,12 @@ def one_reply(cluster):
     for _ in range(60):
         c("GET", "big")
     check("performed" in error_of(c, "EXEC"), "EXEC of 60 large values")
-    check(c("GET", "other") == b"1", "the connection goes on")
+    check(c("GET", "other") == b"1", "the connection must stay usable")
     c.close()
     grown = peak_bytes(cluster, "a") - before
     check(grown < 600 * MIB, "large replies cost %d MiB" % (grown // MIB))
     for node in ("b", "c"):
-        check(cluster.resident_bytes(node) < 200 * MIB, "nobody waits for the replies at %s" % node)
+        check(cluster.resident_bytes(node) < 200 * MIB, "node %s uses memory for another node's replies" % node)
 
 
 def many_replies(cluster):
@@ -57,13 +57,13 @@ def many_replies(cluster):
         check(other("GET", "other") == b"1", "others are served")
     for i in range(64):
         check(len(idle.read()) == 7 * MIB, "reply %d of 64" % i)
-    check(idle.read() == 1 and idle.read() == "PONG", "what is behind large replies")
+    check(idle.read() == 1 and idle.read() == "PONG", "the commands after the large replies")
     grown = peak_bytes(cluster, "a") - before
     check(grown < 600 * MIB, "pipelined large replies cost %d MiB" % (grown // MIB))
 
 
-def beside_watch(cluster):
-    """Versions are told at a single moment: that is no reason to answer others' reads whatever room there is."""
+def large_replies_during_watch(cluster):
+    """WATCH is answered without delay. Other clients' reads in the same round must still respect the reply budget."""
     before = peak_bytes(cluster, "a", since_now=True)
     idle = [cluster.client("a", timeout=60) for _ in range(40)]
     watching = [cluster.client("a", timeout=60) for _ in idle]
@@ -73,7 +73,7 @@ def beside_watch(cluster):
     for each in watching:
         check(each.read() == "OK", "WATCH")
     grown = peak_bytes(cluster, "a") - before
-    check(grown < 1000 * MIB, "large replies beside WATCH cost %d MiB" % (grown // MIB))
+    check(grown < 1000 * MIB, "large replies during WATCH cost %d MiB" % (grown // MIB))
     for each in idle + watching:
         each.close()
 
@@ -87,7 +87,7 @@ def all_sent_before_any_is_read(cluster):
     missing = count * len(b"$100\r\n" + b"x" * 100 + b"\r\n")
     while missing > 0:
         got = s.recv(MIB)
-        check(got, "the connection ends, %d bytes of replies are missing" % missing)
+        check(got, "the connection was closed; %d bytes of replies are missing" % missing)
         missing -= len(got)
     s.close()
 
@@ -101,9 +101,9 @@ with Cluster(extra="[gateway]\nrequest-timeout = \"60s\"\n") as cluster:
     setup.close()
     one_reply(cluster)
     many_replies(cluster)
-    beside_watch(cluster)
+    large_replies_during_watch(cluster)
 # In a cluster of its own, because the first one still performs the reads of clients that have closed their connections.
 with Cluster() as cluster:
     cluster.wait_for_service()
     all_sent_before_any_is_read(cluster)
-print("large replies: all well")
+print("large replies: passed")

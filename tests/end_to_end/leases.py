@@ -1,9 +1,8 @@
 #!/usr/bin/python3
-"""Leases: the active leader's node reads without asking other nodes, and never what another leader's writes have replaced.
+"""With a lease, the active leader's node answers reads locally, but never returns stale data.
 
-Under load, the leader's process is stopped until another leader has taken over and written, and goes on; it is killed; leadership
-is moved. Whatever is read, at any node, is no older than what was acknowledged before the read was sent. How fast reads are, and how
-long a change of leader takes, is told only."""
+Under load, the leader is suspended until another leader has written, then killed, then moved. Every read at any node must see all
+writes acknowledged before it was sent. Read latency and failover time are printed but not checked."""
 
 import os
 import signal
@@ -22,7 +21,7 @@ class Register:
     def __init__(self, key):
         self.key, self.acknowledged, self.tried = key, 0, 0
 
-    def look(self, floor, value, where):
+    def check_read(self, floor, value, where):
         check(floor <= int(value or 0) <= self.tried,
               "%s is %s at %s, and %d was acknowledged before" % (self.key, value, where, floor))
 
@@ -55,13 +54,13 @@ def read(cluster, node, load, registers, counts):
     def one(c):
         for each in registers:
             floor = each.acknowledged
-            each.look(floor, c("GET", each.key), node)
+            each.check_read(floor, c("GET", each.key), node)
             counts[node] = counts.get(node, 0) + 1
     connected(cluster, node, load, one)
 
 
 def wait_for_lease(cluster, among, limit=20):
-    """The node whose leader holds it."""
+    """Waits until a leader on one of these nodes holds the lease, and returns its node."""
     begin = time.monotonic()
     while time.monotonic() - begin < limit:
         for name, x in cluster.status().items():
@@ -76,7 +75,7 @@ def leased_rounds(cluster, node):
 
 
 def wait_for_leased_reads(cluster, limit=30):
-    """On a busy machine a lease may lapse while its reads are counted."""
+    """Waits until reads use the lease, and returns the leader's node. Retries, because a lease may expire on a busy machine."""
     begin = time.monotonic()
     while time.monotonic() - begin < limit:
         leader = wait_for_lease(cluster, "abc")
@@ -96,20 +95,20 @@ def us_per_read(cluster, node, reads=2000):
     return (time.monotonic() - begin) / reads * 1e6
 
 
-def taken_over(cluster, others, what):
+def wait_for_failover(cluster, others, what):
     took = cluster.wait_for_service(others, limit=20)
     print("%s: the others serve after %.2f s" % (what, took), flush=True)
 
 
-def stop_and_go_on(cluster, register, turn):
-    """Another leader writes while the one with the lease is stopped; reads that were sent to it meanwhile must see that."""
+def suspend_leader(cluster, register, turn):
+    """Another leader writes while the lease holder is suspended. After resuming, the old leader must not return the old value."""
     leader = wait_for_lease(cluster, "abc")
     others = [n for n in "abc" if n != leader]
     connections = [cluster.client(leader, timeout=20) for _ in range(20)]
-    for c in connections:  # Sessions, and what there is to connect, are there.
+    for c in connections:  # Make sure that the connections are accepted before the node is suspended.
         c("GET", register.key)
     cluster.signal(leader, signal.SIGSTOP)
-    taken_over(cluster, others, "stopped %s" % leader)
+    wait_for_failover(cluster, others, "stopped %s" % leader)
     c = cluster.client(others[turn % 2])
     register.tried += 1
     c("SET", register.key, register.tried)
@@ -123,13 +122,13 @@ def stop_and_go_on(cluster, register, turn):
     for each in connections:
         value = each.read()
         if not isinstance(value, ReplyError):
-            register.look(floor, value, leader + ", which was stopped")
+            register.check_read(floor, value, leader + ", which was stopped")
         each.close()
     c.close()
 
 
-def refused(cluster, name):
-    """What was granted before a restart counts after it, so the cluster file must go on to say the same."""
+def changed_lease_is_refused(cluster, name):
+    """A node refuses to start with a different lease duration, because it must honour leases granted before the restart."""
     cluster.terminate(name)
     changed = os.path.join(cluster.dir, "changed.conf")
     with open(cluster.config) as f:
@@ -160,8 +159,8 @@ def main():
         mine = Register("mine")
         for turn in range(4):
             time.sleep(0.5)
-            stop_and_go_on(cluster, mine, turn)
-            check(not load.problems, "a client found: %s" % load.problems)
+            suspend_leader(cluster, mine, turn)
+            check(not load.problems, "a client failed: %s" % load.problems)
         for short in (0.2, 0.9, 1.1):
             leader = wait_for_lease(cluster, "abc")
             cluster.signal(leader, signal.SIGSTOP)
@@ -171,7 +170,7 @@ def main():
         for _ in range(2):
             leader = wait_for_lease(cluster, "abc")
             cluster.kill(leader)
-            taken_over(cluster, [n for n in "abc" if n != leader], "killed %s" % leader)
+            wait_for_failover(cluster, [n for n in "abc" if n != leader], "killed %s" % leader)
             cluster.start(leader)
             cluster.wait_for_service(limit=20)
         leader = wait_for_lease(cluster, "abc")
@@ -189,12 +188,12 @@ def main():
         cluster.wait_for_service(limit=20)
         for each in registers:
             c = cluster.client("a")
-            each.look(each.acknowledged, c("GET", each.key), "a")
+            each.check_read(each.acknowledged, c("GET", each.key), "a")
             c.close()
-        refused(cluster, "c")
+        changed_lease_is_refused(cluster, "c")
         cluster.wait_for_service(limit=20)
         for name in "abc":
-            check(cluster.terminate(name) == 0, "node %s did not end in order" % name)
+            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
 
 
 main()

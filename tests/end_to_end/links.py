@@ -16,7 +16,7 @@ def recorded_traffic(hosts):
     with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as tap:
         tap.bind((TAG + "a", every_protocol))
 
-        def record():  # Heartbeats end each wait.
+        def record():  # Heartbeats keep recv() from blocking forever.
             while not load.stopping.is_set():
                 packets.append(tap.recv(1 << 17))
         load.run(record)
@@ -33,12 +33,12 @@ def flood(hosts):
         status = hosts.run(name, os.path.join(BIN, "synod-ctl"), "--config-file=" + hosts.config, "--node=" + name, "--json", "status")
         return json.loads(status)[0].get("roles", {}).get("flooder", {})
 
-    wait_until(lambda: hosts.told("connected with node") >= 6, "connected")
+    wait_until(lambda: hosts.logged("connected with node") >= 6, "connected")
     if not hosts.slow_down():
         return print("links: this kernel cannot slow down a link")
     leader = hosts.leader()
     follower = next(each for each in HOSTS if each != leader)
-    events = lambda: (hosts.told("leader is active"), hosts.told("lost connection to node"))
+    events = lambda: (hosts.logged("leader is active"), hosts.logged("lost connection to node"))
     before = events()
 
     def serves_until_all_is_sent():
@@ -47,7 +47,7 @@ def flood(hosts):
         return flooder(leader).get("sent") == 1 << 30
     wait_until(serves_until_all_is_sent, "sent 1 GiB", 120)
     check(events() == before, "elections and closed links: %s before the flood, %s after it" % (before, events()))
-    check(hosts.told("16 MiB of unsent messages") > 0, "dropped messages are not logged")
+    check(hosts.logged("16 MiB of unsent messages") > 0, "dropped messages are not logged")
     hosts.speed_up()
     wait_until(lambda: flooder(follower).get("received", 0) >= 16 << 20, "received what was queued", 60)
 

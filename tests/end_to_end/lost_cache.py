@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""A device loses its cache with the power: what clients were told is there all the same.
+"""Acknowledged writes survive a power failure that loses the disk's write cache.
 
-The device is a file in a file system that is a file itself. What was flushed to the device has been synced to the outer file; the
-rest is in memory only, and a copy of the outer file lacks it. This takes the right to mount: skipped where there is none."""
+The disk is a loop device whose image lies in another loop-mounted file system. Flushed data reaches the outer image. All other
+data is only in memory, so a copy of the outer image lacks it. Skipped without permission to mount."""
 
 import os
 import shutil
@@ -10,14 +10,14 @@ import signal
 import sys
 
 from cluster import Cluster, check
-from disks import Disk, among_own_mounts
+from disks import Disk, enter_mount_namespace
 
 KEYS = 200
 
 
-def mount(image, place):
-    os.makedirs(place, exist_ok=True)
-    Disk.run("mount", "-o", "loop", image, place)
+def mount(image, mount_point):
+    os.makedirs(mount_point, exist_ok=True)
+    Disk.run("mount", "-o", "loop", image, mount_point)
 
 
 def make(image, size):
@@ -30,22 +30,22 @@ def main():
     with Cluster(layout={"a": ["replica", "leader", "acceptor", "gateway"]}, extra='[acceptor]\nsegment-size = "1MiB"\ndisk-reserve = "1MiB"\n') as cluster:
         cluster.kill("a")
         shutil.rmtree(cluster.data("a"))
-        outer, after, place = (os.path.join(cluster.dir, name) for name in ("outer.image", "after.image", "outer"))
+        outer, after, mount_point = (os.path.join(cluster.dir, name) for name in ("outer.image", "after.image", "outer"))
         mounted = []
         try:
             try:
                 make(outer, 96 << 20)
-                mount(outer, place)
-                mounted.append(place)
-                make(os.path.join(place, "device"), 64 << 20)
-                mount(os.path.join(place, "device"), cluster.data("a"))
+                mount(outer, mount_point)
+                mounted.append(mount_point)
+                make(os.path.join(mount_point, "device"), 64 << 20)
+                mount(os.path.join(mount_point, "device"), cluster.data("a"))
                 mounted.append(cluster.data("a"))
             except OSError as why:
-                print("lost_cache: left out, no file can be mounted here: %s" % why)
+                print("lost_cache: skipped: no file can be mounted here: %s" % why)
                 sys.exit(77)
             cluster.start("a")
             cluster.wait_for_service()
-            Disk.run("sync", "--file-system", place)
+            Disk.run("sync", "--file-system", mount_point)
             client = cluster.client("a")
             not_synced = os.path.join(cluster.data("a"), "not synced")
             with open(not_synced, "wb") as f:
@@ -53,16 +53,16 @@ def main():
             for i in range(KEYS):
                 check(client("SET", "key:%d" % i, i) == "OK", "a write")
             cluster.signal("a", signal.SIGSTOP)
-            shutil.copyfile(outer, after)  # The power is off.
+            shutil.copyfile(outer, after)  # Simulates the power failure.
             cluster.kill("a")
             for each in reversed(mounted):
                 Disk.run("umount", each)
             mounted.clear()
-            mount(after, place)
-            mounted.append(place)
-            mount(os.path.join(place, "device"), cluster.data("a"))
+            mount(after, mount_point)
+            mounted.append(mount_point)
+            mount(os.path.join(mount_point, "device"), cluster.data("a"))
             mounted.append(cluster.data("a"))
-            check(not os.path.exists(not_synced) or os.path.getsize(not_synced) == 0, "the device has lost nothing: this test shows nothing")
+            check(not os.path.exists(not_synced) or os.path.getsize(not_synced) == 0, "unsynced data survived, so the test proves nothing")
             cluster.start("a")
             cluster.wait_for_service()
             client = cluster.client("a")
@@ -75,8 +75,8 @@ def main():
                 Disk.run("umount", "--lazy", each)
 
 
-if not among_own_mounts():
-    print("lost_cache: left out, this user may not mount anything")
+if not enter_mount_namespace():
+    print("lost_cache: skipped: this user may not mount anything")
     sys.exit(77)
 main()
-print("lost_cache: %d acknowledged writes are there after a device has lost its cache" % KEYS)
+print("lost_cache: %d acknowledged writes survived the loss of the disk's cache" % KEYS)

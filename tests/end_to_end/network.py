@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Three hosts in network namespaces: links that are slow break none. Then the active leader is cut off whole, then from one other
-host only, then one of its connections is reset. A majority that can talk makes progress, what was cut off catches up, and no reset costs
-a leader its lead. Needs root; exits with 77 (skipped) without."""
+"""Network faults between three hosts. Needs root, like hosts.py.
+
+Slow links stay open. When the active leader is cut off from one or both other hosts, the majority makes progress, and the
+isolated host catches up afterwards. A reset connection causes no election."""
 
 import os
 import time
@@ -27,26 +28,26 @@ def wait_until(condition, text, limit):
 
 
 def large_value(hosts):
-    """Links that take seconds for one message are slow, and not cut."""
-    lost = hosts.told("lost connection to node")
+    """A link that needs seconds for one message must not be closed."""
+    lost = hosts.logged("lost connection to node")
     value = os.path.join(hosts.dir, "value")
     with open(value, "wb") as f:
         f.write(os.urandom(LARGEST_VALUE))
     if not hosts.slow_down():
-        return print("network: this kernel slows no link down")
+        return print("network: this kernel cannot slow down a link")
 
     def set_at_a():
         with open(value, "rb") as f:
             return hosts.command("a", "-x", "SET", "large", stdin=f)[0]
 
     out = set_at_a()
-    check(out == "OK" or "may or may not" in out, "SET of a large value: %s" % out)  # Longer than request-timeout.
-    time.sleep(10)  # It is still on its way to some; nothing is to happen.
-    check(hosts.told("lost connection to node") == lost, "a link that is slow is taken for one that is cut")
+    check(out == "OK" or "may or may not" in out, "SET of a large value: %s" % out)  # May exceed request-timeout.
+    time.sleep(10)  # The value is still in flight to some hosts.
+    check(hosts.logged("lost connection to node") == lost, "a slow link was closed")
     hosts.speed_up()
-    wait_until(lambda: set_at_a() == "OK", "a large value is not taken", 30)  # What is still under way goes first.
-    check(hosts.command("b", "STRLEN", "large")[0] == str(LARGEST_VALUE), "a large value is not there")
-    wait_until(hosts.use_own_replicas, "a gateway does not go back to the replica beside it", 20)
+    wait_until(lambda: set_at_a() == "OK", "a large value is not accepted", 30)  # Queued data is sent first.
+    check(hosts.command("b", "STRLEN", "large")[0] == str(LARGEST_VALUE), "the large value is missing")
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 20)
     print("network: a large value over slow links")
 
 
@@ -57,20 +58,21 @@ with Hosts() as hosts:
     hosts.increment("a", 1, 15)
     for name in HOSTS:  # No replica may still be fetching the large values from the host that is cut off next.
         wait_for(hosts, name, 60)
-    wait_until(hosts.use_own_replicas, "a gateway does not go back to its own replica", 60)
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
     victim = hosts.leader()
     others = [n for n in HOSTS if n != victim]
+    lost = hosts.logged("lost connection to node")
     hosts.cut(victim)
     for name in others:  # A command that is sent during the election may time out.
         wait_for(hosts, name, 30)
     hosts.increment(others[0], 2, 15)
     hosts.increment(others[1], 3, 15)
     out, _ = hosts.command(victim, "GET", "n")
-    check("TIMEOUT" in out, "a host that is cut off reads nothing: %s" % out)
+    check("TIMEOUT" in out, "an isolated host must not answer reads: %s" % out)
     out, _ = hosts.command(victim, "SET", "n", "100")
-    check("may or may not" in out or "was not performed" in out, "nor does it acknowledge: %s" % out)
-    # Until both sides have given the connections up: the harder case of healing.
-    wait_until(lambda: hosts.told("lost connection to node") == 4, "a cut link is not found by both sides", 20)
+    check("may or may not" in out or "was not performed" in out, "an isolated host must not acknowledge writes: %s" % out)
+    # Wait until both sides have closed the connections, because recovery is harder then.
+    wait_until(lambda: hosts.logged("lost connection to node") >= lost + 4, "both sides do not detect the cut", 20)
     hosts.heal(victim)
     wait_for(hosts, victim, 30)
     value = int(hosts.command(victim, "GET", "n")[0])
@@ -80,7 +82,7 @@ with Hosts() as hosts:
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
     hosts.command("a", "SET", "n", "0")
-    wait_until(hosts.use_own_replicas, "a gateway does not go back to the replica beside it", 60)  # The cut must not be between them.
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)  # The cut must not separate them.
     hosts.cut(victim, other)
     slow = 0
     for i in range(1, 31):
@@ -99,12 +101,12 @@ with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as host
         wait_for(hosts, name, 60)
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
-    leads, lost = hosts.told("leader is active"), hosts.told("lost connection to node")
+    leads, lost = hosts.logged("leader is active"), hosts.logged("lost connection to node")
     for i in range(1, 9):
         hosts.reset(victim, other)
         hosts.increment("abc"[i % 3], i, 15)
-    if hosts.told("lost connection to node") == lost:
+    if hosts.logged("lost connection to node") == lost:
         print("network: this kernel resets no connections")
     else:
-        check(hosts.told("leader is active") == leads, "a reset connection is no silence: the leader keeps its lead")
+        check(hosts.logged("leader is active") == leads, "a reset connection caused an election")
         print("network: connections of the active leader reset")

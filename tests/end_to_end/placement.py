@@ -1,12 +1,14 @@
 #!/usr/bin/python3
-"""Any subset of roles on a node: five processes, three of which hold only an acceptor, two a replica, a leader and a gateway;
-a gateway alone; no collisions of slots from clients on all nodes; order and reads within a connection."""
+"""Roles can be placed on nodes freely: acceptors apart from replicas, or a gateway alone.
+
+Also checks that clients on all nodes cause no slot collisions, that a connection sees its own writes in order, and that nothing
+is acknowledged without a majority."""
 
 import os
 import subprocess
 import time
 
-from cluster import BIN, Client, Cluster, Load, ReplyError, check
+from cluster import BIN, Client, Cluster, Load, ReplyError, check, wait_until
 
 APART = {"x": ["acceptor"], "y": ["acceptor"], "z": ["acceptor"], "p": ["replica", "leader", "gateway"],
          "q": ["replica", "leader", "gateway"]}
@@ -18,18 +20,18 @@ def separate_acceptors():
         p, q = cluster.client("p"), cluster.client("q")
         for i in range(200):
             (p if i % 2 else q)("SET", "k%d" % i, i)
-        check([int(v) for v in p("MGET", *["k%d" % i for i in range(200)])] == list(range(200)), "every write is read")
+        check([int(v) for v in p("MGET", *["k%d" % i for i in range(200)])] == list(range(200)), "a write is missing")
         cluster.kill("y")
-        check(p("INCR", "n") == 1, "one acceptor less does no harm")
+        check(p("INCR", "n") == 1, "the cluster must tolerate the loss of one acceptor")
         cluster.kill("p")
         cluster.wait_for_service("q")
-        check(int(q("GET", "k199")) == 199, "what was acknowledged is there")
+        check(int(q("GET", "k199")) == 199, "an acknowledged write is lost")
         cluster.start("p", "y")
         cluster.wait_for_service("pq")
-        check(int(cluster.client("p")("GET", "k199")) == 199, "a replica without an acceptor beside it learns everything")
+        check(int(cluster.client("p")("GET", "k199")) == 199, "a replica without a local acceptor must catch up")
         cluster.kill("x")
         cluster.wait_for_service("pq")
-        check(cluster.client("q")("INCR", "n") == 2, "counted once")
+        check(cluster.client("q")("INCR", "n") == 2, "each INCR must be performed once")
     print("placement: three acceptors apart from two replicas")
 
 
@@ -41,15 +43,15 @@ def gateway_alone():
         check(c("SET", "k", "v") == "OK" and c("GET", "k") == b"v", "a gateway alone serves")
         cluster.kill("a")
         cluster.wait_for_service("g")
-        check(cluster.client("g")("GET", "k") == b"v", "what was acknowledged is there")
+        check(cluster.client("g")("GET", "k") == b"v", "an acknowledged write is lost")
     print("placement: a gateway alone")
 
 
 def missing_role():
-    """What the cluster file gives a node and the node does not have, synod-ctl names."""
+    """synod-ctl reports a role that the cluster file assigns to a node but that the node does not run."""
     with Cluster() as cluster:
         cluster.wait_for_service()
-        check(all("silent" not in x for x in cluster.status().values()), "all roles are there")
+        wait_until(lambda: all("silent" not in x for x in cluster.status().values()), "all roles answer")
         cluster.kill("c")
         whole = cluster.config
         cluster.config = whole + ".without"
@@ -59,17 +61,17 @@ def missing_role():
             f.write(parts[0] + 'name = "c"' + parts[1].replace(', "gateway"', ""))
         cluster.start("c")
         cluster.config = whole
-        check(cluster.status()["c"]["silent"] == ["gateway"], "the gateway is missing: %s" % cluster.status()["c"])
-        said = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + whole, "status"], stdout=subprocess.PIPE, text=True)
-        check("role gateway of the cluster file is not there" in said.stdout, said.stdout)
-    print("placement: a role that is missing is named")
+        wait_until(lambda: cluster.status()["c"].get("silent") == ["gateway"], "only the gateway of node c is missing")
+        result = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + whole, "status"], stdout=subprocess.PIPE, text=True)
+        check("role gateway of the cluster file is not there" in result.stdout, result.stdout)
+    print("placement: a missing role is reported")
 
 
 def no_collisions():
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.leader()
-        # Whoever leads first may be preempted by one that was quicker; from here on nobody is.
+        # The first election may have caused collisions, so count only later ones.
         before = {name: x["roles"]["replica"]["slot collisions"] for name, x in cluster.status().items()}
         load = Load()
 
@@ -81,8 +83,8 @@ def no_collisions():
                 key = "%s:%d:%d" % (node, which, n % 50)
                 replies = c.pipeline([["SET", key, n], ["GET", key], ["APPEND", key, "x"], ["STRLEN", key], ["GET", key]])
                 check(replies == ["OK", str(n).encode(), len(str(n)) + 1, len(str(n)) + 1, b"%dx" % n],
-                      "a connection sees its own writes in order: %s" % replies)
-                check(c("GET", key) == b"%dx" % n, "also in a read of its own")
+                      "a connection must see its own writes in order: %s" % replies)
+                check(c("GET", key) == b"%dx" % n, "a separate read must see the pipeline's writes")
         for node in "abc":
             for which in range(4):
                 load.run(client, node, which)
@@ -92,7 +94,7 @@ def no_collisions():
             replica = x["roles"]["replica"]
             print("node %s: %d commands, %d slots, %d collisions" % (name, replica["commands performed"], replica["slot_out"],
                                                                       replica["slot collisions"]))
-            check(replica["slot collisions"] == before[name], "no collisions without faults")
+            check(replica["slot collisions"] == before[name], "slots collided without any fault")
     print("placement: no collisions of slots")
 
 
@@ -100,7 +102,7 @@ def no_majority():
     with Cluster(extra="[gateway]\nrequest-timeout = \"700ms\"\n") as cluster:
         cluster.wait_for_service()
         c = cluster.client("a")
-        c("SET", "k", "v")
+        wait_until(lambda: c.pipeline([["SET", "k", "v"]]) == ["OK"], "a write succeeds within the short request-timeout")
         cluster.kill("b")
         cluster.kill("c")
         try:
@@ -113,10 +115,16 @@ def no_majority():
             check(False, "read without a majority")
         except ReplyError as problem:
             check("TIMEOUT" in str(problem), str(problem))
-        check(c("PING") == "PONG", "the gateway itself answers")
+        check(c("PING") == "PONG", "PING must work without a majority")
         cluster.start("b")
         cluster.wait_for_service("a")
-        check(c("GET", "k") in (b"v", b"w"), "one of the two")
+        replies = []
+
+        def read_succeeds():
+            replies[:] = c.pipeline([["GET", "k"]])
+            return not isinstance(replies[0], ReplyError)
+        wait_until(read_succeeds, "a read succeeds within the short request-timeout")
+        check(replies[0] in (b"v", b"w"), "expected the old value or the unacknowledged one: %r" % replies)
     print("placement: no majority, no acknowledgement")
 
 

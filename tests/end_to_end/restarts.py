@@ -1,16 +1,16 @@
 #!/usr/bin/python3
-"""A node that starts again leaves the leader alone, whichever of the others it meets first."""
+"""A restarted node causes no election, whichever of the other nodes it connects to first."""
 
 import time
 
 from cluster import Cluster, check
 
 TIMES = 8
-DOWN = 3  # seconds: the others try to connect after pauses that grow meanwhile, so the node meets them one after the other
+DOWN = 3  # seconds; the others' reconnect backoff grows meanwhile, so they connect at different times
 
 
 def ballots(cluster, name):
-    """What that node's leader says: the ballot that it is active under, and the one that it watches."""
+    """Returns two ballots of the node's leader: its own if it is active (else None), and the one that it watches."""
     leader = cluster.status().get(name, {}).get("roles", {}).get("leader", {})
     return leader.get("ballot") if leader.get("state") == "active" else None, leader.get("watches")
 
@@ -35,9 +35,9 @@ def main():
                     before, _ = ballots(cluster, active)
                     others = [each for each in cluster.layout if each != active]
                     break
-                check(time.monotonic() < deadline, "%s does not come to know the leader" % name)
+                check(time.monotonic() < deadline, "%s does not discover the active leader" % name)
             cluster.wait_for_service([name])
-    check(changes <= TIMES / 4, "%d of %d restarts of other nodes ended with another leader" % (changes, TIMES))
+    check(changes <= TIMES / 4, "%d of %d restarts of other nodes changed the leader" % (changes, TIMES))
     print("restarts: %d, changes of leader: %d" % (TIMES, changes))
 
 

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Nodes that return after others have left, or after a crash of all: as soon as a majority is up, every node answers reads, before
-anybody writes, and then writes.
+"""Nodes restart after missing membership changes, or after all nodes crashed.
 
-returns.py [ROUNDS]: each situation so many times; tells the longest waits."""
+As soon as a majority runs, every node must answer reads, even before the first write. Then it must accept writes.
+
+returns.py [ROUNDS] runs each scenario ROUNDS times and prints the longest waits."""
 
 import sys
 import time
@@ -14,7 +15,7 @@ LIMIT = 20.0
 
 
 def first_reply(port, *command):
-    """Seconds until it was performed."""
+    """Retries the command until it succeeds. Returns the elapsed seconds."""
     start = time.monotonic()
     while True:
         try:
@@ -28,7 +29,7 @@ def first_reply(port, *command):
 
 
 def serves(cluster, names):
-    """The longest time until a read, and then until a write, at any of the nodes."""
+    """Returns the seconds until all nodes have answered a read, and the longest wait for a write after that."""
     start = time.monotonic()
     for name in names:
         first_reply(cluster.resp[name], "GET", "before")
@@ -65,7 +66,7 @@ def removed_while_one_was_away(cluster, writes):
 
 
 def all_replaced_but_one(cluster, writes):
-    """c is stopped, a and b are replaced by d and e; d is killed, and c returns to e."""
+    """c is stopped, a and b are replaced by d and e; then d and e are killed, and c and e return."""
     cluster.kill("c")
     join(cluster, "d", "b")
     change(cluster, "replace-node", "a", "d", "--node=b", config=file_for(cluster, "d", "b"))

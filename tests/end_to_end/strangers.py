@@ -120,14 +120,14 @@ def bytes_that_end_a_node(cluster):
 
 
 def random_bytes(cluster):
-    chance = random.Random(3)
+    rng = random.Random(3)
     sound = recorded_handshake(cluster)[0]
     for i in range(400):
         with connect(cluster.address["a"]) as s:
-            data = bytearray(chance.randbytes(chance.randint(1, 20000)))
+            data = bytearray(rng.randbytes(rng.randint(1, 20000)))
             if i % 2:  # Something that begins as it should.
                 data[:len(sound)] = sound
-                data[chance.randrange(len(sound))] ^= 1 << chance.randrange(8)
+                data[rng.randrange(len(sound))] ^= 1 << rng.randrange(8)
             try:
                 s.sendall(data)
             except ConnectionError:
@@ -162,9 +162,9 @@ def replayed_handshake(cluster):
 
 def random_frames(cluster):
     """A member that sends malformed frames loses its own link only."""
-    chance = random.Random(4)
+    rng = random.Random(4)
     for _ in range(20):
-        check(b"\na\n" in talk(cluster.address["a"], chance.randbytes(2000)), "the handshake fails")
+        check(b"\na\n" in talk(cluster.address["a"], rng.randbytes(2000)), "the handshake fails")
 
 
 def other_version(cluster):

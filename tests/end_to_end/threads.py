@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Every thread of a node at work at once: sockets, disk, links, roles. Most of all for a build with the thread sanitizer, whose
-reports fail the test; it passes in every build."""
+"""Keeps all threads of a node busy at once: sockets, disk, links and roles.
+
+Meant for the thread sanitizer, whose reports fail the test, but runs in every build."""
 
 import glob
 import os
@@ -21,7 +22,7 @@ os.environ["TSAN_OPTIONS"] = ":".join(("log_path=%s/report" % REPORTS, "suppress
 
 
 def load(port, clients, pipeline, seconds=SECONDS):
-    """redis-benchmark against one gateway, until the time is over."""
+    """Runs redis-benchmark against one gateway for `seconds`."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         try:
@@ -29,11 +30,11 @@ def load(port, clients, pipeline, seconds=SECONDS):
                             "-r", "1000", "-d", "64", "-q"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                            timeout=deadline + 5 - time.monotonic())
         except subprocess.TimeoutExpired:
-            pass  # It goes on for ever against a node that has ended.
+            pass  # redis-benchmark hangs if the node has stopped.
 
 
-def come_and_go(port, seconds=SECONDS):
-    """Connections that are closed at any point: in the middle of a command, of a transaction, of a reply."""
+def abort_connections(port, seconds=SECONDS):
+    """Opens connections and closes them in the middle of a command or of a reply."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         c = Client(port, timeout=60)
@@ -45,14 +46,14 @@ def come_and_go(port, seconds=SECONDS):
         c.close()
 
 
-def at_once(*calls):
+def start_threads(*calls):
     threads = [threading.Thread(target=f, args=args) for f, *args in calls]
     for t in threads:
         t.start()
     return threads
 
 
-def look(cluster, seconds=SECONDS):
+def poll_status(cluster, seconds=SECONDS):
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         cluster.status()
@@ -62,22 +63,22 @@ def processes():
     with Cluster() as cluster:
         cluster.wait_for_service(limit=60)
         ports = cluster.resp
-        threads = at_once((load, ports["a"], 20, 1), (load, ports["b"], 20, 16), (come_and_go, ports["c"]), (look, cluster))
+        threads = start_threads((load, ports["a"], 20, 1), (load, ports["b"], 20, 16), (abort_connections, ports["c"]), (poll_status, cluster))
         for t in threads:
             t.join()
-        # Links break and come back, under load: a process is stopped, another is killed; both go on.
-        threads = at_once((load, ports["a"], 10, 4, 2 * SECONDS))
+        # Break and restore links under load: suspend and resume one node, kill and restart another.
+        threads = start_threads((load, ports["a"], 10, 4, 2 * SECONDS))
         cluster.signal("b", signal.SIGSTOP)
-        time.sleep(SECONDS + 1)  # Longer than the others' patience.
+        time.sleep(SECONDS + 1)  # Long enough for the other nodes to time out.
         cluster.signal("b", signal.SIGCONT)
         cluster.kill("c")
         cluster.start("c")
         for t in threads:
             t.join()
         cluster.wait_for_service(limit=60)
-        threads = at_once((load, ports["a"], 10, 4, 2))
+        threads = start_threads((load, ports["a"], 10, 4, 2))
         for name in "cba":
-            check(cluster.terminate(name, limit=60) == 0, "node %s ends in order, under load" % name)
+            check(cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly under load" % name)
         for t in threads:
             t.join()
 
@@ -91,11 +92,11 @@ def one_process():
                 break
         while isinstance(Client(port, timeout=60).pipeline([["SET", "waits", "1"]])[0], Exception):
             pass  # No leader yet.
-        for t in at_once((load, port, 20, 1), (load, port + 1, 20, 16), (come_and_go, port + 2)):
+        for t in start_threads((load, port, 20, 1), (load, port + 1, 20, 16), (abort_connections, port + 2)):
             t.join()
     finally:
         dev.terminate()
-        check(dev.wait(60) == 0, "synod-dev ends in order")
+        check(dev.wait(60) == 0, "synod-dev did not stop cleanly")
 
 
 try:

@@ -32,7 +32,7 @@ def fails(what, *args):
 
 
 def client(full=0):
-    return SimpleNamespace(name="c0", counts=workload.Counts(), cluster=SimpleNamespace(full_disks=lambda called: full))
+    return SimpleNamespace(name="c0", counts=workload.Counts(), cluster=SimpleNamespace(full_disks=lambda node_name: full))
 
 
 def written_and_read(kind, words, wrote, written, read):
@@ -102,8 +102,8 @@ def a_directory_above_its_bound_is_found():
             for size, expected in ((disk_bound(0) * 0.9, ""), (disk_bound(0) * 1.1, "the data directory of node %s takes" % name)):
                 with open(path, "wb") as f:
                     os.posix_fallocate(f.fileno(), 0, int(size))
-                said = fails(watch.sample, name)
-                assert said.startswith(expected) and bool(said) == bool(expected), said
+                message = fails(watch.sample, name)
+                assert message.startswith(expected) and bool(message) == bool(expected), message
         process.kill()
 
 

@@ -265,7 +265,7 @@ class Nemesis:
         faults = self.draw()
         name = " and ".join(sorted(each.name for each in faults))
         self.pauses.begin_fault(name, [node for each in faults for node in each.nodes if not each.serves])
-        self.log("%s: %s" % (name, ", ".join(self.cluster.called(node) for each in faults for node in each.nodes) or "-"))
+        self.log("%s: %s" % (name, ", ".join(self.cluster.node_name(node) for each in faults for node in each.nodes) or "-"))
         with time_limit(START_LIMIT + 10, name):
             for each in faults:
                 each.begin()

@@ -46,11 +46,11 @@ class Sites(Cluster):
             disk.close(self.keep)
         super().__exit__(kind, value, trace)
 
-    def called(self, name):
+    def node_name(self, name):
         return self.names.get(name, name)
 
     def log(self, name):
-        return super().log(self.called(name))
+        return super().log(self.node_name(name))
 
     def logs(self):
         """Returns the log files of all current and former nodes."""
@@ -60,15 +60,15 @@ class Sites(Cluster):
         return os.path.join(self.dir, "disk-" + name[0])
 
     def data(self, name):
-        return os.path.join(self.disk(name), self.called(name))
+        return os.path.join(self.disk(name), self.node_name(name))
 
     def status(self):
-        at = {self.called(site): site for site in self.layout}
+        at = {self.node_name(site): site for site in self.layout}
         return {at.get(name, name): each for name, each in super().status().items()}
 
     def lead(self, site):
         """Moves the active leader to this site."""
-        change(self, "move-leader", self.called(site))
+        change(self, "move-leader", self.node_name(site))
 
     def join(self, site):
         """Starts the next node for this site and returns its name."""
@@ -79,7 +79,7 @@ class Sites(Cluster):
 
     def replace(self, site, name):
         """Replaces the site's node by the joined node `name`. If the old node is running, it must exit by itself."""
-        old, data = self.called(site), self.data(site)
+        old, data = self.node_name(site), self.data(site)
         leaving = self.processes.pop(site, None)
         if leaving:
             self.leaving[old] = leaving
