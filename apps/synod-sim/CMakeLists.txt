@@ -9,7 +9,7 @@ target_link_libraries(synod_simulation PUBLIC synod PRIVATE synod::xxhash $<BUIL
 target_precompile_headers(synod_simulation REUSE_FROM synod_messages)
 synod_unity(synod_simulation 13)
 
-# Installed headers: the entry point and the interface for workloads.
+# Installed headers: the entry point and the interface for a user's workload.
 set(api random.hpp simulator.hpp workload.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/simulation/)
 target_sources(synod_simulation PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${api})

@@ -1,4 +1,4 @@
-// A client's end of its conversation with replicas.
+// The actor handle at which a simulated client receives messages.
 #pragma once
 
 #include "timeline.hpp"
@@ -11,8 +11,8 @@
 
 namespace synod::simulation {
 
-/// Hands on what it is sent, with the number of what it asked, if that is an answer; and returns the marks of replicas at once: a
-/// simulated client is always ready for more.
+/// Passes each message to a handler, together with the request id if the message is a response. Acknowledges the ack offsets of
+/// replicas immediately, so this client never causes backpressure.
 class client_endpoint : public caf::monitorable_actor {
 public:
   using handler = std::function<void(uint64_t number, const caf::message&)>;
@@ -29,7 +29,7 @@ private:
 
 caf::actor make_client_endpoint(timeline& in, client_endpoint::handler take);
 
-/// Sends a replica a message of that client.
+/// Sends a message to `replica` with `client` as the sender.
 template <class... Ts>
 void send_as_client(const caf::actor& client, const caf::strong_actor_ptr& replica, const Ts&... xs) {
   caf::actor_cast<caf::abstract_actor*>(replica)->enqueue(caf::actor_cast<caf::strong_actor_ptr>(client), caf::make_message_id(),

@@ -20,10 +20,10 @@ uint64_t sum_of(const operation& x) {
   return sum;
 }
 
-/// How often the same was asked for: of the built-in workload once, of a user's as often as it likes.
+/// Counts identical writes. The built-in workload sends each write once; a user's workload may repeat writes.
 struct asked_times {
-  uint64_t asked = 0; // and not turned away by a gateway
-  uint64_t told = 0;  // that it was performed
+  uint64_t asked = 0; // excluding withdrawn operations
+  uint64_t told = 0;  // as performed
   std::vector<std::string> replies;
 };
 
@@ -45,8 +45,8 @@ std::unordered_map<uint64_t, asked_times> count(const history& all) {
   return counts;
 }
 
-/// A write is performed at most as often as it was asked for, not counting what a gateway has turned away, and at least as
-/// often as its result was told.
+/// Checks that each write was performed at most as often as it was sent without rejection, and at least as often as it was
+/// acknowledged. Also fills in the position and log time of unique writes.
 bool check_once(history& all, invariants& checks) {
   auto counts = count(all);
   for (auto& x : all) {
@@ -56,16 +56,16 @@ bool check_once(history& all, invariants& checks) {
     auto found = checks.expected().find(sum_of(x));
     if (found.times > same.asked) {
       checks.fail("exactly-once", fmt::format("performed {} times{}: {}", found.times,
-                                              x.withdrawn ? " although it was turned away" : "", describe(x)));
+                                              x.withdrawn ? " although it was rejected" : "", describe(x)));
       return false;
     }
     if (found.times < same.told) {
-      checks.fail("exactly-once", fmt::format("its result was told, and it was {} performed: {}",
+      checks.fail("exactly-once", fmt::format("a write was acknowledged but {} performed: {}",
                                               found.times == 0 ? "not" : "less often", describe(x)));
       return false;
     }
     if (same.asked != 1)
-      continue; // Which of them it was nobody knows.
+      continue; // Identical writes cannot be matched to their positions.
     x.place = found.place;
     if (x.place != 0)
       x.earliest_log_time = x.latest_log_time = found.log_time;
@@ -73,9 +73,8 @@ bool check_once(history& all, invariants& checks) {
   return true;
 }
 
-/// What was asked for through one session or connection was performed in the order of asking, whatever was told of it: nothing
-/// takes effect behind what was written later. (Of a user's commands, which may be alike, only those whose result was told: of
-/// others it is not certain which of them was performed.)
+/// Checks that the writes of each session or connection were performed in the order of sending, even those with an unknown
+/// outcome. A user's commands need not be unique, so only the acknowledged ones can be identified and checked.
 bool check_order(const record_book& book, invariants& checks, bool are_unique) {
   std::vector<const operation*> performed;
   for (auto& all : book.groups)
@@ -94,7 +93,7 @@ bool check_order(const record_book& book, invariants& checks, bool are_unique) {
   return false;
 }
 
-/// A command changes that key, whatever the key was: not for certain are those that look whether it is there.
+/// Returns whether the command certainly changes `key`. Commands that depend on the key's existence do not count.
 bool changes(const std::vector<std::string>& command, const std::string& key, const operation& x) {
   auto& name = command.front();
   auto names_it = std::find(command.begin() + 1, command.end(), key) != command.end();
@@ -105,7 +104,7 @@ bool changes(const std::vector<std::string>& command, const std::string& key, co
   return names_it && sure;
 }
 
-/// The log time at which a command's expiry ends a key; 0: it sets none.
+/// Returns the log time at which `command` makes `key` expire, or 0 if it sets no expiry.
 int64_t end_of(const std::vector<std::string>& command, const std::string& key, int64_t log_time) {
   if (command.size() < 3 || command[1] != key)
     return 0;
@@ -119,7 +118,7 @@ int64_t end_of(const std::vector<std::string>& command, const std::string& key, 
   return 0;
 }
 
-/// It may have changed a key that the transaction `x` watches, while `x` did.
+/// Returns whether `other` may have changed a key while the transaction `x` watched it.
 bool may_disturb(const operation& other, const operation& x) {
   auto& watch = *x.watched;
   auto names_it = [&](auto& command) {
@@ -140,7 +139,7 @@ bool may_disturb(const operation& other, const operation& x) {
   return other.called <= x.returned && other.returned >= watch.asked;
 }
 
-/// It did change such a key, for certain in between.
+/// Returns whether `other` certainly changed a key while the transaction `x` watched it.
 bool has_disturbed(const operation& other, const operation& x) {
   if (other.place == 0 || other.place >= x.place || other.called <= x.watched->answered)
     return false;
@@ -149,7 +148,7 @@ bool has_disturbed(const operation& other, const operation& x) {
   });
 }
 
-/// A transaction is performed if nobody has changed a key that it watches, and not otherwise.
+/// Checks that a transaction is performed if and only if its watched keys are unchanged.
 bool check_watches(const history& all, invariants& checks) {
   for (auto& x : all) {
     if (!x.watched || x.returned == operation::never)
@@ -163,26 +162,26 @@ bool check_watches(const history& all, invariants& checks) {
       return false;
     }
     if (!performed && std::none_of(all.begin(), all.end(), [&](auto& other) { return may_disturb(other, x); })) {
-      checks.fail("watch", fmt::format("not performed although nobody has changed a watched key: {}", describe(x)));
+      checks.fail("watch", fmt::format("not performed although no watched key was changed: {}", describe(x)));
       return false;
     }
   }
   return true;
 }
 
-/// It did not take effect, or nobody could tell.
+/// Returns whether the operation had no observable effect.
 bool tells_nothing(const operation& x) {
   return x.withdrawn || (x.place == 0 && x.returned == operation::never);
 }
 
-/// What was told is what the state machine answers: a read in a state between its call and its return, a write in the
-/// decided order. The decided order keeps to the order of calls and returns, for no slot is decided before what it holds was
-/// asked for, and what was told was decided before; so this is linearizability.
+/// Checks the replies against the reference: a read in some state between its call and return, a write in the decided order. This
+/// implies linearizability, because a write is decided after its call and before its return.
 bool check_replies(const history& all, invariants& checks) {
   for (auto& x : all)
     if (is_read(x) && x.returned != operation::never && !x.withdrawn && !x.possible.contains(x.reply.value_or(""))) {
-      checks.fail("linearizability", fmt::format("no state between call and return has that answer, but {}: {}",
-                                                 fmt::join(x.possible, " or "), describe(x)));
+      checks.fail("linearizability",
+                  fmt::format("a read returned an impossible reply; the states between call and return give {}: {}",
+                              fmt::join(x.possible, " or "), describe(x)));
       return false;
     }
   for (auto& [sum, same] : count(all)) {
@@ -194,7 +193,7 @@ bool check_replies(const history& all, invariants& checks) {
         continue;
       }
       auto one = std::find_if(all.begin(), all.end(), [&, sum = sum](auto& x) { return sum_of(x) == sum && x.reply == reply; });
-      checks.fail("linearizability", fmt::format("in the decided order the answers are {}: {}",
+      checks.fail("linearizability", fmt::format("a write returned an impossible reply; the decided order gives {}: {}",
                                                  fmt::join(checks.expected().find(sum).replies, ", "), describe(*one)));
       return false;
     }

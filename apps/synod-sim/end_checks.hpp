@@ -1,4 +1,4 @@
-// What is checked of clients' histories when a run has come to rest.
+// Checks of the clients' histories at the end of a run.
 #pragma once
 
 #include "history.hpp"
@@ -8,8 +8,9 @@ namespace synod::simulation {
 
 struct workload;
 
-/// Exactly once, the order of each session and connection, linearizability; the first that does not hold is told to
-/// `checks`. Of a user's workload its own check, too. Adds up the histories whose search was given up in `undecided`.
+/// Checks exactly-once execution, the order within each session and connection, WATCH and linearizability. Also runs the check of
+/// `user_workload`, which may be null. Reports the first violation to `checks`. Increments `undecided` for each history whose
+/// linearizability search reached its step limit.
 void check_histories(record_book& book, invariants& checks, const workload* of_user, uint64_t& undecided);
 
 } // namespace synod::simulation

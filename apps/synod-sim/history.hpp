@@ -1,4 +1,4 @@
-// What clients asked and what they were told.
+// The record of the clients' requests and replies.
 #pragma once
 
 #include "random.hpp"
@@ -13,7 +13,7 @@
 
 namespace synod::simulation {
 
-/// One thing that a client asked for: a command or a transaction.
+/// One command or transaction of a client, with its timing and outcome.
 struct operation {
   enum class kind : uint8_t { command, transaction };
 
@@ -24,36 +24,36 @@ struct operation {
     : client{by}, what{is}, commands{std::move(asked)} {}
 
   uint32_t client = 0;
-  uint64_t stream = 0; ///< the session or the connection of that client through which it was asked for
-  uint64_t number = 0; ///< in the order in which operations were asked for
+  uint64_t stream = 0; ///< the client's session or connection; 0: no order is guaranteed
+  uint64_t number = 0; ///< sequence number among the calls of all clients
   kind what = kind::command;
-  std::vector<std::vector<std::string>> commands; ///< one, or those of the transaction
-  std::optional<bool> reads;                      ///< of a user's command: it only looks
-  std::set<std::string> possible;                 ///< replies of a user's read, which only looks
-  /// Of a transaction that depends on its first command's key: what GET told of it while it was watched.
+  std::vector<std::vector<std::string>> commands; ///< one command, or all commands of the transaction
+  std::optional<bool> reads;                      ///< user's workload only: whether the command is read-only
+  std::set<std::string> possible;                 ///< user's workload only: the valid replies to this read
+  /// For a transaction with WATCH: the value that GET returned for the key of the first command after WATCH.
   std::optional<std::string> expects;
-  /// The keys that such a transaction watches, and since when.
+  /// The keys that a transaction watches. The other fields describe the GET that was sent together with WATCH.
   struct watch {
     std::vector<std::string> keys;
     duration asked{0};
     duration answered{0};
-    uint64_t number = 0;    ///< of what was asked for with it
-    bool in_stream = false; ///< behind what was asked for before, not only before the transaction
+    uint64_t number = 0;
+    bool in_stream = false; ///< WATCH is ordered after the earlier operations of the stream
     int64_t earliest_log_time = 0;
   };
   std::optional<watch> watched;
-  bool withdrawn = false; ///< it is certain to have no effect
+  bool withdrawn = false; ///< known to have no effect
   duration called{0};
-  duration returned = never;        ///< never: its outcome is not known, it may take effect at any later time
-  std::optional<std::string> reply; ///< none: it took effect, but its reply is not known
-  uint64_t place = 0; ///< in the decided sequence, if it is there: where a search for an order looks first, no more than that
-  // Log time when it took effect lies in between: that of what was decided before the call, and the latest that anybody
-  // had put into a batch before it returned; of a write both are the log time of its slot. Milliseconds since 1970.
+  duration returned = never;        ///< `never`: unknown outcome; the operation may take effect at any later time
+  std::optional<std::string> reply; ///< `nullopt`: the reply is unknown
+  uint64_t place = 0; ///< in the decided order, from 1; 0: unknown. The linearizability search uses it only as a hint.
+  // Bounds of the log time at which the operation took effect, in milliseconds since 1970. The lower bound is the log time at the
+  // call. The upper bound is the latest time proposed before the return. For a write, both are the log time of its slot.
   int64_t earliest_log_time = 0;
   int64_t latest_log_time = INT64_MAX;
 };
 
-/// It only looks.
+/// Returns whether all commands of the operation are read-only.
 inline bool is_read(const operation& x) {
   auto looks = [](auto& command) {
     constexpr const char* names[] = {"GET", "MGET", "STRLEN", "EXISTS", "GETRANGE"};
@@ -62,21 +62,21 @@ inline bool is_read(const operation& x) {
   return x.reads ? *x.reads : std::all_of(x.commands.begin(), x.commands.end(), looks);
 }
 
-/// In the order of calls.
+/// Operations in the order of their calls.
 using history = std::vector<operation>;
 
-/// All that clients do, by groups of keys: no operation touches keys of two groups.
+/// The operations of all clients, with one history per group of keys. No operation touches keys of two groups.
 struct record_book {
   explicit record_book(unsigned group_count) : groups(group_count) {}
   std::vector<history> groups;
   uint64_t operations = 0;
-  uint64_t unknown = 0; ///< operations whose outcome no one learned
+  uint64_t unknown = 0; ///< operations with an unknown outcome
 };
 
-/// A reply as text: `nil`, `OK`, `5`, `"bytes"`, `[a b]`, `ERR ...`, `none` for the null array.
+/// Formats a reply: `nil`, `OK`, `5`, `"bytes"`, `[a b]`, `ERR ...`, or `none` for the null array.
 std::string reply_text(schema::Reply::Reader reply);
 
-/// An operation as a user would write it.
+/// Formats an operation with its client, times and reply.
 std::string describe(const operation& x);
 
 } // namespace synod::simulation

@@ -1,4 +1,4 @@
-// What is looked at when a message between roles is sent or comes, and what state machines are told to do.
+// Checks of the messages between roles and of the calls to state machines.
 #include "invariants.hpp"
 
 #include <algorithm>
@@ -9,7 +9,7 @@ namespace {
 
 constexpr int64_t clocks_differ_ms = 5;
 
-/// The message at `index`, if it is one of schema S.
+/// Returns the element at `index`, or null if it is not a message of schema S.
 template <class S>
 const message<S>* as(const caf::message& content, size_t index = 0) {
   return index < content.size() && content.match_element<message<S>>(index) ? &content.get_as<message<S>>(index) : nullptr;
@@ -17,7 +17,7 @@ const message<S>* as(const caf::message& content, size_t index = 0) {
 
 } // namespace
 
-/// Stands between a replica and its state machine.
+/// Checks the calls from a replica to its state machine.
 class invariants::machine_observer : public observed_machine::observer {
 public:
   machine_observer(invariants& of, uint32_t node, uint64_t process) : of_{of}, node_{node}, process_{process} {}
@@ -27,16 +27,15 @@ public:
     if (view.later_process == process_)
       of_.go_on_with_later(node_, slot);
     if (view.process != process_)
-      return; // Killed: what it does now nobody sees.
+      return; // The process was killed, so its actions have no effect.
     of_.settle(node_);
     // R2
     if (slot != view.next_slot && view.next_slot != 0)
-      of_.fail("R2",
-               fmt::format("replica {} performs slot {} where slot {} would be next", of_.name(node_), slot, view.next_slot));
+      of_.fail("R2", fmt::format("replica {} performed slot {}, but the next slot is {}", of_.name(node_), slot, view.next_slot));
     if (slot % reference::digest_every == 0 && view.machine && of_.reference_.slot_out() > slot
         && digest(*view.machine) != of_.reference_.digest_at(slot))
       of_.fail("one state",
-               fmt::format("replica {}: the state before slot {} is not what the decided values lead to", of_.name(node_), slot));
+               fmt::format("replica {}: the state before slot {} differs from the reference", of_.name(node_), slot));
     view.next_slot = slot + 1;
     view.present = performed_slot{slot, now, 0, 0};
   }
@@ -75,7 +74,7 @@ invariants::invariants(timeline& in, trace& told, int64_t true_time_ms, const cl
   }
 }
 
-/// Counted anew: a check does not ask what it checks.
+/// Counts the votes itself, so that the check does not depend on the quorum code under test.
 bool invariants::is_majority(const configuration& members, uint64_t voters) const {
   size_t count = 0;
   for (size_t i = 0; i < ids_.size(); ++i)
@@ -87,7 +86,7 @@ size_t invariants::durable_needed(const configuration& members) const {
   return std::min(members.acceptors().size() / 2 + 1, members.replicas().size());
 }
 
-/// So many of the replicas have a snapshot of that slot or a later one on their disks.
+/// Returns the number of replicas in `members` with a durable snapshot that covers all slots below `below`.
 size_t invariants::holders(const configuration& members, slot_number below) const {
   size_t count = 0;
   for (size_t i = 0; i < ids_.size(); ++i)
@@ -95,24 +94,25 @@ size_t invariants::holders(const configuration& members, slot_number below) cons
   return count;
 }
 
-/// A configuration without it rules, and enough of that one's replicas hold durably what it was asked for.
+/// A node may leave once enough replicas of a configuration without it durably hold all slots before that configuration.
 void invariants::leaves(uint32_t node) {
   auto without = false;
   for (auto& [from, members] : reference_.members())
     without =
       !members.find(ids_[node]) && (without || (members.number() > 0 && holders(members, from) >= durable_needed(members)));
   if (reference_.latest().find(ids_[node]))
-    fail("members", fmt::format("node {} leaves, and configuration {} has got it", name(node), reference_.latest().number()));
+    fail("members",
+         fmt::format("node {} left although it is a member of configuration {}", name(node), reference_.latest().number()));
   else if (!without)
-    fail("members", fmt::format("node {} leaves, and too few members hold durably what it was asked for", name(node)));
-  durable_[node] = 0; // Nobody has that any more.
+    fail("members", fmt::format("node {} left before enough replicas held the slots of its configurations durably", name(node)));
+  durable_[node] = 0; // The node's snapshot is no longer available.
 }
 
 void invariants::fail(std::string invariant, std::string what) {
   if (broken_)
     return;
   trace_.say(timeline_.now(), "BROKEN: {}: {}", invariant, what);
-  trace_.end(); // What comes behind it follows from it.
+  trace_.end(); // Later events are only consequences of the violation.
   broken_ = violation{std::move(invariant), std::move(what)};
 }
 
@@ -131,7 +131,7 @@ void invariants::begin(uint32_t node, const acceptor* a, const leader* l, const 
   check_collected(node, a->accepted().first_kept());
   view.promised = a->promised();
   if (view.told && a->promised() < *view.told)
-    fail("A1", fmt::format("acceptor {} had told ballot {}, and has {} after a restart", name(node), to_string(*view.told),
+    fail("A1", fmt::format("acceptor {} had promised ballot {}, but has {} after a restart", name(node), to_string(*view.told),
                            to_string(a->promised())));
   for (slot_number slot = 1; slot <= view.accepted.size(); ++slot)
     look_at_entry(node, slot, true);
@@ -167,7 +167,7 @@ std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_pt
   return observed;
 }
 
-/// A replica goes on from a snapshot that another one gave it, with slot `slot`.
+/// Records that a replica has installed a snapshot from another replica and continues at `slot`.
 void invariants::go_on_with_later(uint32_t node, slot_number slot) {
   settle(node);
   auto& view = replicas_[node];
@@ -175,14 +175,14 @@ void invariants::go_on_with_later(uint32_t node, slot_number slot) {
   view.machine = std::exchange(view.later, nullptr);
   view.next_slot = slot;
   view.present.reset();
-  trace_.say(timeline_.now(), "replica {} goes on from a snapshot of slot {}", name(node), slot);
+  trace_.say(timeline_.now(), "replica {} continues from a snapshot at slot {}", name(node), slot);
 }
 
 // -- messages -----------------------------------------------------------------
 
 void invariants::on_send(uint32_t from, const caf::message& content) {
   if (from >= names_.size())
-    return; // A client's.
+    return; // The sender is a client.
   if (auto* p1a = as<schema::P1a>(content)) {
     on_p1a(from, *p1a);
   } else if (auto* p2b = as<schema::P2b>(content)) {
@@ -235,18 +235,18 @@ void invariants::on_propose(const message<schema::Pvalue>& pvalue) {
     asked = true_time_now();
 }
 
-/// While a leader holds the lease nothing is decided that it does not know of, by the configurations that it knows.
+/// Checks that a lease holder knows every chosen slot, except slots of configurations newer than the one it reports.
 void invariants::on_leased(uint32_t from, const message<schema::Leased>& told) {
   for (auto slot = told->getFreeSlot(); told->getUntil() > 0 && slot <= slots_.size(); ++slot) {
     auto& view = view_of(slot);
     if (view.chosen == SIZE_MAX || view.values[view.chosen].pvalue->getConfiguration() > told->getConfiguration())
       continue;
-    fail("lease", fmt::format("leader {} holds the lease, and knows of no proposal from slot {} on; chosen is {}", name(from),
+    fail("lease", fmt::format("leader {} holds the lease and reports slots from {} as free, but {} is chosen", name(from),
                               told->getFreeSlot(), describe(*view.values[view.chosen].pvalue)));
   }
 }
 
-/// A commander's p2a: one value for a ballot and slot (C1, hence A4), and no other than what may be chosen (C2).
+/// Checks a p2a: there is only one value per ballot and slot (C1, hence A4), and it agrees with the chosen value (C2).
 void invariants::on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue) {
   auto slot = pvalue->getSlot();
   auto under = ballot_of(pvalue->getBallot());
@@ -256,8 +256,8 @@ void invariants::on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue) {
   for (auto& known : view.values)
     if (known.under == under) {
       if (known.fingerprint != sum)
-        fail("C1", fmt::format("leader {} sends p2a {}, and {} was sent before: two commanders for one ballot and slot",
-                               name(from), describe(*pvalue), describe(*known.pvalue)));
+        fail("C1", fmt::format("leader {} sent p2a {} after {}: two commanders for one ballot and slot", name(from),
+                               describe(*pvalue), describe(*known.pvalue)));
       return;
     }
   latest_time_ = std::max(latest_time_, pvalue->getValue().getTime());
@@ -267,13 +267,13 @@ void invariants::on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue) {
   check_against_chosen(slot, view, view.values.back());
 }
 
-/// A majority of the acceptors that choose there has promised the ballot, and told what it had accepted there. (For slots that
-/// are decided again a scout of its own asks.)
+/// Checks that a majority of the slot's acceptors has sent a complete p1b for the ballot. Skips slots that are decided again,
+/// because a separate scout handles them.
 void invariants::check_promises(uint32_t from, const message<schema::Pvalue>& pvalue) {
   auto slot = pvalue->getSlot();
   auto& members = reference_.for_slot(slot);
   if (pvalue->getConfiguration() != members.number())
-    fail("members", fmt::format("leader {} proposes slot {} for configuration {}, and {} rules it", name(from), slot,
+    fail("members", fmt::format("leader {} proposed slot {} for configuration {}, but configuration {} applies", name(from), slot,
                                 pvalue->getConfiguration(), members.number()));
   auto& candidate = candidates_[ballot_of(pvalue->getBallot())];
   if (slot < candidate.first_slot || candidate.checked == members.number())
@@ -283,28 +283,27 @@ void invariants::check_promises(uint32_t from, const message<schema::Pvalue>& pv
     if (auto found = candidate.told.find(ids_[i]); found != candidate.told.end() && found->second == 0)
       told |= uint64_t{1} << i;
   if (!is_majority(members, told))
-    fail("adopted", fmt::format("leader {} proposes {}, and of the acceptors of configuration {} no majority has told it all",
-                                name(from), describe(*pvalue), members.number()));
+    fail("adopted", fmt::format("leader {} proposed {} without a complete p1b from a majority of configuration {}", name(from),
+                                describe(*pvalue), members.number()));
   candidate.checked = members.number();
 }
 
-/// No wrong clock makes log time run ahead of the true time: nothing ends early. (That it does not stand still is seen at the
-/// end.)
+/// Checks that log time is never ahead of the true time, so that nothing expires early. `check_end` checks that it advances.
 void invariants::check_time(uint32_t from, const schema::Pvalue::Reader& pvalue, const slot_view& view) {
   auto now = true_time_now();
   auto time = pvalue.getValue().getTime();
-  if (view.values.empty() && time > 0) // A leader's no-op has none.
+  if (view.values.empty() && time > 0) // A leader's no-op has no time.
     last_asked_ms_ = std::max(last_asked_ms_, view.asked_ms);
   if (time > now + clocks_differ_ms)
-    fail("log time",
-         fmt::format("leader {} proposes slot {} with time {}, and it is {}", name(from), pvalue.getSlot(), time, now));
+    fail("log time", fmt::format("leader {} proposed slot {} with time {}, but the true time is {}", name(from), pvalue.getSlot(),
+                                 time, now));
 }
 
 int64_t invariants::true_time_now() const {
   return true_time_ms_ + std::chrono::duration_cast<std::chrono::milliseconds>(timeline_.now()).count();
 }
 
-/// A5, C2: under a higher ballot than the one it was chosen under, only the chosen value.
+/// A5, C2: once a value is chosen under a ballot, higher ballots may propose only that value.
 void invariants::check_against_chosen(slot_number, const slot_view& view, const proposed& later) {
   if (view.chosen == SIZE_MAX)
     return;
@@ -314,17 +313,17 @@ void invariants::check_against_chosen(slot_number, const slot_view& view, const 
          fmt::format("{} is proposed although a majority had accepted {}", describe(*later.pvalue), describe(*chosen.pvalue)));
 }
 
-/// A candidate's scout: it asks for a ballot that nobody has asked for before (C1).
+/// C1: each election uses a new ballot.
 void invariants::on_p1a(uint32_t from, const message<schema::P1a>& request) {
   if (request->getEndSlot() != 0)
-    return; // Under the ballot that its leader is active under.
+    return; // An active leader decides slots again; this is not an election.
   auto asked = ballot_of(request->getBallot());
   auto [known, fresh] = candidates_.try_emplace(asked, candidacy{request->getScout(), request->getFirstSlot(), {}});
   if (known->second.scout != request->getScout())
-    fail("C1", fmt::format("leader {} becomes a candidate with ballot {} for a second time", name(from), to_string(asked)));
+    fail("C1", fmt::format("leader {} started a second election with ballot {}", name(from), to_string(asked)));
 }
 
-/// A piece of what an acceptor has accepted: the next one, one that came before, or no answer to that candidate's scout.
+/// Tracks the p1b chunks that a candidate has received. Ignores duplicates and answers to other scouts.
 void invariants::on_p1b(uint32_t to, const message<schema::P1b>& answer) {
   auto* asker = leaders_[to].role;
   auto known = candidates_.find(ballot_of(answer->getBallot()));
@@ -335,43 +334,43 @@ void invariants::on_p1b(uint32_t to, const message<schema::P1b>& answer) {
     told = answer->getNextSlot();
 }
 
-/// An acceptor tells what it promised.
+/// Checks that a promise is durable before it is sent.
 void invariants::on_promised(uint32_t acceptor, ballot promised) {
   auto& view = acceptors_[acceptor];
   if (view.role && promised > view.role->promised_durably())
-    fail("stable storage", fmt::format("acceptor {} tells ballot {}, and {} is durable", name(acceptor), to_string(promised),
-                                       to_string(view.role->promised_durably())));
+    fail("stable storage", fmt::format("acceptor {} promised ballot {}, but only {} is durable", name(acceptor),
+                                       to_string(promised), to_string(view.role->promised_durably())));
   view.told = view.told ? std::max(*view.told, promised) : promised;
 }
 
-/// An acceptor tells a reading replica how far others may have decided: a slot that it has voted for is among them.
+/// Checks the highest slot that an acceptor reports for a read: it must cover all votes and be durable.
 void invariants::on_highest(uint32_t acceptor, slot_number highest) {
   auto& view = acceptors_[acceptor];
   if (highest < view.highest_told)
-    fail("stable storage", fmt::format("acceptor {} tells a read of slot {}, and has voted for slot {}", name(acceptor), highest,
-                                       view.highest_told));
+    fail("stable storage", fmt::format("acceptor {} reported highest slot {} for a read, but has voted for slot {}",
+                                       name(acceptor), highest, view.highest_told));
   if (view.role && highest > view.role->accepted().highest_durable())
-    fail("stable storage", fmt::format("acceptor {} tells a read of slot {}, and {} is durable", name(acceptor), highest,
-                                       view.role->accepted().highest_durable()));
+    fail("stable storage", fmt::format("acceptor {} reported highest slot {} for a read, but only {} is durable", name(acceptor),
+                                       highest, view.role->accepted().highest_durable()));
 }
 
-/// What an acceptor tells of a slot it has, durably.
+/// Checks that an acceptor durably holds the pvalue that it reports.
 void invariants::check_durable(uint32_t acceptor, slot_number slot, ballot under) {
   auto* role = acceptors_[acceptor].role;
   if (!role)
     return;
   auto* known = role->accepted().find(slot);
   if (slot < role->accepted().first_kept())
-    return; // As if it had accepted, and collected at once.
+    return; // Equivalent to accepting the pvalue and truncating it immediately.
   if (!known || known->under < under)
-    fail("A3", fmt::format("acceptor {} tells that it accepted slot {} under ballot {}, and has {}", name(acceptor), slot,
+    fail("A3", fmt::format("acceptor {} reported slot {} as accepted under ballot {}, but has {}", name(acceptor), slot,
                            to_string(under), known ? to_string(known->under) : "nothing"));
   else if (known->under == under && !role->is_durable(*known))
-    fail("stable storage", fmt::format("acceptor {} tells that it accepted slot {} under ballot {} before that is durable",
+    fail("stable storage", fmt::format("acceptor {} reported slot {} as accepted under ballot {} before it was durable",
                                        name(acceptor), slot, to_string(under)));
 }
 
-/// An acceptor lets others know that it accepted: from now on it must not forget, and it counts.
+/// Counts a vote that an acceptor has reported. From now on, the acceptor must not forget the vote.
 void invariants::on_told(uint32_t acceptor, slot_number slot, ballot under) {
   check_durable(acceptor, slot, under);
   auto& accepted = acceptors_[acceptor].accepted;
@@ -383,7 +382,7 @@ void invariants::on_told(uint32_t acceptor, slot_number slot, ballot under) {
   auto& view = view_of(slot);
   auto found = std::find_if(view.values.begin(), view.values.end(), [&](auto& x) { return x.under == under; });
   if (found == view.values.end())
-    return fail("A4", fmt::format("acceptor {} tells that it accepted slot {} under ballot {}, which nobody proposed",
+    return fail("A4", fmt::format("acceptor {} reported slot {} as accepted under ballot {}, which no leader proposed",
                                   name(acceptor), slot, to_string(under)));
   found->voters |= uint64_t{1} << acceptor;
   if (!is_majority(reference_.for_slot(slot), found->voters))
@@ -403,14 +402,14 @@ void invariants::on_told(uint32_t acceptor, slot_number slot, ballot under) {
   }
 }
 
-/// A commander's decision: a majority has accepted that value.
+/// R1: a decision must carry the value that a majority has accepted.
 void invariants::on_decision(uint32_t from, const message<schema::Pvalue>& pvalue) {
   auto& view = view_of(pvalue->getSlot());
   if (view.chosen == SIZE_MAX)
-    fail("R1", fmt::format("leader {} tells that {} is decided, which no majority of acceptors has accepted", name(from),
-                           describe(*pvalue)));
+    fail("R1",
+         fmt::format("leader {} sent decision {}, which no majority of acceptors has accepted", name(from), describe(*pvalue)));
   else if (view.values[view.chosen].fingerprint != fingerprint(pvalue->getValue()))
-    fail("R1", fmt::format("leader {} tells that {} is decided, and {} is chosen", name(from), describe(*pvalue),
+    fail("R1", fmt::format("leader {} sent decision {}, but {} is chosen", name(from), describe(*pvalue),
                            describe(*view.values[view.chosen].pvalue)));
 }
 

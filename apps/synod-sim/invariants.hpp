@@ -19,41 +19,46 @@
 
 namespace synod::simulation {
 
-/// What was found broken, and how it shows.
+/// A broken invariant and the evidence for it.
 struct violation {
   std::string invariant; ///< A1 to R5, or a name
   std::string text;
 };
 
-/// Looks at every message between roles when it is sent, and at the roles of a process behind each of its steps.
+/// Checks every message between roles when it is sent, and the state of a process's roles after each step. Keeps only the first
+/// violation. Nodes are identified by their index in the cluster file.
 ///
-/// A1-A5, C1, C2 and R1-R5 are those of the paper (section 2, and "Paxos made moderately complex" figure by figure);
-/// beside them: an acceptor tells only what is durable, and tells reads of all that it has told leaders ("stable storage"); only
-/// a leader that a majority promised, and told all that it had accepted, is active; what acceptors collect enough replicas hold
-/// durably ("collected"); a leader that holds a lease knows of all that is chosen ("lease"); state machines agree ("one state");
-/// queues keep their bounds ("bounds").
+/// A1-A5, C1, C2 and R1-R5 are the invariants of "Paxos Made Moderately Complex", section 2. The additional ones are:
+/// - "stable storage": an acceptor reports only durable state, and its answers to reads cover all its votes.
+/// - "adopted": a leader sends p2a only after a complete p1b from a majority.
+/// - "collected": acceptors truncate only slots that enough replicas hold durably.
+/// - "lease": a leader that holds a lease knows every chosen slot.
+/// - "members": each slot uses the configuration that applies to it, and a removed node stays while it is needed.
+/// - "log time": log time follows the true time.
+/// - "one state": all replicas reach the same state.
+/// - "bounds": queues stay within their limits.
 class invariants {
 public:
-  /// `true_time_ms`: what clocks that are right show when the run begins.
+  /// `true_time_ms` is the correct wall-clock time at the start of the run.
   invariants(timeline& in, trace& told, int64_t true_time_ms, const cluster& all, reference expected);
 
-  // A process's roles, from when they have started until it ends.
+  // Start and stop checking the roles of a process. Roles that the node does not have are null.
   void begin(uint32_t node, const acceptor* a, const leader* l, const replica* r, const gateway* g);
   void end(uint32_t node);
-  /// What its acceptor had told is forgotten, and it is to be heard by nobody any more.
+  /// Forgets the promises and votes of the node's acceptor, and excludes the node from `check_end`.
   void lost_disk(uint32_t node);
-  /// It was removed, and is never there again.
+  /// Checks that a removed node may leave the cluster now.
   void leaves(uint32_t node);
 
   void on_send(uint32_t from, const caf::message& content);
   void on_arrival(uint32_t to, const caf::message& content);
-  /// A process made a step.
+  /// Checks the roles of a process after one of its steps.
   void look(uint32_t node);
 
-  /// Watches a replica's state machine from its start.
+  /// Wraps a replica's new state machine, so that everything it performs is compared with the reference.
   std::unique_ptr<state_machine> observe(uint32_t node, std::unique_ptr<state_machine> machine);
 
-  /// At the end, when all is quiet: all replicas are where the reference is.
+  /// Checks at the end of a run that all replicas have the state of the reference.
   void check_end();
 
   void fail(std::string invariant, std::string text);
@@ -61,7 +66,7 @@ public:
 
   const reference& expected() const { return reference_; }
   reference& expected() { return reference_; }
-  /// The latest time that any proposer has put into a batch.
+  /// Returns the latest time in any batch that a leader has proposed.
   int64_t latest_time() const { return latest_time_; }
   uint64_t chosen() const { return reference_.slot_out() - 1; }
 
@@ -78,21 +83,21 @@ private:
 
   struct acceptor_view {
     const acceptor* role = nullptr;
-    ballot promised;              // as last seen
-    std::optional<ballot> told;   // the highest one that it let others know of
-    slot_number highest_told = 0; // of the slots that it voted for
+    ballot promised;              // at the previous check
+    std::optional<ballot> told;   // the highest ballot sent in a p1b or p2b
+    slot_number highest_told = 0; // in any p2b
     std::vector<accepted_entry> accepted;
     uint64_t accepts = 0;
     slot_number first_kept = 1;
-    std::deque<slot_number> touched; // slots of p2a that have arrived and may not have been handled, in their order
+    std::deque<slot_number> touched; // slots of the p2a messages that may still be in the mailbox, oldest first
   };
 
-  /// What a leader has come to know by asking for a ballot.
+  /// The progress of phase 1 for one ballot.
   struct candidacy {
     uint64_t scout = 0;
     slot_number first_slot = 0;
-    std::map<node_id, slot_number> told; // how far each acceptor has told what it accepted; 0: all
-    uint64_t checked = UINT64_MAX;       // the number of the configuration for which that is known to be enough
+    std::map<node_id, slot_number> told; // by acceptor: first slot of the next p1b chunk; 0: complete
+    uint64_t checked = UINT64_MAX;       // number of the configuration whose majority was verified
   };
 
   struct leader_view {
@@ -103,27 +108,27 @@ private:
 
   struct replica_view {
     const replica* role = nullptr;
-    uint64_t process = 0; // tells it from its predecessors
+    uint64_t process = 0; // distinguishes the state machine from the node's earlier ones
     slot_number slot_out = 1;
     const observed_machine* machine = nullptr;
     std::optional<performed_slot> present;
-    slot_number next_slot = 1; // 0: where a snapshot leads is not known yet
-    // A state machine that a snapshot is restored into; it takes the other one's place when it is used.
+    slot_number next_slot = 1; // 0: unknown, because a snapshot was just restored
+    // A second state machine, into which a fetched snapshot is restored. Replaces `machine` when the replica first uses it.
     uint64_t later_process = 0;
     const observed_machine* later = nullptr;
   };
 
-  /// All that was ever proposed for a slot, by ballot.
+  /// The value proposed for a slot under one ballot.
   struct proposed {
     ballot under;
     uint64_t fingerprint = 0;
-    uint64_t voters = 0; // acceptors that told of having accepted it, a bit each
+    uint64_t voters = 0; // one bit for each acceptor that has reported accepting the value
     message<schema::Pvalue> pvalue;
   };
   struct slot_view {
     std::vector<proposed> values;
-    size_t chosen = SIZE_MAX; // in values
-    int64_t asked_ms = 0;     // the true time, when a replica first proposed for it
+    size_t chosen = SIZE_MAX; // index into `values`; SIZE_MAX: none
+    int64_t asked_ms = 0;     // true time of the first proposal by a replica
   };
 
   slot_view& view_of(slot_number slot);
@@ -161,20 +166,20 @@ private:
   std::vector<node_id> ids_; // by node
   reference reference_;
   std::vector<acceptor_view> acceptors_;
-  std::set<ballot> active_under_; // that any leader was active under
+  std::set<ballot> active_under_; // all ballots under which a leader has been active
   std::map<ballot, candidacy> candidates_;
   std::vector<leader_view> leaders_;
   std::vector<const gateway*> gateways_;
   std::vector<replica_view> replicas_;
-  slot_number collected_ = 1;        // slots below were collected by right, under whatever configuration was the latest then
-  std::vector<slot_number> durable_; // by node: its replica had a snapshot of this slot on its disk
-  std::set<uint32_t> without_disk_;  // nodes that are out
+  slot_number collected_ = 1;        // truncation below this slot has been verified as safe
+  std::vector<slot_number> durable_; // by node: slot_out of the replica's latest durable snapshot
+  std::set<uint32_t> without_disk_;  // nodes that have lost their disk
   std::vector<slot_view> slots_;     // index: slot - 1
   int64_t true_time_ms_;
   int64_t latest_time_ = 0;
-  int64_t last_asked_ms_ = 0; // the true time, when a replica first proposed a batch that a leader took
-  uint64_t max_message_ = 0;  // of those with a value
-  uint64_t processes_ = 0;    // with a replica
+  int64_t last_asked_ms_ = 0; // the latest `proposed_ms` of a slot for which a leader sent a batch
+  uint64_t max_message_ = 0;  // bytes of the largest p2a or forwarded request
+  uint64_t processes_ = 0;    // number of state machines observed so far
   std::optional<violation> broken_;
 };
 

@@ -1,4 +1,4 @@
-// What is looked at behind every step of a process: its roles, against what they were and what was chosen.
+// Checks after every step of a process: compares its roles with their previous state and with the chosen values.
 #include "invariants.hpp"
 
 #include <algorithm>
@@ -7,8 +7,8 @@ namespace synod::simulation {
 
 namespace {
 
-/// One a second above a peer's limit, until a connection on which nothing comes back counts as lost, or a disk that stalls goes
-/// on.
+/// Flow control sends one probe per second beyond a peer's limit. This many can accumulate before a silent connection times out
+/// or a stalled disk recovers.
 constexpr uint64_t max_probes = 30;
 
 } // namespace
@@ -35,44 +35,45 @@ void invariants::look_at_acceptor(uint32_t node) {
     view.promised = role.promised();
   }
   if (!view.touched.empty()) {
-    // A step handles one message: those before the one that was accepted were handled before.
+    // A step handles one message, so the p2a messages before the accepted one were handled in earlier steps.
     auto accepted = std::exchange(view.accepts, role.accepts()) != role.accepts();
     while (accepted && !view.touched.empty()) {
       auto slot = view.touched.front();
       view.touched.pop_front();
       accepted = !look_at_entry(node, slot, false);
     }
-    if (const_cast<acceptor&>(role).mailbox().blocked()) // All that arrived is handled.
+    if (const_cast<acceptor&>(role).mailbox().blocked()) // The mailbox is empty.
       view.touched.clear();
   }
   if (role.accepted().first_kept() != view.first_kept)
     check_collected(node, role.accepted().first_kept());
   bound(node, "durable values in the acceptor's memory, bytes",
         role.accepted().cached_bytes() - role.accepted().not_durable_bytes(), role.accepted().cache_limit_bytes());
-  bound(node, "learned slots on the way to a replica, bytes", role.max_unacknowledged_bytes(),
+  bound(node, "unacknowledged bytes from the acceptor to a replica", role.max_unacknowledged_bytes(),
         role.limits().peer_limit_bytes + max_probes * (role.limits().piece_bytes + max_message_));
 }
 
-/// What an acceptor forgets, enough replicas hold durably.
+/// Checks that enough replicas durably hold the slots that an acceptor has truncated.
 void invariants::check_collected(uint32_t node, slot_number first_kept) {
   auto& view = acceptors_[node];
   if (first_kept < view.first_kept)
-    fail("collected", fmt::format("acceptor {} keeps slots from {} on, and had collected those below {}", name(node), first_kept,
+    fail("collected", fmt::format("acceptor {} keeps slots from {}, but had truncated the slots below {}", name(node), first_kept,
                                   view.first_kept));
-  // It may not know the latest configuration yet: then as many of the one before have to hold it, which stay until these do.
+  // The acceptor may not know the latest configuration. The previous configuration's replicas also suffice, because they stay
+  // until the new ones hold the slots.
   auto& latest = reference_.latest();
   auto& before = reference_.for_slot(std::max<slot_number>(1, reference_.latest_from() - 1));
   auto enough = [&](const configuration& x) { return holders(x, first_kept) >= durable_needed(x); };
   if (first_kept > collected_ && !enough(latest) && !enough(before))
-    fail("collected", fmt::format("acceptor {} has collected slots below {}, which {} replicas hold durably", name(node),
+    fail("collected", fmt::format("acceptor {} truncated slots below {}, which only {} replicas hold durably", name(node),
                                   first_kept, holders(latest, first_kept)));
   collected_ = std::max(collected_, first_kept);
   if (first_kept != view.first_kept)
-    trace_.say(timeline_.now(), "acceptor {} has collected slots below {}", name(node), first_kept);
+    trace_.say(timeline_.now(), "acceptor {} truncated slots below {}", name(node), first_kept);
   view.first_kept = first_kept;
 }
 
-/// Compares what an acceptor has for a slot with what it had; true: it is something new.
+/// Compares an acceptor's entry for a slot with the previous one. Returns whether the entry is new or was read at a restart.
 bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) {
   auto& view = acceptors_[node];
   auto* found = view.role->accepted().find(slot);
@@ -85,7 +86,7 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
   }
   if (!found) {
     if (known.told)
-      fail("A3", fmt::format("acceptor {} has lost slot {}, which it had told of under ballot {}", name(node), slot,
+      fail("A3", fmt::format("acceptor {} lost slot {}, which it had reported under ballot {}", name(node), slot,
                              to_string(known.told_under)));
     else if (known.there && !restarted)
       fail("A3",
@@ -95,7 +96,7 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
   }
   auto& entry = *found;
   if (known.told && entry.under < known.told_under)
-    fail("A3", fmt::format("acceptor {} has slot {} under ballot {}, and had told of {}", name(node), slot,
+    fail("A3", fmt::format("acceptor {} has slot {} under ballot {}, but had reported ballot {}", name(node), slot,
                            to_string(entry.under), to_string(known.told_under)));
   auto renewed = !known.there || entry.where != known.where;
   if (!restarted && !renewed)
@@ -114,7 +115,7 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
   auto sum = fingerprint(entry.pvalue->getValue());
   for (auto& each : view_of(slot).values)
     if (each.under == entry.under && each.fingerprint != sum)
-      fail("A4", fmt::format("acceptor {} accepted {}, and {} was proposed", name(node), describe(*entry.pvalue),
+      fail("A4", fmt::format("acceptor {} accepted {}, but {} was proposed", name(node), describe(*entry.pvalue),
                              describe(*each.pvalue)));
   if (!restarted)
     trace_.say(timeline_.now(), "acceptor {} accepts {}", name(node), describe(*entry.pvalue));
@@ -124,7 +125,7 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
 void invariants::look_at_leader(uint32_t node) {
   auto& view = leaders_[node];
   auto& role = *view.role;
-  bound(node, "bytes on the way to an acceptor, replica or leader", role.max_unacknowledged_bytes(),
+  bound(node, "unacknowledged bytes from the leader to a peer", role.max_unacknowledged_bytes(),
         role.limits().peer_limit_bytes + max_probes * max_message_);
   bound(node, "the leader's proposals", role.proposals(), role.limits().max_proposals());
   if (role.leads() == view.active && role.own_ballot() == view.own)
@@ -157,40 +158,40 @@ void invariants::look_at_replica(uint32_t node) {
     view.slot_out = role.slot_out();
     trace_.say(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
     if (view.next_slot != view.slot_out)
-      fail("R3",
-           fmt::format("replica {} has slot_out {}, and performed slots below {}", name(node), view.slot_out, view.next_slot));
+      fail("R3", fmt::format("replica {} has slot_out {}, but performed the slots below {}", name(node), view.slot_out,
+                             view.next_slot));
   }
   auto last_proposed = role.proposals().last_proposed();
   if (last_proposed >= role.slot_out() + limits.window)
     fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
                            role.slot_out(), limits.window));
-  bound(node, "bytes on the way to another replica or leader", role.max_unacknowledged_bytes(),
+  bound(node, "unacknowledged bytes from the replica to a peer", role.max_unacknowledged_bytes(),
         limits.peer_limit_bytes + max_probes * max_message_);
   bound(node, "requests of clients, bytes", role.requests().client_bytes(), limits.waiting_limit_bytes);
   bound(node, "requests, bytes", role.requests().bytes(),
         2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, max_message_));
-  bound(node, "reads that wait, bytes", role.reads().bytes(), limits.waiting_limit_bytes);
+  bound(node, "pending reads, bytes", role.reads().bytes(), limits.waiting_limit_bytes);
   auto ahead = limits.ahead();
   bound(node, "decisions ahead of slot_out", role.ahead().all().size(), ahead.slots);
   bound(node, "decisions ahead of slot_out, bytes", role.ahead().bytes(), ahead.bytes + max_message_);
-  // Refusals and errors may pass the limit of each kind by a message; replies never take as much as those of all requests.
-  bound(node, "bytes on the way to a client", role.max_owed_to_a_client(),
+  // Refusals and errors may exceed each limit by one message. The bound is loose enough to include them.
+  bound(node, "unacknowledged bytes from the replica to a client", role.max_owed_to_a_client(),
         10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);
 }
 
 void invariants::look_at_gateway(uint32_t node) {
   auto& limits = gateways_[node]->limits();
-  // One command may be above the limit, which takes more room in a message than its arguments.
-  bound(node, "the gateway's commands under way, bytes", gateways_[node]->outstanding_bytes(),
+  // One command may exceed the limit, and its encoding is larger than its arguments.
+  bound(node, "the gateway's commands in flight, bytes", gateways_[node]->outstanding_bytes(),
         limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
   // The limit is enforced at the end of each turn.
   bound(node, "replies that clients have not read, bytes", gateways_[node]->unread_bytes(),
         2 * limits.unread_limit_bytes + message_limit_bytes);
-  bound(node, "the gateway's reads under way, bytes", gateways_[node]->read_bytes(),
+  bound(node, "the gateway's reads in flight, bytes", gateways_[node]->read_bytes(),
         limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
 }
 
-/// Compares what a replica performed for a slot with what the chosen value says.
+/// Compares the slot that a replica has just performed with the reference.
 void invariants::settle(uint32_t node) {
   auto present = std::exchange(replicas_[node].present, std::nullopt);
   if (!present)
@@ -200,42 +201,41 @@ void invariants::settle(uint32_t node) {
                                   name(node), present->slot));
   auto& wanted = reference_.at(present->slot);
   if (present->log_time != wanted.log_time)
-    fail("R3", fmt::format("replica {} performs slot {} at log time {}, and its value says {}", name(node), present->slot,
+    fail("R3", fmt::format("replica {} performed slot {} at log time {}, expected {}", name(node), present->slot,
                            present->log_time, wanted.log_time));
   else if (!(*present == wanted))
-    fail("R3", fmt::format("replica {} performs {} commands for slot {}, other than the {} that are to be performed, each once, "
-                           "when it is its session's turn",
+    fail("R3", fmt::format("replica {} performed {} commands for slot {} that differ from the {} commands of the reference",
                            name(node), present->commands, present->slot, wanted.commands));
 }
 
 void invariants::check_end() {
-  constexpr int64_t max_behind_ms = 2'000; // A log clock that is further behind leaps.
+  constexpr int64_t max_behind_ms = 2'000; // A log clock that lags more jumps forward.
   if (auto behind = last_asked_ms_ - latest_time_; behind > max_behind_ms)
-    fail("log time", fmt::format("it is {} ms behind the true time, long after every clock was put right", behind));
+    fail("log time", fmt::format("log time lags the true time by {} ms although all clocks were corrected", behind));
   std::set<uint64_t> session_sums;
   for (uint32_t node = 0; node < replicas_.size(); ++node) {
     auto& view = replicas_[node];
     if (!view.role || without_disk_.contains(node))
       continue;
     if (view.role->slot_out() != reference_.slot_out())
-      fail("liveness", fmt::format("replica {} ends with slot_out {}, and slots below {} are chosen", name(node),
+      fail("liveness", fmt::format("replica {} finished with slot_out {}, but the slots below {} are chosen", name(node),
                                    view.role->slot_out(), reference_.slot_out()));
     else if (view.machine && digest(*view.machine) != digest(reference_.machine()))
-      fail("one state", fmt::format("replica {} ends in another state than the decided values lead to", name(node)));
+      fail("one state", fmt::format("the final state of replica {} differs from the reference", name(node)));
     else if (view.role->performed().sessions().size() != reference_.sessions())
-      fail("one state", fmt::format("replica {} ends with {} sessions, and {} were opened and not ended", name(node),
+      fail("one state", fmt::format("replica {} finished with {} sessions, expected {}", name(node),
                                     view.role->performed().sessions().size(), reference_.sessions()));
     else if (auto count = view.role->performed().state().commands_failed; count != reference_.commands_failed())
-      fail("R3", fmt::format("at replica {} {} commands have failed, and by the decided values {}", name(node), count,
-                             reference_.commands_failed()));
+      fail("R3",
+           fmt::format("replica {} counted {} failed commands, expected {}", name(node), count, reference_.commands_failed()));
     else if (session_sums.insert(digest(view.role->performed().sessions())); session_sums.size() > 1)
-      fail("one state", fmt::format("replica {} ends with other sessions than the one before it", name(node)));
+      fail("one state", fmt::format("the final sessions of replica {} differ from those of another replica", name(node)));
   }
 }
 
 void invariants::bound(uint32_t node, const char* what, uint64_t is, uint64_t limit) {
   if (is > limit)
-    fail("bounds", fmt::format("{} at node {}: {}, and the limit is {}", what, name(node), is, limit));
+    fail("bounds", fmt::format("limit exceeded: {}: node={} value={} limit={}", what, name(node), is, limit));
 }
 
 } // namespace synod::simulation

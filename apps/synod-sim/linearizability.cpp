@@ -23,7 +23,7 @@ hash hash_of(const void* bytes, size_t size, uint64_t seed) {
   return {sum.low64, sum.high64};
 }
 
-/// Its reply says that it changed nothing, wherever in the order it is.
+/// Returns whether the reply proves that the operation changed nothing, at any position in the order.
 bool changes_nothing(const operation& x) {
   if (!x.reply)
     return false;
@@ -76,17 +76,17 @@ private:
     std::string text; // of the state
   };
 
-  /// A point of the order: what may come next.
+  /// One level of the depth-first search: a state and the operations that may come next.
   struct frame {
     model state;
-    size_t first;              // everything before is done
-    std::vector<size_t> taken; // operations that fit here and change nothing: there is no better place for them
+    size_t first;              // all operations before this index are done
+    std::vector<size_t> taken; // operations that fit here and change nothing, so they need no backtracking
     std::vector<choice> choices;
     size_t next = 0;
   };
 
-  /// What was asked for through one connection takes effect in the order of asking, even where nobody waited for the reply
-  /// before. Of what was not answered nobody knows when it does.
+  /// Links each operation to its predecessor in the stream, because pipelined operations also take effect in order. Unanswered
+  /// operations have no such constraint.
   void note_streams() {
     std::map<std::pair<uint32_t, uint64_t>, size_t> last;
     for (size_t i = 0; i < all_.size(); ++i) {
@@ -107,8 +107,8 @@ private:
     return x;
   }
 
-  /// Whatever was called before the first return of what is not done yet may be next. True: one was taken at once, and
-  /// what was found is to be found again.
+  /// Collects the candidates: operations called before the earliest return of any remaining operation. Returns true if it applied
+  /// one immediately, in which case the caller must collect again.
   bool gather(frame& x) {
     auto here = x.state.text();
     auto first_return = operation::never;
@@ -177,16 +177,16 @@ private:
     deepest_.clear();
     for (size_t i = 0; i + 1 < stack.size(); ++i)
       deepest_.push_back(stack[i].choices[stack[i].next - 1].index);
-    deepest_.push_back(all_.size()); // As long as the stack.
+    deepest_.push_back(all_.size()); // Padding, so that the size equals that of the stack.
     not_done_at_deepest_ = done_;
   }
 
   std::string explain() const {
-    std::string text = "an order was found up to\n";
+    std::string text = "the longest valid order ends with\n";
     auto end = deepest_.empty() ? 0 : deepest_.size() - 1;
     for (auto i = end > 6 ? end - 6 : 0; i < end; ++i)
       text += "    " + describe(all_[deepest_[i]]) + "\n";
-    text += "  and none of these fits behind it:\n";
+    text += "  and none of these operations can follow:\n";
     auto first_return = operation::never;
     for (size_t i = 0; i < all_.size(); ++i)
       if (not_done_at_deepest_.empty() || !not_done_at_deepest_[i])
@@ -201,15 +201,15 @@ private:
 
   const history& all_;
   bool as_decided_;
-  std::vector<size_t> decided_; // in their order
+  std::vector<size_t> decided_; // indexes in the decided order
   size_t decided_done_ = 0;
   size_t max_steps_;
-  std::vector<size_t> behind_; // the one before it in its stream
+  std::vector<size_t> behind_; // the previous operation in the same stream
   std::vector<bool> done_;
-  size_t left_ = 0; // with a return, not done
+  size_t left_ = 0; // remaining operations that have a return
   size_t first_ = 0;
   hash done_sum_{0, 0};
-  std::unordered_map<hash, int64_t, hash_of_hash> seen_; // states with what is done, and their earliest log time
+  std::unordered_map<hash, int64_t, hash_of_hash> seen_; // earliest log time of each visited (state, done set)
   std::vector<size_t> deepest_;
   std::vector<bool> not_done_at_deepest_;
   size_t steps_ = 0;
@@ -222,7 +222,7 @@ verdict check_linearizable(const history& all, size_t max_steps) {
   if (as_decided.what == verdict::kind::linearizable)
     return as_decided;
   auto any = search{all, false, max_steps}.run();
-  // The order in which they were decided was the one to be expected.
+  // If the full search gave up, the failure of the decided order counts, because that order should have been valid.
   return any.what == verdict::kind::undecided && as_decided.what == verdict::kind::broken ? as_decided : any;
 }
 

@@ -1,4 +1,4 @@
-// Is there an order of all operations that explains every reply?
+// The linearizability check: searches for an order of all operations that explains every reply.
 #pragma once
 
 #include "model.hpp"
@@ -8,14 +8,15 @@ namespace synod::simulation {
 struct verdict {
   enum class kind { linearizable, broken, undecided };
   kind what = kind::linearizable;
-  std::string explanation; ///< of a broken history: how far an order can be found, and what does not fit behind it
+  std::string explanation; ///< on failure: the end of the longest valid order, and the operations that cannot follow
   size_t steps = 0;
 };
 
-/// Wing and Gong's search, with Lowe's memo of (operations done, state): an operation takes effect at one
-/// moment between its call and its return; one without a return at any moment after its call, or never. The history holds all
-/// operations on some keys, and none on others, in the order of their calls. The order in which they were decided (`place`)
-/// is tried first, then all others; `max_steps` bounds either search.
+/// Runs Wing and Gong's search, with Lowe's cache of (completed operations, state). An operation takes effect at one instant
+/// between its call and its return. An operation without a return takes effect at any time after its call, or never.
+///
+/// The history must contain all operations on its keys, in the order of their calls. The decided order (`position`) is tried
+/// first, then all other orders. `max_steps` limits each of the two searches.
 verdict check_linearizable(const history& all, size_t max_steps = 2'000'000);
 
 } // namespace synod::simulation

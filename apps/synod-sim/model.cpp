@@ -64,7 +64,7 @@ std::vector<model> model::after(const operation& x, size_t index) const {
 std::optional<std::string> model::perform(const operation& x) {
   if (x.what == operation::kind::command)
     return perform(x.commands.front());
-  // It may have changed between WATCH and GET, too.
+  // An abort is always possible, because the key may also have changed between WATCH and GET.
   if (x.expects && (x.reply == "none" || told(x.commands.front()[1]) != *x.expects))
     return "none";
   std::string all;
@@ -95,7 +95,7 @@ void model::write(const std::string& key, std::string bytes, int64_t expires) {
   values_[key] = {std::move(bytes), expires, performed_};
 }
 
-/// One that has passed takes the key with it.
+/// A deadline in the past deletes the key.
 void model::set_expiry(const std::string& key, int64_t expires) {
   auto* found = find(key);
   if (!found)
@@ -106,7 +106,7 @@ void model::set_expiry(const std::string& key, int64_t expires) {
     found->expires = expires;
 }
 
-// -- what only looks ----------------------------------------------------------
+// -- read-only commands -------------------------------------------------------
 
 std::optional<std::string> model::look(const words& command) {
   auto& name = command[0];
@@ -124,14 +124,14 @@ std::optional<std::string> model::look(const words& command) {
       all += (all.empty() ? "" : " ") + told(*key);
     return '[' + all + ']';
   }
-  if (name == "GETRANGE") { // Of both ends at least 0, and in order.
+  if (name == "GETRANGE") { // Supports only 0 <= first <= last.
     auto first = static_cast<size_t>(number_in(command[2])), last = static_cast<size_t>(number_in(command[3]));
     return in_quotes(found && first < found->bytes.size() ? found->bytes.substr(first, last - first + 1) : "");
   }
   return std::nullopt;
 }
 
-// -- what sets ----------------------------------------------------------------
+// -- commands that set values -------------------------------------------------
 
 std::string model::set(const words& command) {
   auto* found = find(command[1]);
@@ -148,7 +148,7 @@ std::string model::set(const words& command) {
       expires = number_in(command[i + 1]);
   write(command[1], command[2], expires);
   if (expires != 0)
-    set_expiry(command[1], expires); // Redis takes a time in the past, and the key is gone.
+    set_expiry(command[1], expires); // As in Redis, a time in the past deletes the key.
   return reply;
 }
 
@@ -187,7 +187,7 @@ std::optional<std::string> model::set_some(const words& command) {
   return if_absent ? "1" : "OK";
 }
 
-// -- what changes a value -----------------------------------------------------
+// -- commands that modify a value ---------------------------------------------
 
 std::string model::add(const std::string& key, int64_t difference, bool as_float) {
   auto* found = find(key);
@@ -214,13 +214,13 @@ std::optional<std::string> model::change(const words& command) {
   auto bytes = found ? found->bytes : std::string{};
   if (name == "APPEND")
     bytes += command[2];
-  else // From the first byte on.
+  else // SETRANGE supports only offset 0.
     bytes = command[3] + (bytes.size() > command[3].size() ? bytes.substr(command[3].size()) : "");
   write(key, bytes, found ? found->expires : 0);
   return std::to_string(bytes.size());
 }
 
-// -- what removes, and gives other names --------------------------------------
+// -- commands that delete, copy and rename ------------------------------------
 
 std::optional<std::string> model::take_or_move(const words& command) {
   auto& name = command[0];
@@ -256,7 +256,7 @@ std::optional<std::string> model::take_or_move(const words& command) {
   return name == "RENAMENX" ? "1" : "OK";
 }
 
-// -- what changes, or tells, a deadline ---------------------------------------
+// -- commands that set or return a deadline -----------------------------------
 
 std::optional<std::string> model::expire(const words& command) {
   auto& name = command[0];

@@ -1,4 +1,4 @@
-// What the key-value store should do, written down a second time, as simply as possible.
+// A second, minimal implementation of the key-value store that serves as its specification.
 #pragma once
 
 #include "history.hpp"
@@ -7,16 +7,16 @@
 
 namespace synod::simulation {
 
-/// The values of a few keys, for checking histories against. Knows the commands of the workload, and transactions with watched
-/// keys. Shares nothing with the real state machine.
+/// The state of a few keys, against which histories are checked. Supports the commands of the built-in workload, and transactions
+/// with watched keys. Shares no code with the real state machine.
 class model {
 public:
-  /// Everything that can have happened when `x` takes effect now and its reply is the one it got: one successor for
-  /// each log time that makes a difference. Empty: it cannot be. `index` tells it from all other operations.
+  /// Returns the possible states after `op` takes effect with its recorded reply, one for each log time that makes a difference.
+  /// The result is empty if that reply is impossible. `index` must be unique for the operation.
   std::vector<model> after(const operation& x, size_t index) const;
 
-  /// The same text for the same state, but for log time: of two that differ in that alone, everything that can follow
-  /// the later one can follow the earlier one.
+  /// Returns an encoding of the state without the log time. If two states differ only in log time, every continuation of the
+  /// later state is also valid for the earlier one.
   std::string text() const;
   int64_t log_time() const { return now_; }
 
@@ -24,7 +24,7 @@ private:
   struct value {
     std::string bytes;
     int64_t expires = 0;   // log time; 0: never
-    size_t written_by = 0; // tells equal values apart
+    size_t written_by = 0; // index of the operation; distinguishes equal values
   };
 
   using words = std::vector<std::string>;
@@ -35,7 +35,7 @@ private:
   void write(const std::string& key, std::string bytes, int64_t expires);
   void set_expiry(const std::string& key, int64_t expires);
 
-  // Each gives the reply; none: it knows no such command.
+  // These functions return the reply, or `nullopt` if they do not handle the command.
   std::optional<std::string> perform(const operation& x);
   std::optional<std::string> perform(const words& command);
   std::optional<std::string> look(const words& command);
@@ -48,8 +48,8 @@ private:
   std::string add(const std::string& key, int64_t difference, bool as_float);
 
   std::map<std::string, value> values_;
-  int64_t now_ = 0;      // log time is at least this
-  size_t performed_ = 0; // the operation that is being performed
+  int64_t now_ = 0;      // lower bound of the log time
+  size_t performed_ = 0; // index of the current operation
 };
 
 } // namespace synod::simulation

@@ -19,7 +19,7 @@ nemesis::nemesis(stage& on, std::vector<simulated_host*> hosts, size_t participa
   for (uint32_t i = 0; i < hosts_.size(); ++i)
     hosts_[i]->on_end = [this, i] {
       auto& random = stream(fault::disk_error);
-      stage_.time.after(random.around(seconds{1}), [this, i] { up(i); }); // When the faults have ended, too.
+      stage_.time.after(random.around(seconds{1}), [this, i] { up(i); }); // Also after the faults have stopped.
     };
 }
 
@@ -42,7 +42,7 @@ void nemesis::begin() {
 
 void nemesis::end() {
   over_ = true;
-  stage_.told.say(stage_.time.now(), "THE FAULTS END");
+  stage_.told.say(stage_.time.now(), "FAULTS STOP");
   for (auto& [from, to] : std::exchange(cuts_, {}))
     stage_.net->mend(from, to);
   for (uint32_t i = 0; i < participants_; ++i)
@@ -67,7 +67,7 @@ void nemesis::end() {
 
 void nemesis::restart(const std::vector<uint32_t>& nodes) {
   auto& random = stream(fault::kill);
-  stage_.told.say(stage_.time.now(), "ALL NODES END, and {} of them start again", nodes.size());
+  stage_.told.say(stage_.time.now(), "ALL NODES STOP; {} will restart", nodes.size());
   for (auto* each : hosts_)
     if (each->runs())
       each->stop(simulated_host::end::kill);
@@ -80,9 +80,9 @@ void nemesis::start_all() {
     up(i);
 }
 
-// -- when ---------------------------------------------------------------------
+// -- scheduling ---------------------------------------------------------------
 
-/// Again and again, with pauses of about that length.
+/// Repeats an action at random intervals around `mean`, if the run has this kind of fault.
 void nemesis::every(fault kind, duration mean, action what) {
   if (has(kind) && !victims_.empty())
     again(kind, mean, std::make_shared<action>(std::move(what)));
@@ -98,7 +98,7 @@ void nemesis::again(fault kind, duration mean, const std::shared_ptr<action>& wh
   });
 }
 
-/// Unless everything works again by then.
+/// Schedules an action that is skipped if the faults have stopped by then.
 void nemesis::later(duration pause, std::function<void()> what) {
   stage_.time.after(pause, [this, what = std::move(what)] {
     if (!over_)
@@ -189,7 +189,7 @@ void nemesis::cut(const std::vector<std::pair<uint32_t, uint32_t>>& ways, durati
   });
 }
 
-/// Two groups, or two that hear each other only by way of one node.
+/// Splits the nodes into two groups. In half of the cases, one node stays connected to both.
 void nemesis::partition(random_stream& random) {
   auto bridged = random.below(2) == 0;
   auto bridge = some_node(random);
@@ -227,7 +227,7 @@ void nemesis::begin_processes() {
   every(fault::power, stream(fault::power).of<seconds>({seconds{4}, seconds{15}, seconds{15}}), [this](auto& random) {
     if (random.below(3) > 0)
       return power_cut(random, worst_victim(random));
-    auto together = random.below(2) == 0; // The power is back for all at once.
+    auto together = random.below(2) == 0; // Power returns to all hosts at once.
     auto time = time_down(random);
     for (auto each : victims_)
       down(each, simulated_host::end::power, together ? time : time_down(random));
@@ -236,17 +236,17 @@ void nemesis::begin_processes() {
     auto node = some_victim(random);
     if (!hosts_[node]->alive())
       return;
-    stage_.told.say(stage_.time.now(), "{} IS STOPPED", hosts_[node]->name());
+    stage_.told.say(stage_.time.now(), "{} IS PAUSED", hosts_[node]->name());
     hosts_[node]->pause(true);
     later(random.around(random.template of<milliseconds>({milliseconds{300}, milliseconds{2000}, milliseconds{5000}})),
           [this, node] {
-            stage_.told.say(stage_.time.now(), "{} goes on", hosts_[node]->name());
+            stage_.told.say(stage_.time.now(), "{} resumes", hosts_[node]->name());
             hosts_[node]->pause(false);
           });
   });
 }
 
-/// Any of them, or the active leader's, where it hurts most.
+/// Returns a random victim, but prefers the active leader's node in half of the cases.
 uint32_t nemesis::worst_victim(random_stream& random) const {
   auto node = some_victim(random);
   if (random.below(2) == 0)
@@ -261,7 +261,7 @@ duration nemesis::time_down(random_stream& random) {
   return random.around(random.of<milliseconds>({milliseconds{50}, milliseconds{500}, milliseconds{3000}}));
 }
 
-/// Often the network behind a host has lost its power a moment before.
+/// In half of the cases, the host's outgoing links fail shortly before the host does.
 void nemesis::power_cut(random_stream& random, uint32_t node) {
   auto length = time_down(random);
   if (random.below(2) == 0)
@@ -275,7 +275,7 @@ void nemesis::power_cut(random_stream& random, uint32_t node) {
   later(before, [this, node, length] { down(node, simulated_host::end::power, length); });
 }
 
-/// At once, or while the node writes.
+/// Stops a node for `length`, either immediately or during its next durable write.
 void nemesis::down(uint32_t node, simulated_host::end how, duration length) {
   auto& x = *hosts_[node];
   if (!x.runs())
@@ -291,11 +291,11 @@ void nemesis::down(uint32_t node, simulated_host::end how, duration length) {
   x.when_writing = now;
   later(seconds{1}, [&x, now] {
     if (std::exchange(x.when_writing, nullptr))
-      now(); // It does not write.
+      now(); // The node has not written for a second.
   });
 }
 
-/// The power may be gone again before the process has started.
+/// Starts a node. The power may fail again during startup.
 void nemesis::up(uint32_t node) {
   if (hosts_[node]->runs() || hosts_[node]->has_left())
     return;
@@ -332,7 +332,7 @@ void nemesis::begin_disks() {
   });
 }
 
-/// Of one host, or of all that something may happen to; to the brim, or so that a little is left.
+/// Fills the disk of one victim or of all victims, completely or almost.
 void nemesis::fill_disks(random_stream& random) {
   auto these = random.below(3) == 0 ? victims_ : std::vector<uint32_t>{some_victim(random)};
   auto length = random.around(random.of<milliseconds>({milliseconds{500}, milliseconds{4000}, milliseconds{15'000}}));
@@ -343,19 +343,19 @@ void nemesis::fill_disks(random_stream& random) {
     stage_.told.say(stage_.time.now(), "{}'s DISK IS FULL: {} bytes are left", hosts_[node]->name(), left_bytes);
     hosts_[node]->disk().fill(left_bytes);
     later(length, [this, node] {
-      stage_.told.say(stage_.time.now(), "{}'s disk has room again", hosts_[node]->name());
+      stage_.told.say(stage_.time.now(), "{}'s disk has free space again", hosts_[node]->name());
       hosts_[node]->disk().fill(std::nullopt);
     });
   }
 }
 
-/// The time of day is what this node's clock shows.
+/// Returns whether the node is the only acceptor, whose clock alone determines the cluster time.
 bool nemesis::is_every_acceptor(uint32_t node) const {
   auto acceptors = stage_.drawn.begun->nodes_with("acceptor");
   return acceptors.size() == 1 && acceptors.contains(stage_.drawn.config->nodes[node].id);
 }
 
-/// The others can do without that node, and would notice if it came back as another.
+/// Returns whether the cluster works without the node, and all peers would detect its empty data directory.
 bool nemesis::goes_on_without(uint32_t node) const {
   auto rest_has = [&](const char* role) {
     auto all = stage_.drawn.config->nodes_with(role);
@@ -371,18 +371,18 @@ void nemesis::begin_hosts() {
   every(fault::clock, seconds{30}, [this](auto& random) {
     for (auto* each : hosts_)
       each->set_clock(0, 0);
-    auto turn = ++clock_turns_; // Nothing that was to go wrong by now does.
+    auto turn = ++clock_turns_; // Cancels a clock fault that is still scheduled.
     auto node = some_victim(random);
     if (is_every_acceptor(node))
       return;
     auto jump = random.template of<int64_t>({0, 50, 3'000, 9'000, 3'600'000});
     auto by = random.between(-jump, jump) * 1000;
     auto drift = random.between(-20'000, 20'000);
-    // One wrong clock at a time, also in what others have heard of them.
+    // Only one clock may be wrong at a time, so wait until the readings of the previous wrong clock have expired.
     later(seconds{turn == 1 ? 0 : 16}, [this, node, jump, by, drift, turn] {
       if (turn != clock_turns_)
         return;
-      stage_.told.say(stage_.time.now(), "{}'s CLOCK goes wrong by about {} ms", hosts_[node]->name(), jump);
+      stage_.told.say(stage_.time.now(), "{}'s CLOCK JUMPS by up to {} ms", hosts_[node]->name(), jump);
       hosts_[node]->set_clock(by, drift);
     });
   });
@@ -400,13 +400,13 @@ void nemesis::begin_hosts() {
   });
 }
 
-/// Mostly as much as there may be. No harm is done by it, so no node is spared. Beyond that, as it harms most: who leads takes
-/// its lease for longer than it is.
+/// Sets the rate of a lease clock, often to the configured bound. Such drift must be harmless, so spared nodes get it too.
+/// `drift_beyond` produces the worst case, in which the active leader overestimates its lease.
 void nemesis::drift(uint32_t node, random_stream& random) {
   constexpr int64_t right = 1'000'000;
   auto most = stage_.drawn.config->options_of("leader").number("lease-clock-drift");
   auto rate = random.of<int64_t>({right + most, right - most, right, random.between(right - most, right + most)});
-  stage_.told.say(stage_.time.now(), "{}'s CLOCK OF LEASES goes at {} millionths", hosts_[node]->name(), rate);
+  stage_.told.say(stage_.time.now(), "{}'s LEASE CLOCK runs at {} millionths of the true rate", hosts_[node]->name(), rate);
   hosts_[node]->set_rate(rate);
   for (auto* each : hosts_)
     if (auto beyond = int64_t{stage_.drawn.options.drift_beyond}; beyond > 0)
@@ -418,8 +418,8 @@ void nemesis::begin_members() {
         [this](auto& random) { change_members(random); });
 }
 
-/// As an operator does it: not without a majority, and new ones have the state when they begin to count. Sometimes two change
-/// something at once.
+/// Adds, removes or replaces a node as an operator would: a majority must be reachable, and a new node must have caught up.
+/// Changes may overlap.
 void nemesis::change_members(random_stream& random) {
   auto* by = hosts_[random.below(hosts_.size())];
   auto out = by->slot_out();
@@ -448,12 +448,12 @@ void nemesis::change_members(random_stream& random) {
   if (kind != 1 && !joined.empty())
     next.push_back(joined[random.below(joined.size())]);
   configuration made{now.number() + 1, std::move(next), std::move(removed)};
-  auto serves = [](auto& x) { return x.has("gateway"); }; // Clients have to reach somebody.
+  auto serves = [](auto& x) { return x.has("gateway"); }; // Clients need a gateway.
   if (std::any_of(now.nodes().begin(), now.nodes().end(), serves)
       && std::none_of(made.nodes().begin(), made.nodes().end(), serves))
     return;
   if (has(fault::clock) && made.acceptors().size() < 3)
-    return; // Two in three clocks are right.
+    return; // A majority of the acceptors' clocks must be correct.
   if (made.nodes() == now.nodes() || !refusal_of(made, now).empty() || !missing_quorum(made, reached).empty())
     return;
   stage_.told.say(stage_.time.now(), "{} PROPOSES configuration {}", by->name(), made.number());

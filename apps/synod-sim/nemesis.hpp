@@ -1,21 +1,21 @@
-// What goes wrong in a run, and when.
+// Fault injection.
 #pragma once
 
 #include "simulated_host.hpp"
 
 namespace synod::simulation {
 
-/// Brings about the faults of a plan, each kind by its own stream of random numbers, until it is told to stop.
+/// Injects the faults of a plan between `start` and `stop`. Each kind of fault has its own random stream.
 class nemesis {
 public:
   nemesis(stage& on, std::vector<simulated_host*> hosts, size_t participants);
 
   void begin();
-  /// Everything works from now on: what was cut is mended, whoever is down starts.
+  /// Stops all faults: repairs links, disks and clocks, and starts the nodes that are down.
   void end();
-  /// After that: all processes are killed at the same time, and these start again, some later than others.
+  /// Kills all processes at once and restarts `nodes` after random delays. Call after `stop`.
   void restart(const std::vector<uint32_t>& nodes);
-  /// The others, too.
+  /// Starts all nodes that are down.
   void start_all();
 
   uint64_t faults() const { return faults_; }
@@ -29,7 +29,7 @@ private:
   void again(fault kind, duration mean, const std::shared_ptr<action>& what);
   void later(duration pause, std::function<void()> what);
   uint32_t some_node(random_stream& random) const { return static_cast<uint32_t>(random.below(hosts_.size())); }
-  /// That something may happen to.
+  /// Returns a random node that is not spared.
   uint32_t some_victim(random_stream& random) const { return victims_[random.below(victims_.size())]; }
 
   void begin_messages();
@@ -55,7 +55,7 @@ private:
 
   stage& stage_;
   std::vector<simulated_host*> hosts_;
-  std::vector<uint32_t> victims_; // all nodes but those that are spared
+  std::vector<uint32_t> victims_; // the nodes that are not spared
   size_t participants_;
   std::vector<random_stream> streams_;
   bool over_ = false;

@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds min_silence{3000}; // until a peer counts as lost (actors/node/transport/link_socket.hpp)
 constexpr milliseconds max_silence{3700};
 
-/// Messages of clients, which need a connection that keeps them and their order.
+/// Returns whether this is a client message, which needs ordered and reliable delivery.
 bool needs_order(const caf::message& content) {
   return content.match_elements<message<schema::Request>>() || content.match_elements<message<schema::Query>>()
          || content.match_elements<message<schema::Opened>>() || content.match_elements<message<schema::Responses>>()
@@ -26,7 +26,7 @@ size_t bytes_of_one(const caf::message& content, size_t i) {
   return content.match_element<message<Schema>>(i) ? content.get_as<message<Schema>>(i).size_bytes() : 0;
 }
 
-/// As it travels, about: those that can be large are measured.
+/// Estimates the size on the wire. Measures only types that can be large.
 uint64_t bytes_of(const caf::message& content) {
   constexpr size_t small = 100;
   size_t bytes = small;
@@ -124,7 +124,7 @@ network::connection& network::of(uint32_t a, uint32_t b) {
   if (a > b)
     std::swap(a, b);
   if (a >= nodes_)
-    std::abort();                                                       // Two clients: they do not know of each other.
+    std::abort();                                                       // Clients have no connections to each other.
   return connections_[a * all_.size() - a * (a + 1) / 2 + (b - a - 1)]; // In the order of the constructor
 }
 
@@ -149,7 +149,7 @@ void network::end(uint32_t index, bool silently) {
       if (x.ends[side] == index) {
         lose_now(x, side);
         auto& back = between(index, x.ends[1 - side]);
-        // The kernel of a host that still runs says that the process is gone, if anything gets through.
+        // If the host is still up and the link works, its kernel closes the connection promptly.
         auto told = !silently && back.cuts == 0;
         lose(x, 1 - side,
              told ? back.latency + random_.between(duration{0}, milliseconds{20}) : random_.between(min_silence, max_silence));
@@ -165,7 +165,7 @@ void network::try_later(connection& x, duration pause) {
       return;
     auto passes = between(x.ends[0], x.ends[1]).cuts == 0 && between(x.ends[1], x.ends[0]).cuts == 0;
     if (!all_[x.ends[0]]->alive() || !all_[x.ends[1]]->alive())
-      return; // Its start tries again.
+      return; // The next start of the process retries.
     if (passes)
       establish(x);
     else
@@ -197,13 +197,13 @@ void network::establish(connection& x) {
   }
 }
 
-/// Makes stand-ins for the roles at the other end.
+/// Creates proxies for the roles at the other end.
 void network::show_roles(connection& x, int side) {
   for (auto& role : all_[x.ends[1 - side]]->roles())
     stand_in_for(x, side, caf::actor_cast<handle>(role.handle));
 }
 
-/// Returns the stand-in at `side` for an actor at the other end, and creates it if necessary.
+/// Returns the proxy at `side` for an actor at the other end, and creates it if necessary.
 network::handle network::stand_in_for(connection& x, int side, const handle& actor) {
   for (auto& each : x.seen[side])
     if (stand_in::of(each).target().get() == actor.get())
@@ -252,7 +252,7 @@ void network::on_strand_of(uint32_t index, const std::function<void()>& somethin
   process.alive() && !process.roles().empty() ? timeline_.as(*process.roles().front().on, something) : something();
 }
 
-/// One end notices that the connection is gone.
+/// Makes one end notice the loss of the connection after a delay.
 void network::lose(connection& x, int side, duration after) {
   timeline_.after(after, [this, &x, side, number = x.number] {
     if (x.number != number || !x.up[side])
@@ -271,7 +271,7 @@ void network::lose_now(connection& x, int side) {
     trace_.say(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
   for (auto& each : std::exchange(x.seen[side], {}))
     on_strand_of(x.ends[side], [&] { stand_in::of(each).close(); });
-  auto told = std::exchange(x.told[side], {}); // The other's process may be gone, with its roles.
+  auto told = std::exchange(x.told[side], {}); // Not `other.roles()`, which is empty if the peer has stopped.
   if (self.alive())
     for (auto& role : told)
       self.on_peer(x.ends[1 - side], role, nullptr);
@@ -289,7 +289,7 @@ void network::cut(uint32_t from, uint32_t to, bool holds) {
     return;
   x.holds = holds;
   auto cut_number = ++x.cut_number;
-  // Who hears nothing for too long closes its end; the other one is told, if that gets through.
+  // The receiver closes a silent connection. The sender notices if the opposite direction works.
   timeline_.after(random_.between(min_silence, max_silence), [this, from, to, cut_number] {
     auto& still = between(from, to);
     if (still.cuts == 0 || still.cut_number != cut_number)
@@ -312,7 +312,7 @@ void network::mend(uint32_t from, uint32_t to) {
 
 // -- messages -----------------------------------------------------------------
 
-/// Decides what becomes of a message that a stand-in has received.
+/// Delivers, drops or holds back a message that a proxy has received.
 void network::carry(packet x) {
   auto from = x.way->ends[x.from], to = x.way->ends[1 - x.from];
   auto& way = between(from, to);
@@ -372,7 +372,7 @@ void network::send(packet x) {
   auto delay = way.latency + way.extra + random_.between(duration{0}, way.jitter);
   auto arrival = std::max(left + delay, way.last_arrival);
   if (!in_order && random_.chance(way.reorder_per_million))
-    arrival = left + delay + random_.between(duration{0}, way.reorder_by); // Others overtake it.
+    arrival = left + delay + random_.between(duration{0}, way.reorder_by); // Later messages overtake this one.
   else
     way.last_arrival = arrival;
   auto deliver = [this, sent = std::move(x)] { arrive(sent); };

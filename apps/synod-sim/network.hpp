@@ -1,4 +1,4 @@
-// The network between processes: every role sees the roles of other hosts through links.
+// The simulated network between processes.
 #pragma once
 
 #include "timeline.hpp"
@@ -13,7 +13,7 @@
 
 namespace synod::simulation {
 
-/// A process at the network: a node of the cluster, or a client.
+/// A process on the network: a node of the cluster or a client.
 class participant {
 public:
   struct role {
@@ -24,30 +24,30 @@ public:
 
   virtual ~participant() = default;
   virtual const std::string& name() const = 0;
-  /// The process runs.
+  /// Returns whether the process is running.
   virtual bool alive() const = 0;
   virtual const std::vector<role>& roles() const = 0;
-  /// Role `name` of `other` is now reached at `handle`; null: not any more.
+  /// Reports that role `name` of `other` is reachable at `handle`, or unreachable if `handle` is null.
   virtual void on_peer(uint32_t other, const std::string& name, const caf::strong_actor_ptr& handle) = 0;
-  /// Whether it takes up a connection with that one.
+  /// Returns whether this process accepts a connection with the given one.
   virtual bool admits(participant&) { return true; }
 };
 
-/// Connections between participants, as node actors keep them: they break when a process ends or a link is silent for
-/// too long, both ends are told, each in its time, and they come up again with fresh handles. On a connection two
-/// kinds of messages travel:
-/// - those between the roles of the paper, which expect no more than fair links: they may be lost, delayed, doubled
-///   and overtake each other;
-/// - those of clients and of users' roles, and CAF's requests and responses. They arrive in order and without loss while the
+/// Simulates the connections that node actors maintain. A connection breaks when a process stops or a link is silent for too
+/// long. Each end notices after its own delay, and the connection is reestablished with new handles. There are two kinds of
+/// messages:
+/// - Messages between the paper's roles need only fair links. They may be lost, delayed, duplicated and reordered.
+/// - Messages of clients and of users' roles, and CAF's requests and responses, arrive in order and without loss while the
 ///   connection lasts. Pending requests fail when it breaks.
+///
 /// Each message between hosts must have registered types. Messages of users' roles are always serialized and read back, because
-/// they may contain handles. Of Synod's own messages, the first `always_serialized` of each type and 1 % of the others are. The
-/// roles of one process see each other through a link as well; there nothing is lost and nothing waits.
+/// they may contain handles. Of Synod's own messages, the first `always_serialized` of each type and 1 % of the others are. Roles
+/// of the same process also communicate through a link, which has no loss or delay.
 class network {
 public:
   static constexpr unsigned always_serialized = 10;
 
-  /// How one direction between two participants behaves.
+  /// The properties of one direction between two participants.
   struct link {
     duration latency{0};
     duration jitter{0};
@@ -56,13 +56,13 @@ public:
     uint32_t reorder_per_million = 0;
     duration reorder_by{0};
     duration extra{0};
-    uint64_t bytes_per_second = 0; // 0: any number
-    // the rest is the network's own
+    uint64_t bytes_per_second = 0; // 0: unlimited
+    // Internal state of the network:
     unsigned cuts = 0;
-    bool holds = false; // what is sent while it is cut comes later, if the connection lasts so long
+    bool holds = false; // during a cut, messages are held back instead of dropped
     uint64_t cut_number = 0;
     duration last_arrival{0};
-    duration busy_until{0}; // with bytes that are on their way
+    duration busy_until{0}; // when all queued bytes will have been transmitted
     std::vector<std::function<void()>> held;
   };
 
@@ -71,24 +71,23 @@ public:
 
   link& between(uint32_t from, uint32_t to) { return links_[from * all_.size() + to]; }
 
-  /// A participant's process began.
+  /// Connects a participant whose process has started.
   void begin(uint32_t index);
-  /// It ended. `silently`: its host with it, so that nobody is told.
+  /// Disconnects a stopped process. With `silently`, its host is down too, so peers notice only by a timeout.
   void end(uint32_t index, bool silently);
-  /// Nothing passes in this direction; counts, `mend` as often.
+  /// Blocks one direction. Cuts nest: each needs its own call of `repair`. See `link::holds`.
   void cut(uint32_t from, uint32_t to, bool holds);
   void mend(uint32_t from, uint32_t to);
-  /// The connection breaks; it comes up again.
+  /// Breaks the connection between `a` and `b`. They reconnect later.
   void reset(uint32_t a, uint32_t b);
 
   uint64_t messages() const { return messages_; }
   uint64_t lost() const { return lost_; }
 
-  /// Brings bytes of a connection of its own to the other end, in order; what is sent while the link is cut comes when it is
-  /// mended.
+  /// Calls `arrive` after the link's delay, in order and without loss, like a TCP stream. A cut delays the call until the repair.
   void carry_bytes(uint32_t from, uint32_t to, std::function<void()> arrive);
 
-  /// Called with every message of a role when it is sent, and when it has arrived.
+  /// Called for every message of a role when it is sent and when it arrives.
   std::function<void(uint32_t from, const caf::message&)> on_send;
   std::function<void(uint32_t to, const caf::message&)> on_arrival;
   /// Called if a real link could not carry a message.
@@ -99,12 +98,11 @@ private:
 
   struct connection {
     uint32_t ends[2] = {0, 0};
-    uint64_t number = 0; // of the present or last one
+    uint64_t number = 0; // incremented each time the connection is established
     bool up[2] = {false, false};
     bool trying = false;
-    std::vector<caf::strong_actor_ptr>
-      seen[2];                        // stand-ins at each end: for the other's roles in their order, then for other actors
-    std::vector<std::string> told[2]; // to each end, of the other's roles that they are reached
+    std::vector<caf::strong_actor_ptr> seen[2]; // at each end: for the peer's roles in order, then for other actors
+    std::vector<std::string> told[2];           // at each end: the roles reported as reachable
   };
 
   using handle = caf::strong_actor_ptr;
@@ -113,8 +111,8 @@ private:
   struct packet {
     connection* way;
     uint64_t number; // of the connection
-    int from;        // its side
-    handle sender;   // as the sending process knows it
+    int from;        // the sender's side: 0 or 1
+    handle sender;   // a handle of the sending process
     handle receiver;
     caf::message_id id;
     caf::message content;
@@ -145,8 +143,8 @@ private:
   std::vector<participant*> all_;
   size_t nodes_;
   std::vector<link> links_;
-  std::vector<connection> connections_; // of each pair, i < j
-  std::vector<connection> own_;         // of each participant with itself: nothing happens to what is sent there
+  std::vector<connection> connections_; // one for each pair i < j, where i is a node
+  std::vector<connection> own_;         // a fault-free connection of each participant with itself
   uint64_t messages_ = 0;
   uint64_t lost_ = 0;
 };

@@ -21,26 +21,26 @@ using std::chrono::milliseconds;
 const std::array<fault_description, fault_count>& fault_descriptions() {
   static const std::array<fault_description, fault_count> all{{
     {"drop", "messages between roles are lost"},
-    {"delay", "messages of some links take long for a while"},
+    {"delay", "some links are temporarily slow"},
     {"duplicate", "messages arrive twice"},
     {"reorder", "messages overtake each other"},
-    {"cut", "nothing passes between two nodes for a while, in one or both directions; connections break"},
-    {"partition", "nodes fall into groups that do not hear each other, or only by way of one node"},
-    {"flap", "a link goes and comes many times in a row"},
+    {"cut", "a link is temporarily blocked in one or both directions; connections break"},
+    {"partition", "nodes split into two groups, isolated or connected through a single node"},
+    {"flap", "a link fails and recovers many times in a row"},
     {"kill", "processes are killed and started again"},
-    {"power", "hosts lose their power, one or all at once: what was not synced may be lost"},
-    {"torn", "what a power cut leaves of unsynced writes is any part of them"},
-    {"stall", "a disk takes its time"},
+    {"power", "one host or all hosts lose power; unsynced data may be lost"},
+    {"torn", "any subset of the unsynced writes survives a power cut"},
+    {"stall", "a disk is temporarily slow"},
     {"disk-error", "a write or a sync fails"},
-    {"lost-disk", "a host loses its disk, and goes on with an empty one: no other takes it any more"},
+    {"lost-disk", "a host restarts with an empty disk, so its peers reject it"},
     {"clock", "one wall clock at a time jumps and drifts"},
-    {"slow-node", "a node needs long for everything"},
-    {"pause", "processes are stopped, and go on"},
+    {"slow-node", "every step of a node is slow"},
+    {"pause", "processes are paused and resumed"},
     {"slow-client", "clients and their connections are slow"},
-    {"duel", "leaders are impatient: they preempt each other"},
-    {"members", "nodes join, leave, and take each other's place"},
-    {"full", "a host's disk is full for a while, or nearly so; of one or of all"},
-    {"drift", "the clocks that leases rely on are too fast or too slow, up to the bound of the cluster file"},
+    {"duel", "leaders have short timeouts and preempt each other"},
+    {"members", "nodes are added, removed and replaced"},
+    {"full", "one disk or all disks are temporarily full or nearly full"},
+    {"drift", "lease clocks run fast or slow, within lease-clock-drift"},
   }};
   return all;
 }
@@ -75,7 +75,7 @@ std::string to_string(const fault_set& faults) {
 
 namespace {
 
-/// Roles together and apart.
+/// Draws the roles of each node.
 std::vector<std::vector<std::string>> draw_layout(random_stream& random, unsigned acceptors) {
   std::vector<std::vector<std::string>> nodes;
   auto kind = random.below(10);
@@ -84,7 +84,7 @@ std::vector<std::vector<std::string>> draw_layout(random_stream& random, unsigne
     for (auto& each : nodes)
       if (kind > 0)
         each.push_back("gateway");
-  } else if (kind < 8) { // Acceptors alone; replicas beside leaders.
+  } else if (kind < 8) { // Dedicated acceptor nodes; replicas share nodes with leaders.
     nodes.assign(acceptors, {"acceptor"});
     for (auto i = random.between(2, 3); i > 0; --i)
       nodes.push_back({"replica", "leader"});
@@ -98,7 +98,7 @@ std::vector<std::vector<std::string>> draw_layout(random_stream& random, unsigne
   return nodes;
 }
 
-/// Given in any order, or not at all.
+/// Returns a random permutation of node ids, or an empty list for the default ids.
 std::vector<uint64_t> draw_ids(random_stream& random, size_t count) {
   std::vector<uint64_t> ids;
   if (random.below(2) == 0)
@@ -108,7 +108,7 @@ std::vector<uint64_t> draw_ids(random_stream& random, size_t count) {
   return ids;
 }
 
-/// On one node, or on more.
+/// Adds a role to at least one node.
 void place(random_stream random, const std::string& role, std::vector<std::vector<std::string>>& nodes) {
   nodes[random.below(nodes.size())].push_back(role);
   for (auto& each : nodes)
@@ -127,7 +127,7 @@ std::string write_cluster(random_stream& random, const plan& x, const std::vecto
   auto window = random.of<int>({1, 2, 4, 16, 64, 256});
   say("window", window);
   say("batch-limit", random.of<int>({1, 4, 64, 1024}), "KiB");
-  // With fewer in flight clients ask for more than is decided, and what they gave up is performed before what they ask for last.
+  // With fewer requests in flight, the load exceeds the throughput, and the backlog delays the final operations.
   constexpr int min_in_flight = 16;
   say("batch-count", std::max(random.of<int>({1, 2, 8, 64, 4096}), min_in_flight / window));
   say("session-lifetime", random.of<int>({20, 3600, 3600, 3600, 3600}), "s");
@@ -171,13 +171,13 @@ std::string write_cluster(random_stream& random, const plan& x, const std::vecto
   return text;
 }
 
-/// Limits smaller than a cluster file may say.
+/// Sets some limits below the minimum that a cluster file allows, so that the small simulated load reaches them.
 void make_limits_small(random_stream random, plan& x, std::map<std::string, option_values>& options) {
   auto set = [&](const char* role, const char* name, int64_t bytes) {
     options[role].set(name, bytes);
-    x.cluster_file += fmt::format("\n# beyond what a file may say: [{}] {} = {}", role, name, bytes);
+    x.cluster_file += fmt::format("\n# set without validation: [{}] {} = {}", role, name, bytes);
   };
-  auto max_request = 1024 + int64_t{9} * x.large_value_bytes; // of a client: three operations of three values, or of a user's
+  auto max_request = 1024 + int64_t{9} * x.large_value_bytes; // three operations with three values each, or a user's request
   if (random.below(3) == 0)
     set("replica", "waiting-limit", random.between(max_request, 4 * max_request));
   if (random.below(3) == 0) {
@@ -187,14 +187,14 @@ void make_limits_small(random_stream random, plan& x, std::map<std::string, opti
   if (random.below(3) == 0)
     set("gateway", "unread-limit", random.between(2 * max_request, 8 * max_request));
   auto piece = random.below(3) == 0 ? random.between(256, 4096) : 0;
-  if (piece > 0 && x.latency < milliseconds{1}) // Over long ways, learning a slot at a time takes longer than liveness allows.
+  if (piece > 0 && x.latency < milliseconds{1}) // With high latency, tiny chunks make catching up exceed the liveness limit.
     set("acceptor", "piece-size", piece);
   if (random.below(3) == 0)
     for (auto role : {"leader", "replica"})
       set(role, "peer-limit", max_request + random.between(4096, 65536));
 }
 
-/// As few as a cluster needs to go on.
+/// Returns a random minimal set of nodes with which the cluster can make progress.
 std::vector<uint32_t> draw_spared(random_stream random, const cluster& config) {
   std::vector<uint32_t> spared, order;
   for (uint32_t i = 0; i < config.nodes.size(); ++i) {
@@ -221,7 +221,7 @@ plan draw(const run_options& options, const registry& known) {
   x.options = options;
   random_stream shape{options.seed, "shape"};
   for (size_t i = 0; i < fault_count; ++i)
-    // Each by its own stream: leaving one out leaves the others as they are.
+    // Each fault has its own stream, so that disabling one does not affect the others.
     x.faults.set(i, options.faults.test(i)
                       && (!options.draws_faults || random_stream{options.seed, "has fault", i}.chance(450'000)));
   auto drawn_nodes = static_cast<unsigned>(shape.of<int>({3, 3, 3, 5, 7}));
@@ -234,14 +234,14 @@ plan draw(const run_options& options, const registry& known) {
       if (more.below(2) == 0)
         layout.back().push_back("gateway");
     }
-    x.faults.reset(static_cast<size_t>(fault::lost_disk)); // Together more may go than a cluster can do without.
+    x.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
   }
   if (options.of_user)
     for (auto& role : options.of_user->roles)
       place(random_stream{options.seed, "user's role " + role}, role, layout);
   x.cluster_file = write_cluster(shape, x, layout);
   auto config = parse_cluster(x.cluster_file, "simulated cluster", known);
-  if (!config) { // The text above is not what a cluster file is, or a user's part of it is not.
+  if (!config) { // The generated text or the user's options are invalid.
     std::fputs((text_of(config.error()) + "\n" + x.cluster_file).c_str(), stderr);
     std::abort();
   }
@@ -250,7 +250,7 @@ plan draw(const run_options& options, const registry& known) {
   x.clients = options.clients.value_or(drawn_clients);
   x.latency = load.below(5) == 0 ? duration{milliseconds{load.between(2, 30)}} : duration{microseconds{load.between(20, 500)}};
   x.jitter = x.latency / load.between(1, 8);
-  // Few clients ask often, many ask seldom: together up to some hundred times a second.
+  // The pause grows with the number of clients, which limits the total to about a hundred requests per second.
   x.think = milliseconds{load.of<int>({50, 100, 200, 400}) + 10 * x.clients};
   x.client_timeout = milliseconds{load.of<int>({300, 1000, 3000})};
   x.groups = static_cast<unsigned>(load.between(1, 5));
@@ -264,7 +264,7 @@ plan draw(const run_options& options, const registry& known) {
   if (random_stream spare{options.seed, "spared"}; spare.below(3) == 0)
     x.spared = draw_spared(spare, *config);
   if (x.has(fault::members))
-    x.spared.clear(); // Any node may go.
+    x.spared.clear(); // Any node may be removed.
   if (random_stream width{options.seed, "width"}; width.below(3) == 0)
     x.bytes_per_second = width.of<uint64_t>({1'000'000, 10'000'000});
   auto begun = *config;

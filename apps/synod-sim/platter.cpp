@@ -43,7 +43,7 @@ public:
         return full(path_, "cannot write");
       }
       if ((fails || unplugged) && on_.random_.chance(500'000))
-        break; // Up to here it came.
+        break; // A partial write.
       on_.write(*content_, offset, each);
       offset += each.size();
     }
@@ -70,7 +70,7 @@ public:
 
   caf::error read(size_t offset, std::span<std::byte> into) const override {
     if (offset + into.size() > content_->cached.size())
-      return io_error(path_, "ends before");
+      return io_error(path_, "cannot read beyond the end of the file");
     if (!into.empty())
       std::memcpy(into.data(), content_->cached.data() + offset, into.size());
     return caf::none;
@@ -83,7 +83,7 @@ private:
   fs::path path_;
 };
 
-/// Keeps nothing behind a write in its last block.
+/// A file opened for appending. Each write zeroes the rest of its last block.
 class records_file : public plugged_file {
 public:
   using plugged_file::plugged_file;
@@ -106,7 +106,7 @@ public:
     : on_{on}, plug_{std::move(plug)}, on_submit_{std::move(on_submit)} {}
 
   caf::expected<std::vector<std::string>> list(const fs::path& directory) override {
-    // Files and folders; one without a file in it is not seen.
+    // Lists files and subdirectories. Empty directories are not visible.
     std::set<std::string> found;
     auto inside = directory.string() + "/";
     for (auto& [path, content] : on_.cached_names_)
@@ -215,7 +215,7 @@ void platter::fill(std::optional<uint64_t> left_bytes) {
   size_bytes_ = left_bytes ? std::optional{used_bytes() + *left_bytes} : std::nullopt;
 }
 
-/// What has a name; a new size counts at once.
+/// Returns the total size of all files that have a name, including unsynced growth.
 uint64_t platter::used_bytes() const {
   uint64_t used = 0;
   for (auto& [path, x] : cached_names_)
@@ -242,7 +242,7 @@ void platter::write(content& to, size_t offset, std::span<const std::byte> bytes
     }
 }
 
-/// Brings one sector to the platter, as far as the file reaches there.
+/// Copies one sector from the cache to the stored content, up to the stored file size.
 void platter::store(content& of, size_t sector) {
   auto begin = sector * sector_bytes;
   auto end = std::min({begin + sector_bytes, of.cached.size(), of.stored.size()});
@@ -264,7 +264,7 @@ void platter::apply(const name_change& x, names& to) {
 
 void platter::lose_sectors(content& of) {
   if (of.stored.size() != of.cached.size() && random_.chance(500'000))
-    of.stored.resize(of.cached.size()); // The size got there; what is not written within it reads as zeros.
+    of.stored.resize(of.cached.size()); // The new size survived; unwritten parts read as zeros.
   auto got_there = random_.below(of.dirty.size() + 1);
   for (size_t i = 0; i < of.dirty.size(); ++i)
     if (faults_.torn ? random_.chance(500'000) : i < got_there)
@@ -284,7 +284,7 @@ void platter::cut_power() {
       apply(not_synced_[i], stored_names_);
   not_synced_.clear();
   for (auto& [path, x] : stored_names_) {
-    // A process that still has it open reads what it always read; the next one what is stored.
+    // Copy the content, so that files that are still open keep their view. The next process reads the stored content.
     auto kept = std::make_shared<content>(*x);
     lose_sectors(*kept);
     kept->cached = kept->stored;

@@ -1,4 +1,4 @@
-// A disk that behaves as badly as disks may.
+// A simulated disk with the worst behaviour that real disks may show.
 #pragma once
 
 #include "random.hpp"
@@ -13,48 +13,49 @@
 
 namespace synod::simulation {
 
-/// What one host has on its disk, and what its kernel holds of it. Outlives the processes that use it.
+/// The disk of one host, including the kernel's page cache. Outlives the processes that use it.
 ///
-/// Each file has two contents: what a process reads (the kernel's cache), and the platter's. A write changes the first
-/// and marks its sectors dirty; a sync brings dirty sectors to the platter, and the file's size. Names have two states in the
-/// same way: what is made, renamed and removed is on the platter when its directory was synced.
+/// Each file has a cached content, which processes read, and a stored content. A write changes the cache and marks sectors dirty.
+/// A sync stores the dirty sectors and the file size. Likewise, creating, renaming or removing a file is durable only after a
+/// sync of its directory. Directories themselves are durable immediately.
 ///
-/// When a process is killed, nothing is lost. When the power is cut, each dirty sector gets there or does not: in the order in
-/// which they were written or, when writes may be torn, in any combination; and so do the changes of names. After a sync that
-/// failed, some sectors are on the platter, and none counts as dirty any more: only writing them again brings them there, as on
-/// a real kernel. A directory whose sync failed is as it was: only its next sync counts. Directories themselves are durable when
-/// they are made. On a disk that somebody fills no file grows beyond what is left; what is written in place needs no room.
+/// - Killing a process loses nothing.
+/// - A power cut keeps a prefix of the dirty sectors in write order, or any subset if writes may be torn. The same applies to
+///   unsynced changes of names.
+/// - A failed file sync stores some sectors but marks all as clean, as a real kernel does. The others must be written again.
+/// - A failed directory sync changes nothing and can be retried.
+/// - On a full disk, files cannot grow but can be overwritten in place.
 class platter {
 public:
   static constexpr size_t sector_bytes = 512;
-  static constexpr uint64_t plenty_bytes = uint64_t{1} << 40; ///< of room
+  static constexpr uint64_t plenty_bytes = uint64_t{1} << 40; ///< free space reported without `fill`
 
   struct faults {
-    uint32_t error_per_million = 0; ///< of what changes the disk
+    uint32_t error_per_million = 0; ///< failure rate of modifying operations
     bool torn = false;
   };
 
-  /// Receives the work that a process submits, and does it when it likes.
+  /// Schedules a job that a process has submitted.
   using submit_function = std::function<void(disk::lane, std::function<caf::error()> work, disk::completion done)>;
 
   explicit platter(uint64_t seed, uint64_t host) : random_{seed, "disk", host} {}
 
-  /// The disk as a process sees it, until `unplug`: after that it takes no harm and does none. Without `on_submit` submitted
-  /// work is done at once.
+  /// Returns a process's view of the disk, and unplugs the previous view. After `unplug`, modifications through the view are
+  /// silently ignored. Without `on_submit`, submitted jobs run immediately.
   std::unique_ptr<disk> plug(submit_function on_submit = {});
   void unplug();
-  /// So many further operations that change something, then it is unplugged, within one perhaps.
+  /// Unplugs the disk after this number of modifying operations. The next write may be applied partially.
   void unplug_after(uint64_t operations);
-  /// It is not unplugged so soon any more.
+  /// Cancels `unplug_after`.
   void go_on() { plug_->operations_left.reset(); }
   bool plugged() const { return plug_ && plug_->on; }
 
-  /// The power goes: what was not synced may be lost.
+  /// Simulates a power cut: unsynced data may be lost.
   void cut_power();
-  /// All of it is lost.
+  /// Deletes all files.
   void erase();
 
-  /// Somebody else fills the disk, so that so much more can be written there than what is there now; none: there is room for all.
+  /// Limits the disk's size so that `left_bytes` are free now. `nullopt` removes the limit.
   void fill(std::optional<uint64_t> left_bytes);
   bool is_filled() const { return size_bytes_.has_value(); }
   uint64_t free_bytes() const;
@@ -70,16 +71,16 @@ private:
   struct content {
     std::vector<std::byte> cached;
     std::vector<std::byte> stored;
-    std::vector<size_t> dirty; // sectors, in the order in which they were written first
+    std::vector<size_t> dirty; // sectors, in the order in which they became dirty
     std::vector<bool> is_dirty;
   };
   using content_ptr = std::shared_ptr<content>;
   using names = std::map<std::string, content_ptr>;
 
-  /// A file got a name, or lost one, or both.
+  /// The creation, removal or renaming of a file.
   struct name_change {
-    std::string lost; // empty: none
-    std::string got;  // empty: none
+    std::string lost; // empty: the file was created
+    std::string got;  // empty: the file was removed
     content_ptr file;
   };
 
@@ -87,7 +88,7 @@ private:
     bool on = true;
     std::optional<uint64_t> operations_left;
 
-    /// True if one more operation is done.
+    /// Counts an operation. Returns whether the disk is still plugged in for it.
     bool take() {
       if (on && operations_left && (*operations_left)-- == 0)
         on = false;
@@ -107,8 +108,8 @@ private:
   faults faults_;
   names cached_names_;
   names stored_names_;
-  std::optional<uint64_t> size_bytes_;  // none: of any size
-  std::vector<name_change> not_synced_; // in their order
+  std::optional<uint64_t> size_bytes_;  // nullopt: unlimited
+  std::vector<name_change> not_synced_; // oldest first
   std::shared_ptr<plug_state> plug_;
 };
 

@@ -18,10 +18,10 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 
-/// What a child tells its parent through a pipe: at most PIPE_BUF bytes, so that it comes in one piece.
+/// A report from a child to its parent. Must fit into PIPE_BUF bytes, so that the write to the pipe is atomic.
 struct report_line {
   uint64_t seed = 0;
-  bool begins = false; // a run begins; otherwise it has ended
+  bool begins = false; // true: the run starts; false: it has finished
   outcome result;
 };
 
@@ -40,7 +40,7 @@ report_line line_of(uint64_t seed, const run_result& x) {
 
 void tell(int pipe, const report_line& line) {
   if (::write(pipe, &line, sizeof line) != sizeof line)
-    ::_exit(1); // Nobody listens any more.
+    ::_exit(1); // The parent has closed the pipe.
 }
 
 void print_failure(const run_options& options, const run_result& x) {
@@ -50,7 +50,7 @@ void print_failure(const run_options& options, const run_result& x) {
   std::fflush(stdout);
 }
 
-/// A child process that tells its parent what it does.
+/// A child process that sends reports through a pipe.
 class child {
 public:
   template <class Do>
@@ -79,7 +79,7 @@ public:
 
   int pipe() const { return pipe_; }
 
-  /// The next thing it tells; none: it has ended.
+  /// Waits for the next report. Returns `nullopt` if the child has exited.
   std::optional<report_line> next() {
     report_line line;
     for (;;) {
@@ -92,7 +92,7 @@ public:
     }
   }
 
-  /// Ends it if it still runs, and tells by which signal it ended, if any.
+  /// Waits for the child, after killing it if `kill` is set. Returns the signal that terminated it, or 0.
   int end(bool kill = true) {
     if (process_ <= 0)
       return 0;
@@ -134,7 +134,7 @@ outcome run_apart(const run_options& options, const registry& known, bool report
 
 namespace {
 
-/// Runs seeds in several processes, each its share of them.
+/// Distributes seeds over several child processes.
 class pool {
 public:
   pool(const run_options& options, uint64_t runs, unsigned jobs, const registry& known)
@@ -155,7 +155,7 @@ public:
                           options.seed + job, (runs - job + jobs - 1) / jobs, clock::now()});
   }
 
-  /// Until all have passed, or one fails.
+  /// Returns the first failure, or `nullopt` when all runs have passed.
   std::optional<failure> wait() {
     while (!workers_.empty()) {
       std::vector<pollfd> waits;
@@ -183,8 +183,8 @@ public:
 private:
   struct worker {
     std::unique_ptr<child> process;
-    uint64_t seed; // that it runs
-    uint64_t left; // runs
+    uint64_t seed; // of the current run
+    uint64_t left; // remaining runs
     clock::time_point since;
   };
 
@@ -197,7 +197,7 @@ private:
       auto left = from.left;
       workers_.erase(workers_.begin() + static_cast<long>(index));
       if (left == 0)
-        return std::nullopt; // It has done its share.
+        return std::nullopt; // The worker has finished all its seeds.
       outcome crash;
       crash.what = outcome::kind::crashed;
       crash.signal = signal;

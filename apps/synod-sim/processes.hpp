@@ -1,4 +1,4 @@
-// Runs in processes of their own: a crash is a result like any other, and every processor is used.
+// Runs simulations in child processes, to survive crashes and to use all processors.
 #pragma once
 
 #include "run.hpp"
@@ -9,22 +9,22 @@
 
 namespace synod::simulation {
 
-constexpr std::chrono::minutes max_run{10}; ///< of real time; then it hangs
+constexpr std::chrono::minutes max_run{10}; ///< real time after which a run counts as hung
 
-/// What became of a run.
+/// The result of a run. Trivially copyable, because it is sent through a pipe.
 struct outcome {
   enum class kind : uint8_t { passed, broken, crashed, hung };
   kind what = kind::passed;
-  int signal = 0;       ///< of one that crashed; 0: its process ended without a word
-  char invariant[32]{}; ///< of one that is broken
+  int signal = 0;       ///< if crashed; 0: the process exited without a result
+  char invariant[32]{}; ///< if broken
   run_numbers numbers{};
-  // what it had
+  // Parameters of the run:
   unsigned long faults = 0;
   unsigned clients = 0;
   unsigned acceptors = 0;
 };
 
-/// Runs one seed. When `report` is set, it is told on standard output what is broken, with the last events that led to it.
+/// Runs one seed in a child process. With `report`, prints a violation and the last events before it to standard output.
 outcome run_apart(const run_options& options, const registry& known, bool report = false);
 
 struct failure {
@@ -32,12 +32,12 @@ struct failure {
   outcome what;
 };
 
-/// Runs `runs` seeds from the given one on, `jobs` at a time, until all have passed or one fails. Tells of its progress on
-/// standard error, and adds up the numbers.
+/// Runs `runs` consecutive seeds from `options.seed`, `jobs` at a time. Prints progress to standard error and stores the totals
+/// in `numbers`. Returns the first failure, or `nullopt` if all runs passed.
 std::optional<failure> run_all(const run_options& options, uint64_t runs, unsigned jobs, const registry& known,
                                run_numbers& numbers);
 
-/// Writes to a stream, whose owner may look for errors; fmt's own functions throw them.
+/// Like `fmt::print`, but leaves write errors in the stream instead of throwing.
 template <class... Ts>
 void say(std::FILE* to, fmt::format_string<Ts...> text, Ts&&... xs) {
   std::fputs(fmt::format(text, std::forward<Ts>(xs)...).c_str(), to);

@@ -9,30 +9,33 @@
 
 namespace synod::simulation {
 
-/// All of a simulation's time: since its start.
+/// Virtual time. A point in time is the duration since the start of the run.
 using duration = std::chrono::nanoseconds;
 
-/// One stream of random numbers. Each concern of a run has its own, made of the run's seed and the concern's name: so
-/// leaving one fault out changes as little as possible of the rest. The standard's engines give the same
-/// numbers everywhere, its distributions do not, hence the few here.
+/// A stream of random numbers, derived from the run's seed and a purpose. Each purpose has its own stream, so that disabling one
+/// fault changes the rest of the run as little as possible. The standard library's distributions are not used, because their
+/// results differ between implementations.
 class random_stream {
 public:
   random_stream(uint64_t seed, std::string_view purpose, uint64_t index = 0);
 
   uint64_t next() { return engine_(); }
+  /// Returns a number in [0, limit), or 0 if `limit` is 0.
   uint64_t below(uint64_t limit) { return limit == 0 ? 0 : engine_() % limit; }
+  /// Returns a value in [min, max].
   int64_t between(int64_t least, int64_t most) {
     return least + static_cast<int64_t>(below(static_cast<uint64_t>(most - least) + 1));
   }
   duration between(duration least, duration most) { return duration{between(least.count(), most.count())}; }
-  /// True in so many of a million cases.
+  /// Returns true with a probability of `per_million` / 1,000,000.
   bool chance(uint32_t per_million) { return per_million > 0 && below(1'000'000) < per_million; }
-  /// Around `mean`, mostly shorter, sometimes up to four times as long: a sum of halvings.
+  /// Returns 1/4, 1/2, 1 or 2 times `mean`, plus up to a quarter of `mean`.
   duration around(duration mean) {
     auto bits = next();
     auto scale = int64_t{1} << (bits & 3); // 1, 2, 4, 8
     return duration{mean.count() * scale / 4 + between(0, mean.count() / 4 + 1)};
   }
+  /// Returns a random element of `list`, which must not be empty.
   template <class T>
   const T& of(const std::vector<T>& list) {
     return list[below(list.size())];

@@ -83,7 +83,7 @@ std::set<std::string> reference::end_read(uint64_t number) {
   return found ? std::move(found.mapped().answers) : std::set<std::string>{};
 }
 
-/// Within a batch, too: a gateway lets a read that follows a write be decided with it.
+/// Evaluates all open reads. Also runs within a batch, because a gateway may put a read into the slot of a preceding write.
 void reference::look_again() {
   for (auto& [number, x] : reads_)
     look(x.command, x.answers);
@@ -100,7 +100,7 @@ reference::occurrence reference::find(uint64_t sum) const {
   return found == occurrences_.end() ? occurrence{} : found->second;
 }
 
-/// One at a time: the next one may be decided when the latest one rules.
+/// Accepts only the successor of the latest configuration, and only once the latest one applies.
 void reference::reconfigure(schema::Configuration::Reader x) {
   if (slot_out() >= latest_from() && x.getNumber() == latest().number() + 1)
     members_[slot_out() + window_] = configuration_of(x);
@@ -117,7 +117,7 @@ void reference::perform(schema::Commands::Reader commands) {
   auto cid = commands.getFirstCid();
   for (operation_reader operations{commands.getOperations()}; operations.next();) {
     auto found = sessions_.find(commands.getSession());
-    // Not any more, performed before, or not its turn yet.
+    // Skip commands of closed sessions, duplicates, and commands that are out of order.
     if (found == sessions_.end() || found->second.next_cid != cid++)
       continue;
     ++found->second.next_cid;
@@ -165,7 +165,7 @@ void reference::apply(arguments command, reply answer, uint64_t& sum) {
 }
 
 void reference::expire_sessions() {
-  // Looked at once per hundredth of a lifetime.
+  // Expiry is checked once per hundredth of the session lifetime.
   if (log_time_ - expired_at_ < session_lifetime_ms_ / 100)
     return;
   expired_at_ = log_time_;

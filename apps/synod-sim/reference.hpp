@@ -1,4 +1,4 @@
-// The state that the decided values lead to, computed a second time.
+// An independent computation of the replicated state from the chosen values.
 #pragma once
 
 #include "random.hpp"
@@ -16,10 +16,10 @@
 
 namespace synod::simulation {
 
-/// A sum over commands, one after the other: equal sums, equal commands.
+/// Returns the running hash `sum` extended by `command`. The hash depends on the order of commands.
 uint64_t add_to_sum(uint64_t sum, arguments command);
 
-/// What a state machine was told for one slot: equal sums, equal commands in the same order.
+/// A summary of the commands that a state machine performed for one slot. `sum` is their hash.
 struct performed_slot {
   slot_number slot = 0;
   int64_t log_time = 0;
@@ -30,7 +30,7 @@ struct performed_slot {
   bool operator==(const performed_slot&) const = default;
 };
 
-/// A state machine that tells what it is told.
+/// Wraps a state machine and reports batches, commands and restores to an observer.
 class observed_machine : public state_machine {
 public:
   class observer {
@@ -38,7 +38,7 @@ public:
     virtual ~observer() = default;
     virtual void on_begin_batch(int64_t now, uint64_t slot) = 0;
     virtual void on_apply(arguments command) = 0;
-    /// It goes on from a snapshot.
+    /// Called before the state machine restores a snapshot.
     virtual void on_restore() = 0;
   };
 
@@ -70,13 +70,13 @@ private:
   std::shared_ptr<observer> observer_;
 };
 
-/// One number for a state machine's whole state.
+/// Returns a hash of the state machine's whole state.
 uint64_t digest(const state_machine& machine);
-/// And for a replica's sessions, with the results that they keep.
+/// Returns a hash of a replica's sessions, including their stored results.
 uint64_t digest(const session_table& sessions);
 
-/// Performs the chosen values slot by slot, by the rules of sessions as paper and design state them (exactly once, in
-/// the order of cids, ends by log time), with a state machine of its own. What replicas did is compared with it.
+/// Performs the chosen values slot by slot on its own state machine. Replicas are compared with the result. Implements the
+/// session rules independently of the replica: exactly once, in cid order, with expiry by log time.
 class reference {
 public:
   static constexpr slot_number digest_every = 64; ///< slots
@@ -84,37 +84,37 @@ public:
   reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime, configurations members,
             uint64_t window);
 
-  /// The value of the next slot.
+  /// Performs the value chosen for `slot_out()`.
   void decide(const message<schema::Pvalue>& chosen);
 
   slot_number slot_out() const { return performed_.size() + 1; }
   int64_t log_time() const { return log_time_; }
-  /// What was performed for a slot below slot_out.
+  /// Returns the summary of a slot below `slot_out()`.
   const performed_slot& at(slot_number slot) const { return performed_[slot - 1]; }
-  /// The digest when slot_out came to `slot`, a multiple of `digest_every`.
+  /// Returns the digest of the state before `slot`, which must be a multiple of `digest_every`.
   uint64_t digest_at(slot_number slot) const { return digests_.at(slot); }
 
   struct occurrence {
-    uint64_t place = 0;   ///< in the sequence of all that was performed, from 1; of the first time
-    int64_t log_time = 0; ///< of that slot
+    uint64_t place = 0;   ///< of the first execution among all performed operations, from 1
+    int64_t log_time = 0; ///< of the first execution
     uint64_t times = 0;
-    std::vector<std::string> replies; ///< as reply_text() writes them, if they are kept
+    std::vector<std::string> replies; ///< formatted by `reply_text`; empty without `keep_replies`
   };
-  /// Remembers what each command is answered.
+  /// Records the reply of every operation from now on.
   void keep_replies() { keeps_replies_ = true; }
-  /// Where commands of this sum (`add_to_sum` from 0) were performed, alone or as one transaction.
+  /// Returns when and how often the command or transaction with this hash (`add_to_sum` from 0) was performed.
   occurrence find(uint64_t sum) const;
 
-  /// From now on, until `end_read`, the state machine is asked this in every state.
+  /// Evaluates the read `command` in every state from now until `end_read`.
   void begin_read(uint64_t number, std::vector<std::string> command);
-  /// What it was answered, in any state since then.
+  /// Returns all replies that the read has produced since `begin_read`.
   std::set<std::string> end_read(uint64_t number);
 
-  /// Those that rule slots below slot_out + WINDOW.
+  /// Returns the configuration that applies to `slot`, which must be below slot_out + WINDOW.
   const configuration& for_slot(slot_number slot) const { return std::prev(members_.upper_bound(slot))->second; }
   const configuration& latest() const { return members_.rbegin()->second; }
   slot_number latest_from() const { return members_.rbegin()->first; }
-  /// All that were decided, by the first slot that each rules.
+  /// Returns all decided configurations, keyed by the first slot to which each applies.
   const std::map<slot_number, configuration>& members() const { return members_; }
 
   size_t sessions() const { return sessions_.size(); }
@@ -123,7 +123,7 @@ public:
 
 private:
   struct session {
-    uint64_t number = 0; // that opened it
+    uint64_t number = 0; // from the Open request
     uint64_t next_cid = 1;
     int64_t used = 0;
   };
@@ -139,7 +139,7 @@ private:
 
   std::unique_ptr<state_machine> machine_;
   int64_t session_lifetime_ms_;
-  std::map<slot_number, configuration> members_; // by the first slot that each rules
+  std::map<slot_number, configuration> members_; // by first slot
   uint64_t window_;
   std::vector<performed_slot> performed_;
   performed_slot present_;

@@ -25,7 +25,7 @@ resp_client::resp_client(stage& on, uint32_t index, record_book& book, uint32_t 
     participant_index_{participant_index},
     gateways_{std::move(gateways)} {}
 
-// -- what it asks for ---------------------------------------------------------
+// -- requests -----------------------------------------------------------------
 
 void resp_client::start() {
   stage_.time.after(random_.between(milliseconds{0}, milliseconds{500}), [this] {
@@ -46,7 +46,7 @@ void resp_client::next() {
     stage_.time.after(random_.around(stage_.drawn.think), [this] { next(); });
 }
 
-/// One to three operations, sent in one go.
+/// Queues one to three operations, which are sent together.
 void resp_client::ask() {
   auto count = random_.below(4) == 0 ? random_.between(2, 3) : 1;
   for (; count > 0 && of_user(); --count)
@@ -64,7 +64,7 @@ void resp_client::ask() {
 void resp_client::ask_for(unsigned group, operation x) {
   auto commands = x.commands;
   auto transaction = x.what == operation::kind::transaction;
-  auto wrong = transaction && last_.empty() && random_.below(8) == 0; // A wrong command among the others fails all.
+  auto wrong = transaction && last_.empty() && random_.below(8) == 0; // An invalid command must abort the transaction.
   x.stream = connection_;
   auto asked = begin(group, std::move(x));
   if (!transaction)
@@ -78,7 +78,7 @@ void resp_client::ask_for(unsigned group, operation x) {
   pending_.back().fails = wrong;
 }
 
-/// The first half of a transaction that is performed only if the key is still what GET tells.
+/// Sends WATCH and GET. The transaction follows when the reply to GET arrives.
 void resp_client::look_at(unsigned group) {
   watches_ = false;
   watched_ = draw_watched(group);
@@ -97,7 +97,7 @@ void resp_client::send(const std::vector<std::string>& command, std::optional<pl
   pending_.push_back({asked, watch});
 }
 
-/// Asks no more down this connection, and is answered all that it asked for.
+/// Sends QUIT or half-closes the connection. The gateway must still answer all earlier commands.
 void resp_client::part() {
   parts_ = true;
   if (random_.below(2) == 0)
@@ -106,7 +106,7 @@ void resp_client::part() {
   stage_.connections->end_writing(connection_);
 }
 
-/// Sends what has been written, sometimes in two parts.
+/// Sends the buffered bytes, sometimes in two parts.
 void resp_client::flush() {
   if (out_.size() > 1 && random_.below(8) == 0) {
     auto first = 1 + random_.below(out_.size() - 1);
@@ -118,7 +118,7 @@ void resp_client::flush() {
 }
 
 void resp_client::ask_last() {
-  connected_since_ = std::chrono::hours{1000}; // What it was connected with before may be dead.
+  connected_since_ = std::chrono::hours{1000}; // Exempts the existing connection from checks: its gateway may be dead.
   stage_.connections->slow_down(connection_, duration{0});
   last_.emplace_back(0, std::nullopt);
   for (auto& each : last_reads())
@@ -136,10 +136,10 @@ void resp_client::ask_next_of_last() {
     last_.pop_front();
     return ask_next_of_last();
   }
-  // Whatever a connection did before, it does all that is sent to it: a reply that is missing is seen by its silence.
+  // The extra commands check that the connection still answers everything. A missing reply shows as silence.
   send({"PING"});
   if (!of_user() && !read) {
-    send({"GET", name_}); // Of a key that nobody has.
+    send({"GET", name_}); // This key never exists.
     send({"UNWATCH"});
     send({"WATCH", name_}, {}, true);
     x->what = operation::kind::transaction;
@@ -156,10 +156,10 @@ std::string resp_client::waits_for() const {
   for (auto& each : pending_)
     if (each.asked)
       return describe(at(*each.asked));
-  return last_.empty() ? "" : fmt::format("{} has still to ask for {} operations", name_, last_.size());
+  return last_.empty() ? "" : fmt::format("{} has {} final operations left", name_, last_.size());
 }
 
-// -- what it is told ----------------------------------------------------------
+// -- replies ------------------------------------------------------------------
 
 void resp_client::on_bytes(uint64_t connection, std::string_view bytes) {
   if (connection != connection_)
@@ -171,14 +171,14 @@ void resp_client::on_bytes(uint64_t connection, std::string_view bytes) {
     taken = position;
     on_reply(reply);
     if (connection != connection_)
-      return; // It was not what it should have been.
+      return; // Handling the reply has closed the connection.
   }
   in_.erase(0, taken);
   if (connected_)
     flush();
 }
 
-/// Reads one reply, of protocol version 2, as reply_text() writes it. False: it is not all there yet.
+/// Parses one RESP2 reply into the format of `reply_text`. Returns false if the reply is incomplete.
 bool resp_client::take_reply(std::string& text, size_t& position) const {
   auto end = in_.find("\r\n", position);
   if (end == std::string::npos)
@@ -220,9 +220,9 @@ bool resp_client::take_reply(std::string& text, size_t& position) const {
 
 void resp_client::on_reply(const std::string& reply) {
   ++replies_;
-  stage_.told.say(stage_.time.now(), "{} is told {}", name_, reply);
+  stage_.told.say(stage_.time.now(), "{} receives {}", name_, reply);
   if (pending_.empty()) {
-    stage_.checks->fail("gateway", fmt::format("{} is told {} and has asked nothing", name_, reply));
+    stage_.checks->fail("gateway", fmt::format("{} received {} without a pending command", name_, reply));
     return lose();
   }
   auto [asked, watch, fails] = pending_.front();
@@ -234,9 +234,9 @@ void resp_client::on_reply(const std::string& reply) {
   auto is_open = reply.starts_with("UNKNOWN") || reply.starts_with(reply_not_kept) || reply == result_gone;
   auto aborted = reply.starts_with("EXECABORT");
   if (aborted != fails && (aborted || reply.starts_with('[') || reply == "none"))
-    return stage_.checks->fail(
-      "gateway", fmt::format("{} has {}a wrong command in its transaction, and is told {}", name_, fails ? "" : "not ", reply));
-  auto not_watched = reply == "none" && !at(*asked).expects && !watches_; // WATCH was refused, and so is EXEC.
+    return stage_.checks->fail("gateway", fmt::format("{} has {}sent an invalid command in its transaction, but EXEC returned {}",
+                                                      name_, fails ? "" : "not ", reply));
+  auto not_watched = reply == "none" && !at(*asked).expects && !watches_; // EXEC aborts after a refused WATCH.
   if (aborted || not_watched || reply.starts_with("TRYAGAIN") || reply.starts_with("DISKFULL")
       || (is_read(at(*asked)) && (reply.starts_with("TIMEOUT") || is_open)))
     withdraw(*asked);
@@ -244,7 +244,7 @@ void resp_client::on_reply(const std::string& reply) {
     end(*asked, reply);
   if (!last_.empty()) {
     if (at(*asked).returned == operation::never)
-      return lose(); // The next gateway is asked.
+      return lose(); // Reconnect and retry.
     last_.pop_front();
     return ask_next_of_last();
   }
@@ -258,14 +258,14 @@ void resp_client::on_reply(const std::string& reply) {
 
 // -- the connection -----------------------------------------------------------
 
-/// To any gateway; at the end to one after the other, until one answers.
+/// Connects to a random gateway. For the final operations, tries the gateways in turn until one answers.
 void resp_client::connect() {
   if (connection_ != 0)
     return;
   if (last_.empty())
     gateway_ = random_.below(gateways_.size());
   asks_last_ = !last_.empty();
-  stage_.told.say(stage_.time.now(), "{} connects with gateway {}", name_, gateway_);
+  stage_.told.say(stage_.time.now(), "{} connects to gateway {}", name_, gateway_);
   connection_ = stage_.connections->connect(participant_index_, gateways_[gateway_], *this);
 }
 
@@ -273,7 +273,7 @@ void resp_client::on_connected(uint64_t connection) {
   if (connection != connection_)
     return;
   connected_ = true;
-  if (asks_last_) // Otherwise it may have been with a process that is dead by now, and this is told late.
+  if (asks_last_) // An earlier attempt may have been accepted by a process that has died since.
     connected_since_ = stage_.time.now();
   if (stage_.drawn.has(fault::slow_client) && last_.empty() && random_.below(3) == 0)
     stage_.connections->slow_down(connection, random_.between(milliseconds{1}, milliseconds{300}));
@@ -285,16 +285,18 @@ void resp_client::on_closed(uint64_t connection) {
     return;
   auto since_faults = !last_.empty() && stage_.time.now() >= connected_since_;
   if (parts_ && since_faults && !pending_.empty())
-    stage_.checks->fail("gateway", fmt::format("{} has asked all, and is not told {} replies", name_, pending_.size()));
+    stage_.checks->fail("gateway",
+                        fmt::format("the gateway closed the connection of {} with {} replies missing", name_, pending_.size()));
   lose();
 }
 
-/// What was under way has an unknown outcome; but for reads that are asked for again.
+/// Closes the connection and reconnects later. Operations in flight keep an unknown outcome; final reads are withdrawn and
+/// retried.
 void resp_client::lose() {
-  stage_.told.say(stage_.time.now(), "{} has no connection with its gateway any more", name_);
+  stage_.told.say(stage_.time.now(), "{} is disconnected from its gateway", name_);
   stage_.connections->close(connection_);
   if (!connected_ || !pending_.empty())
-    gateway_ = (gateway_ + 1) % gateways_.size(); // It may have no majority, or be gone.
+    gateway_ = (gateway_ + 1) % gateways_.size(); // The gateway may be down or cut off from the majority.
   connection_ = 0;
   connected_ = parts_ = false;
   for (auto& each : std::exchange(pending_, {}))
@@ -306,14 +308,14 @@ void resp_client::lose() {
   stage_.time.after(random_.around(milliseconds{100}), [this] { connect(); });
 }
 
-/// Where nothing comes for too long, not even an error, the connection is given up. One that was begun when the faults had ended
-/// must not be silent.
+/// Drops a connection that is silent for too long. Silence is a violation if the connection was opened after the faults stopped.
 void resp_client::watch_silence(uint64_t before) {
   auto patience = std::chrono::seconds{7} + stage_.drawn.client_timeout; // Longer than a gateway's request-timeout.
   stage_.time.after(patience, [this, before, patience] {
     auto silent = connection_ != 0 && replies_ == before && (!connected_ || !pending_.empty() || parts_);
     if (silent && connected_ && !last_.empty() && stage_.time.now() >= connected_since_ + patience)
-      stage_.checks->fail("gateway", fmt::format("{} is told nothing, not even an error, and no fault is left", name_));
+      stage_.checks->fail("gateway",
+                          fmt::format("{} received neither a reply nor an error although all faults have stopped", name_));
     if (silent)
       lose();
     watch_silence(replies_);

@@ -1,4 +1,4 @@
-// A client as Redis clients are: bytes to a gateway, bytes back.
+// A simulated Redis client that speaks RESP to gateways.
 #pragma once
 
 #include "tcp.hpp"
@@ -8,8 +8,8 @@
 
 namespace synod::simulation {
 
-/// Sends commands down one connection, several before their replies have come, and takes another gateway when the
-/// connection is lost or silent for too long. What was under way then has an unknown outcome, and is not sent again.
+/// Pipelines commands over one connection. Reconnects, possibly to another gateway, when the connection closes or is silent for
+/// too long. Commands in flight then have an unknown outcome and are not resent.
 class resp_client : public workload_client, public participant, private tcp::client_end {
 public:
   resp_client(stage& on, uint32_t index, record_book& book, uint32_t participant_index, std::vector<uint32_t> gateways);
@@ -20,7 +20,7 @@ public:
   const std::vector<role>& roles() const override { return no_roles_; }
   void on_peer(uint32_t, const std::string&, const caf::strong_actor_ptr&) override {}
 
-  // client
+  // workload_client
   void start() override;
   void ask_last() override;
   std::string waits_for() const override;
@@ -51,25 +51,25 @@ private:
   uint32_t participant_index_;
   std::vector<uint32_t> gateways_;
   uint64_t connection_ = 0; // 0: none
-  size_t gateway_ = 0;      // that it is connected to, or was last
-  bool asks_last_ = false;  // since it began to connect
+  size_t gateway_ = 0;      // index into `gateways_`
+  bool asks_last_ = false;  // the connection was opened during the final operations
   duration connected_since_{0};
   bool connected_ = false;
-  bool parts_ = false; // it has said that it asks no more, and waits for what is still to come
-  /// A command that was sent: with an operation, or a step towards one.
+  bool parts_ = false; // has sent QUIT or half-closed, and waits for the remaining replies
+  /// A command in flight. Auxiliary commands such as MULTI have no entry in the history.
   struct pending {
     std::optional<place> asked;
     bool watch = false;
-    bool fails = false; // EXEC, of a transaction with a wrong command in it
+    bool fails = false; // the EXEC of a transaction that contains an invalid command
   };
   std::deque<pending> pending_;
   std::string out_;
   std::string in_;
-  std::optional<place> looking_; // reads a key that it watches
+  std::optional<place> looking_; // the GET of a watched key, while in flight
   std::vector<std::string> watched_;
   bool watches_ = false; // WATCH was answered OK
   uint64_t replies_ = 0;
-  /// Asked for at the end, one by one, each in its group; none stands for the write.
+  /// The remaining final operations with their groups, sent one at a time. `nullopt` means the final write.
   std::deque<std::pair<unsigned, std::optional<operation>>> last_;
 };
 

@@ -18,19 +18,19 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::chrono::seconds settling_limit{5};
-constexpr uint64_t max_steps_at_once = 2'000'000; // without time passing: roles that never come to rest
+constexpr uint64_t max_steps_at_once = 2'000'000; // more steps without time passing count as a livelock
 
-/// Ends the handler of a role that found an invariant broken: the role goes no further, and the run ends by it.
+/// Thrown to abort the handler of a role that has detected a broken invariant.
 struct role_gave_up : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// What roles find broken by themselves is a violation of the run, not the end of the process.
+/// While this object exists, a failed invariant check inside a role fails the run instead of aborting the process.
 class listens_to_roles {
 public:
   explicit listens_to_roles(invariants& checks)
     : before_{set_violation_handler([&checks](std::string_view invariant, const std::string& seen) {
-        checks.fail(std::string{invariant}, "a role found: " + seen);
+        checks.fail(std::string{invariant}, "detected by a role: " + seen);
         throw role_gave_up{std::string{invariant}};
       })} {}
   ~listens_to_roles() { set_violation_handler(std::move(before_)); }
@@ -41,7 +41,7 @@ private:
   violation_handler before_;
 };
 
-/// Everything of one run, in the order in which it has to go away again.
+/// Owns all parts of one run. The order of the members matters for their destruction.
 class simulation {
 public:
   simulation(const run_options& options, const registry& known, tracing traced)
@@ -69,7 +69,7 @@ public:
         gateways.push_back(i);
     random_stream kinds{options.seed, "kinds of clients"};
     for (uint32_t i = 0; i < plan_.clients; ++i) {
-      // The connections come with the network, which comes with the participants.
+      // Clients are created before the network and TCP, because the network needs the list of participants.
       auto participant_index = static_cast<uint32_t>(hosts_.size()) + i;
       if (!gateways.empty() && kinds.below(2) == 0)
         all.push_back(add<resp_client>(participant_index, gateways));
@@ -84,7 +84,7 @@ public:
     stage_.connections = tcp_.get();
     network_->on_send = [this](uint32_t from, const caf::message& content) {
       auto is_leased = content.match_elements<message<schema::Leased>>();
-      if (!is_leased || plan_.options.drift_beyond == 0) // Otherwise what clients see is to show it.
+      if (!is_leased || plan_.options.drift_beyond == 0) // Excessive drift must be detected in the clients' histories instead.
         checks_->on_send(from, content);
     };
     network_->on_unsendable = [this](const std::string& why) { checks_->fail("messages", why); };
@@ -169,7 +169,7 @@ private:
         before = time_.now();
         steps = 0;
       } else if (++steps > max_steps_at_once) {
-        checks_->fail("liveness", "roles send each other messages for ever, without time passing");
+        checks_->fail("liveness", "livelock: roles keep exchanging messages without time passing");
       }
     }
     return true;
@@ -179,7 +179,7 @@ private:
     try {
       return time_.step(end);
     } catch (const role_gave_up&) {
-      return true; // A log that cannot be: the process does not even start.
+      return true; // Thrown outside an actor, for example while a starting process reads an invalid log.
     }
   }
 
@@ -198,10 +198,10 @@ private:
           "liveness", fmt::format("{} {} s after the faults have ended: {}", what, liveness_limit.count(), each->waits_for()));
   }
 
-  /// All nodes end. A majority returns, and each of its replicas has to answer a read before anybody writes: a write could fill
-  /// what it waits for. Then the others return.
+  /// Kills all nodes and restarts a majority. Each restarted replica must answer a read before any client writes, because a write
+  /// could fill the slot that a stuck read waits for. Then starts the other nodes.
   void read_everywhere() {
-    // From then on the acceptors of earlier configurations may be gone.
+    // Once the cluster is settled, the acceptors of earlier configurations are no longer needed.
     run_until(time_.now() + settling_limit, [this] { return is_settled(); });
     if (checks_->broken())
       return;
@@ -216,13 +216,15 @@ private:
       if (before != performed) // With a WINDOW of one slot it takes long to catch up.
         continue;
       if (auto now = latest().latest(); now.number() > members.number()) {
-        // Another configuration was decided just before all nodes ended, and its majority may be missing.
+        // Another configuration was decided just before all nodes stopped, and its majority may be missing.
         members = now;
         nemesis_->start_all();
       } else {
-        checks_->fail("liveness", fmt::format("a majority has returned; these have not answered a read, and nothing has been "
-                                              "performed for {} s: {}",
-                                              liveness_limit.count(), steady_->waits_for()));
+        checks_->fail(
+          "liveness",
+          fmt::format(
+            "a majority has restarted, but no slot was performed for {} s and these replicas have not answered a read: {}",
+            liveness_limit.count(), steady_->waits_for()));
       }
     }
     nemesis_->start_all();
@@ -238,7 +240,7 @@ private:
     return (*std::max_element(hosts_.begin(), hosts_.end(), by_number))->members().all();
   }
 
-  /// As many replicas as have to hold durably what all slots of earlier configurations led to.
+  /// Returns whether enough replicas durably hold all slots of earlier configurations.
   bool is_settled() const {
     auto& members = latest().latest();
     auto holds = [&](auto& x) { return members.replicas().contains(x->id()) && x->durable_below() >= latest().latest_from(); };
@@ -246,7 +248,8 @@ private:
            || static_cast<size_t>(std::count_if(hosts_.begin(), hosts_.end(), holds)) >= members.durable_needed();
   }
 
-  /// All members where not every role is on every node; all nodes where acceptors of earlier configurations are still needed.
+  /// Returns the nodes to restart, normally a random majority. Returns all members if their roles differ, and all nodes if
+  /// acceptors of earlier configurations are still needed.
   std::vector<uint32_t> some_majority(const configuration& members) {
     auto settled = is_settled();
     std::vector<uint32_t> nodes;
@@ -261,7 +264,7 @@ private:
     return nodes;
   }
 
-  /// Every replica gets to know everything.
+  /// Waits until all replicas have caught up and all removed nodes have left, then checks the final state.
   void agree() {
     auto all_there = [&] {
       return std::all_of(hosts_.begin(), hosts_.end(), [&](auto& x) {
@@ -272,7 +275,7 @@ private:
     run_until(time_.now() + liveness_limit, all_there);
     for (auto& each : hosts_)
       if (each->members().was_removed(each->id()) && !each->has_left() && !each->has_lost_its_disk())
-        checks_->fail("members", fmt::format("node {} was removed, and does not leave", each->name()));
+        checks_->fail("members", fmt::format("node {} was removed but has not left", each->name()));
     if (!checks_->broken())
       checks_->check_end();
   }

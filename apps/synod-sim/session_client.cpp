@@ -10,7 +10,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr uint64_t in_order = 1; // all that one client writes
+constexpr uint64_t in_order = 1; // all writes of a client form one ordered stream
 
 using watched_keys = std::vector<std::pair<std::string, uint64_t>>;
 
@@ -23,7 +23,7 @@ void put(const operation& x, const watched_keys& watched, operation_writer& into
 
 } // namespace
 
-/// What a client needs of its process.
+/// The minimal environment that a client actor needs.
 class session_client::host_environment : public environment {
 public:
   host_environment(stage& on, const random_stream& random) : stage_{on}, random_{random} {}
@@ -32,7 +32,7 @@ public:
   uint64_t random() override { return random_.next(); }
   void fatal(const std::string& why) override { stage_.checks->fail("client", why); }
 
-  // Not a client's.
+  // A client must not call these.
   int64_t wall_clock_us() const override { none(); }
   std::chrono::nanoseconds boot_clock() const override { none(); }
   disk& files() override { none(); }
@@ -77,7 +77,7 @@ void session_client::on_peer(uint32_t other, const std::string& role_name, const
   stage_.time.as(strand_, [&] { caf::anon_send(roles_.front().handle, peer{node, role_name, handle}); });
 }
 
-// -- what it asks for ---------------------------------------------------------
+// -- requests -----------------------------------------------------------------
 
 void session_client::start() {
   stage_.time.after(random_.between(milliseconds{0}, milliseconds{500}), [this] { next(); });
@@ -110,7 +110,7 @@ void session_client::ask_read(unsigned group, operation x) {
   send(query_atom_v, {.operations = {begin(group, std::move(x))}}, alone);
 }
 
-/// The first half of a transaction that is performed only if the register is still what it is now: what it is, and versions.
+/// Reads the register and the versions of the watched keys. The transaction follows when the reply arrives.
 void session_client::look_at(unsigned group) {
   operation x{index_, operation::kind::command, {{"GET", key('r', group)}}};
   auto watched = draw_watched(group);
@@ -120,7 +120,7 @@ void session_client::look_at(unsigned group) {
   send(query_atom_v, {.operations = {begin(group, std::move(x))}, .watched = std::move(watched)}, both);
 }
 
-/// One to three operations in one request.
+/// Sends one to three operations in one request.
 void session_client::ask_write() {
   std::vector<std::pair<unsigned, operation>> drawn;
   for (auto left = random_.below(4) == 0 ? random_.between(2, 3) : 1; left > 0; --left) {
@@ -152,7 +152,7 @@ void session_client::ask_writes(std::vector<std::pair<unsigned, operation>>&& dr
   send(perform_atom_v, std::move(asked), operations);
 }
 
-/// The second half.
+/// Sends the transaction that `start_watch` has prepared.
 void session_client::ask_checked(const request& looked, schema::Reply::Reader versions) {
   auto told = versions.isArray() ? versions.getArray().size() : 0;
   if (told != looked.watched.size())
@@ -173,11 +173,11 @@ void session_client::ask_last() {
     ask_read(group, std::move(x));
 }
 
-/// Until it is performed.
+/// `on_fault` calls this again until a write succeeds.
 void session_client::ask_last_write() {
   auto group = some_group();
   auto x = last_write(group);
-  last_write_ = x.has_value(); // The user's workload never writes.
+  last_write_ = x.has_value(); // A user's workload may have no writes.
   if (!x)
     return;
   x->stream = in_order;
@@ -189,7 +189,7 @@ void session_client::ask_last_write() {
 std::string session_client::waits_for() const {
   if (!asked_.empty())
     return describe(at(asked_.begin()->second.operations.front()));
-  return last_write_ ? name_ + " has not written" : "";
+  return last_write_ ? name_ + " has not completed its final write" : "";
 }
 
 template <class Atom>
@@ -202,7 +202,7 @@ void session_client::send(Atom what, request asked, const operation_writer& oper
   });
 }
 
-// -- what it is told ----------------------------------------------------------
+// -- replies ------------------------------------------------------------------
 
 void session_client::take(uint64_t number, const caf::message& content) {
   auto found = asked_.extract(number);
@@ -225,11 +225,13 @@ void session_client::on_replies(const request& asked, const message<schema::Repl
     ask_checked(asked, replies[static_cast<unsigned>(asked.operations.size())]);
 }
 
-/// What had no session, or too much beside it, takes no effect; what was under way in a session that has ended may.
+/// A request rejected for lack of a session or by overload has no effect. A request in flight when its session closed may have
+/// one.
 void session_client::on_fault(const request& asked, const caf::error& why) {
   auto what = fault_of(why);
   if (what != client_fault::not_performed && what != client_fault::outcome_unknown)
-    return stage_.checks->fail("client", fmt::format("{} was not answered: {}", name_, stage_.time.system().render(why)));
+    return stage_.checks->fail("client",
+                               fmt::format("{} received an unexpected error: {}", name_, stage_.time.system().render(why)));
   if (what == client_fault::not_performed)
     for (auto each : asked.operations)
       withdraw(each);

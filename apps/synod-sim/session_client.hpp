@@ -1,4 +1,4 @@
-// A client of the library's: operations through an actor.
+// A simulated application that uses the client library.
 #pragma once
 
 #include "client_endpoint.hpp"
@@ -10,8 +10,8 @@
 
 namespace synod::simulation {
 
-/// A `client` (actors/client/) in a process of its own, and what asks it. It must get each operation performed once, in their
-/// order, and answer with the result of the one time, whatever becomes of replicas. Up to `pipeline` operations are under way.
+/// Drives a real `client` actor (actors/client/) in its own simulated process. Despite replica failures, that actor must have
+/// each write performed once, in order, and return its result. Pauses while `plan::pipeline` requests are in flight.
 class session_client : public workload_client, public participant {
 public:
   session_client(stage& on, uint32_t index, record_book& book);
@@ -21,7 +21,7 @@ public:
   const std::vector<role>& roles() const override { return roles_; }
   void on_peer(uint32_t other, const std::string& name, const caf::strong_actor_ptr& handle) override;
 
-  // client
+  // workload_client
   void start() override;
   void ask_last() override;
   std::string waits_for() const override;
@@ -30,11 +30,11 @@ public:
 private:
   class host_environment;
 
-  /// What the client was asked for.
+  /// A request in flight to the client actor.
   struct request {
-    std::vector<place> operations;      // each has a reply
-    std::vector<std::string> watched{}; // by the transaction that is to follow: it has their versions, behind the operations
-    bool last = false;                  // the client's last write
+    std::vector<place> operations;      // one reply each
+    std::vector<std::string> watched{}; // keys for the next transaction; an extra reply has their versions
+    bool last = false;                  // the final write
   };
 
   void take(uint64_t number, const caf::message& content);
@@ -55,11 +55,11 @@ private:
 
   std::string name_;
   strand strand_;
-  caf::actor user_;         // who asks, and is told
-  std::vector<role> roles_; // the client
+  caf::actor user_;         // sends the requests and receives the replies
+  std::vector<role> roles_; // only the client actor
   std::map<uint64_t, request> asked_;
   uint64_t last_asked_ = 0;
-  bool last_write_ = false; // is to be answered
+  bool last_write_ = false; // the final write is pending
 };
 
 } // namespace synod::simulation

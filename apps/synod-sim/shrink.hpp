@@ -1,14 +1,14 @@
-// A run that fails, made smaller, and the command that repeats it.
+// Minimizes a failing run.
 #pragma once
 
 #include "processes.hpp"
 
 namespace synod::simulation {
 
-/// Leaves out faults, clients, nodes and time as long as the run still fails.
+/// Returns options with fewer faults, clients, nodes and seconds that still fail. `first` is the outcome of `failing`.
 run_options shrink(const run_options& failing, const outcome& first, const registry& known);
 
-/// The command line that repeats a run.
+/// Returns the command line that repeats a run.
 std::string command_line(const run_options& options);
 
 } // namespace synod::simulation

@@ -11,16 +11,16 @@ namespace synod::simulation {
 
 namespace {
 
-constexpr int64_t beginning_us = 1'700'000'000'000'000; // of all wall clocks, microseconds since 1970
+constexpr int64_t beginning_us = 1'700'000'000'000'000; // initial value of all wall clocks, since 1970
 
-/// Brings what roles log into the trace.
+/// Copies the roles' log lines into the trace.
 class trace_sink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 public:
   trace_sink(const timeline& time, trace& told) : time_{time}, trace_{told} {}
 
 protected:
   void sink_it_(const spdlog::details::log_msg& x) override {
-    trace_.say(time_.now(), "{} says: {}", std::string_view{x.logger_name.data(), x.logger_name.size()},
+    trace_.say(time_.now(), "{} logs: {}", std::string_view{x.logger_name.data(), x.logger_name.size()},
                std::string_view{x.payload.data(), x.payload.size()});
   }
   void flush_() override {}
@@ -74,12 +74,12 @@ duration simulated_host::boot_clock() const {
 
 void simulated_host::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
   auto& nodes = stage_.drawn.config->nodes;
-  auto id = other < nodes.size() ? nodes[other].id : node_id{0}; // A client has none.
+  auto id = other < nodes.size() ? nodes[other].id : node_id{0}; // Clients have no node id.
   for (auto& each : roles_)
     stage_.time.as(*each.on, [&] { caf::anon_send(each.handle, peer{id, role_name, handle}); });
 }
 
-/// What the roles of one start see. A role of a dead process may still hold it.
+/// The environment of one process. Roles of a dead process may still hold it.
 class simulated_host::simulated_environment : public environment {
 public:
   explicit simulated_environment(simulated_host& on) : host_{on}, directory_{"/" + on.name()} {
@@ -100,7 +100,7 @@ public:
   std::unique_ptr<state_machine> make_state_machine() override {
     auto& config = *host_.config_;
     auto made = host_.stage_.known.machine(config.state_machine)->make(config.machine_options, random());
-    // A replica asks for one also when it has been spawned.
+    // A replica also creates state machines after it was spawned, to restore snapshots.
     auto is_replica = host_.spawning_ == "replica" || host_.spawning_.empty();
     return is_replica ? host_.stage_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
@@ -127,7 +127,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   if (has_left())
     return;
   alive_ = true;
-  stage_.told.say(time.now(), "{} STARTS, for the {}. time", name(), ++starts_);
+  stage_.told.say(time.now(), "{} STARTS (start {})", name(), ++starts_);
   environment_ = std::make_shared<simulated_environment>(*this);
   if (operations)
     disk_.unplug_after(*operations);
@@ -148,7 +148,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   stage_.net->begin(index_);
 }
 
-/// As a process does it (actors/node/process/process.hpp), until something is wrong.
+/// Follows the startup of a real process (actors/node/process/process.hpp). Stops at the first error.
 void simulated_host::start_roles() {
   auto& files = environment_->files();
   directory_ = {};
@@ -181,7 +181,7 @@ void simulated_host::start_roles() {
       }
     });
     spawning_.clear();
-    stage_.time.settle({&main_}); // Whatever it does first.
+    stage_.time.settle({&main_}); // Run the role's initialization.
     if (!alive_ || !disk_.plugged())
       return;
   }
@@ -189,7 +189,7 @@ void simulated_host::start_roles() {
   has_started_ |= !ends_by(wrong ? wrong->text : std::string{});
 }
 
-/// What it knows of configurations: what is on its disk, or what it began with, or what a member tells.
+/// Loads the configurations from the disk, the initial cluster file or a member. Returns an error message, or an empty string.
 std::string simulated_host::find_members() {
   members_ = {};
   if (auto problem = members_.read(environment_->files(), environment_->data_directory()))
@@ -201,14 +201,14 @@ std::string simulated_host::find_members() {
   if (members_.empty()) {
     auto told = stage_.ask_member(index_);
     if (!told)
-      return "nobody is there to be joined (simulated)";
+      return "cannot join: no member is running (simulated)";
     members_.join(*told);
   }
   config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
   return {};
 }
 
-/// Hears what its replica tells, and other nodes, as a node actor does (actors/node/members/node_members.cpp).
+/// Replaces the node actor (actors/node/members/node_members.cpp): handles progress reports of the local replica and other nodes.
 class simulated_host::ears : public caf::event_based_actor {
 public:
   ears(caf::actor_config& config, simulated_host* of) : caf::event_based_actor{config}, host_{of} {}
@@ -259,7 +259,7 @@ void simulated_host::learn(const configurations& told) {
   config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
   hello_.emplace(config_, description_.id, directory_.token(), known_);
   submit(disk::lane::background,
-         {members_.remember(environment_->files(), environment_->data_directory())}); // May fail if it is full.
+         {members_.remember(environment_->files(), environment_->data_directory())}); // May fail on a full disk.
 }
 
 void simulated_host::on_durable(const message<schema::Durable>& told, const std::map<node_id, caf::strong_actor_ptr>& others) {
@@ -296,21 +296,21 @@ void simulated_host::propose(const configuration& next) {
       stage_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(each.handle), request.finish()); });
 }
 
-/// The process ends if the power goes, or something is wrong.
+/// Stops the process if `problem` is not empty. Returns whether the process has stopped or lost power.
 bool simulated_host::ends_by(const std::string& wrong) {
   if (disk_.plugged() && !wrong.empty())
     die(wrong);
   return !disk_.plugged() || !alive_;
 }
 
-/// As node actors do it (actors/node/members/node.hpp).
+/// Checks the peer's hello as a node actor does (actors/node/members/node.hpp).
 bool simulated_host::admits(participant& other) {
   auto* node = dynamic_cast<simulated_host*>(&other);
   if (!node)
     return true; // A client.
   auto shown = node->hello_->opening();
   if (auto why = hello_->refusal_of(*shown); !why.empty()) {
-    stage_.told.say(stage_.time.now(), "{} does not take {}: {}", name(), node->name(), why);
+    stage_.told.say(stage_.time.now(), "{} rejects {}: {}", name(), node->name(), why);
     return false;
   }
   learn(configurations_of(shown->getConfigurations()));
@@ -329,16 +329,16 @@ void simulated_host::lose_disk() {
   stage_.checks->lost_disk(index_);
 }
 
-// -- work at the disk ---------------------------------------------------------
+// -- disk jobs ----------------------------------------------------------------
 
-/// Takes its time, one after the other in each lane; then it is done, and its end told. What a stopped process has asked for
-/// is done, too: it hears of it when it goes on.
+/// Queues a job, which runs after a random delay and after the earlier jobs of its lane. Jobs of a paused process also run; the
+/// process handles their completions when it resumes.
 void simulated_host::submit(disk::lane where, lane::job x) {
   if (!alive_)
     return;
   auto& to = lanes_[static_cast<size_t>(where)];
   auto usual = where == disk::lane::durable ? std::chrono::microseconds{200} : std::chrono::microseconds{2000};
-  // One at a time: what waits behind a slow one is not slow itself, or the disk would stand still long after the fault.
+  // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
   auto stalls = stall > duration{0} && to.free_at <= stage_.time.now() && disk_times_.chance(200'000);
   to.asked.push_back(std::move(x));
   auto begins = std::max(to.free_at, stage_.time.now());
@@ -358,8 +358,8 @@ void simulated_host::finish_one(lane& from) {
   stage_.time.as(main_, [&] { next.done.notify(std::move(failure)); });
 }
 
-/// The process ends while its disk works: of what it has asked for nothing is done, or a part, or all. (A durable write is two
-/// operations or three: it opens the file, writes, syncs.)
+/// Runs none, a part or all of the queued jobs of a dying process. A durable write has up to three operations (open, write,
+/// sync), and may be interrupted at any of them.
 void simulated_host::end_work() {
   for (auto& each : lanes_) {
     auto asked = std::exchange(each.asked, {});
@@ -370,7 +370,7 @@ void simulated_host::end_work() {
     if (how_far < 3)
       disk_.unplug_after(disk_times_.below(3));
     for (auto i = asked.begin(); i != asked.end() && disk_.plugged(); ++i)
-      static_cast<void>(i->work()); // Nobody hears of it.
+      static_cast<void>(i->work()); // The process is dead, so there is no completion.
   }
   disk_.unplug();
 }
@@ -403,16 +403,16 @@ uint64_t simulated_host::leased_since_start() const {
   return found ? found->leased_rounds() : 0;
 }
 
-/// What the process does when a role cannot go on: it ends at once. Only a disk may be the reason.
+/// Stops the process after a fatal error. Any cause other than a simulated fault is a violation.
 void simulated_host::die(const std::string& why) {
   if (!alive_)
     return;
-  stage_.told.say(stage_.time.now(), "{} ENDS: {}", name(), why);
+  stage_.told.say(stage_.time.now(), "{} EXITS: {}", name(), why);
   if (why.find("(simulated)") == std::string::npos)
-    stage_.checks->fail("storage", fmt::format("node {} does not go on: {}", name(), why));
+    stage_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
   if (has_started_ && why.find("No space left") != std::string::npos)
-    stage_.checks->fail("storage", fmt::format("node {} ends since its disk is full: {}", name(), why));
-  alive_ = false; // Nothing that it still sends or writes gets out.
+    stage_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
+  alive_ = false; // Discards everything that the process still sends or writes.
   end_work();
   stage_.time.after(duration{0}, [this, process = main_.process] {
     if (main_.process != process)
@@ -430,7 +430,7 @@ void simulated_host::stop(end how) {
   stage_.told.say(time.now(), "{} {}", name(),
                   how == end::power  ? "LOSES ITS POWER"
                   : how == end::kill ? "IS KILLED"
-                                     : "is ended");
+                                     : "shuts down");
   alive_ = false;
   leased_rounds_ += leased_since_start();
   end_work();

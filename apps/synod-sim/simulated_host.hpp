@@ -1,4 +1,4 @@
-// A host: its disk, its clock, and the process of a node on it, over and over.
+// A simulated host with its disk, its clocks and a restartable node process.
 #pragma once
 
 #include "invariants.hpp"
@@ -20,7 +20,7 @@
 
 namespace synod::simulation {
 
-/// What all parts of a run share.
+/// The objects shared by all parts of a run.
 struct stage {
   timeline& time;
   trace& told;
@@ -29,12 +29,12 @@ struct stage {
   network* net = nullptr;
   tcp* connections = nullptr;
   invariants* checks = nullptr;
-  uint64_t processes = 0; ///< begun so far, of hosts and clients
-  /// What some member tells of configurations, to that host, which joins; none: nobody is there.
+  uint64_t processes = 0; ///< number of node and client processes started so far
+  /// Returns the configurations known to a random node other than the joining `asker`, or `nullopt` if none is running.
   std::function<std::optional<configurations>(uint32_t asker)> ask_member{};
 };
 
-/// One node of the cluster. Its process can be killed and started again; its disk and its clock stay.
+/// One node of the cluster, running the real roles. Its process can be killed and restarted; its disk and clocks persist.
 class simulated_host : public participant {
 public:
   simulated_host(stage& on, uint32_t index);
@@ -47,63 +47,63 @@ public:
   bool admits(participant& other) override;
 
   enum class end {
-    kill,  ///< of the process: its host goes on, and keeps what was written
-    power, ///< of the host: what was not synced may be lost
+    kill,  ///< only the process dies; written data survives
+    power, ///< the host loses power; unsynced data may be lost
     quiet, ///< the run is over
   };
 
-  /// Starts a process. With a number, the power goes after so many operations at the disk, if the start needs as many.
+  /// Starts the process. If startup needs more than `operations` modifying disk operations, the power fails at that point.
   void start(std::optional<uint64_t> operations = std::nullopt);
   void stop(end how);
-  /// Lets the process do nothing at all, or go on.
+  /// Pauses or resumes the process.
   void pause(bool on);
-  /// Lets every step of the process take so long.
+  /// Makes every step of the process take `cost`.
   void slow_down(duration cost);
 
-  /// While no process runs: all that was on the disk is gone, for good.
+  /// Erases the disk. The process must be stopped.
   void lose_disk();
   bool has_lost_its_disk() const { return lost_its_disk_; }
-  /// It was removed, and has gone for good.
+  /// Returns whether the node was removed and has stopped permanently.
   bool has_left() const { return members_.has_left(); }
   const membership& members() const { return members_; }
   node_id id() const { return description_.id; }
-  /// All its roles run.
+  /// Returns whether the latest start has loaded the node's identity and membership.
   bool has_started() const { return hello_.has_value() && !members_.empty(); }
-  /// Has a configuration proposed.
+  /// Asks the local replica to propose a configuration.
   void propose(const configuration& next);
-  /// It would notice if that one had another data directory.
+  /// Returns whether this node has recorded the identity of `other`, and would detect a replaced data directory.
   bool knows(const simulated_host& other) const { return known_->has({{other.description_.name, other.directory_.token()}}); }
 
   platter& disk() { return disk_; }
-  /// Some works of the disk take about so long.
+  /// The approximate duration of a stalled disk job; 0: no stalls.
   duration stall{0};
-  /// The wall clock goes wrong from now on.
+  /// Sets the offset and the drift of the wall clock from now on.
   void set_clock(int64_t ahead_us, int64_t drift_per_million);
   int64_t wall_clock_us() const;
-  /// The clock that leases rely on goes at this rate from now on; a million is right.
+  /// Sets the speed of the lease clock (`boot_clock`). 1,000,000 is the correct speed.
   void set_rate(int64_t per_million);
   duration boot_clock() const;
-  /// What every wall clock that is right shows when the run begins, milliseconds since 1970.
+  /// Returns the correct wall-clock time at the start of a run, in milliseconds since 1970.
   static int64_t beginning_ms();
   bool has(const std::string& role) const { return description_.has(role); }
 
-  /// Called once, while the next durable write is under way.
+  /// Called once, during the next durable write.
   std::function<void()> when_writing;
-  /// Called when the process has ended by itself, a disk error for instance.
+  /// Called when the process has stopped by itself, for example after a disk error.
   std::function<void()> on_end;
   uint32_t starts() const { return starts_; }
-  /// So many of them found the log torn, and cut it.
+  /// Returns the number of starts that cut an incomplete write off the log.
   uint32_t cuts() const { return cuts_; }
-  /// Of reads that a lease answered here, in all starts.
+  /// Returns the number of read rounds answered under a lease, over all starts.
   uint64_t leased_rounds() const { return leased_rounds_ + leased_since_start(); }
-  /// There is a process: alive, or about to end.
+  /// Returns whether a process exists, even one that is about to stop.
   bool runs() const { return main_.process != 0; }
   bool runs_on(const strand& x) const { return &x == &main_; }
-  /// Its leader is active.
+  /// Returns whether the local leader is active.
   bool leads() const;
-  /// Of its replica, if it has one.
+  /// Returns the local replica's slot_out, or `nullopt` if no replica is running.
   std::optional<slot_number> slot_out() const;
-  /// Its replica holds durably what these slots led to; 0: none, or there is no replica.
+  /// Returns the slot below which the local replica's state is durable, or 0 if no replica is running.
   slot_number durable_below() const;
 
 private:
@@ -113,7 +113,7 @@ private:
   template <class Role>
   const Role* find() const;
   uint64_t leased_since_start() const;
-  /// What is asked of the disk and not done, of one lane.
+  /// The queue of unfinished jobs in one lane of the disk.
   struct lane {
     struct job {
       std::function<caf::error()> work;
@@ -141,33 +141,33 @@ private:
   uint32_t index_;
   const node_description& description_;
   platter disk_;
-  environment_ptr environment_; // as the process sees it
+  environment_ptr environment_; // of the current process
   remote_actors actors_;
-  std::string spawning_; // the role
+  std::string spawning_; // name of the role being spawned
   random_stream random_;
   std::shared_ptr<spdlog::logger> log_;
-  data_directory directory_; // of the present process
+  data_directory directory_; // of the current process
   std::shared_ptr<peer_identities> known_;
   std::optional<hello_exchange> hello_;
   membership members_;
-  std::shared_ptr<const cluster> config_; // as the process knows it
+  std::shared_ptr<const cluster> config_; // the process's current view of the cluster
   bool lost_its_disk_ = false;
-  bool has_started_ = false; // with this disk, once at least: from then on it needs no room
+  bool has_started_ = false; // a start with this disk has succeeded, so a full disk must not stop the node
   uint32_t starts_ = 0;
   uint32_t cuts_ = 0;
-  uint64_t leased_rounds_ = 0; // of the starts before
+  uint64_t leased_rounds_ = 0; // total of the earlier starts
   random_stream disk_times_;
   std::array<lane, disk::lane_count> lanes_;
   bool alive_ = false;
-  strand main_; // all its roles
+  strand main_; // runs all roles
   std::vector<role> roles_;
   // the wall clock
   int64_t ahead_us_ = 0;
   int64_t drift_per_million_ = 0;
   duration drift_since_{0};
-  // the clock of leases
+  // the lease clock
   int64_t rate_per_million_ = 1'000'000;
-  duration boot_clock_{0}; // when it was set
+  duration boot_clock_{0}; // value at `rate_since_`
   duration rate_since_{0};
 };
 

@@ -30,18 +30,18 @@ void print_numbers(const run_options& options, const run_numbers& x) {
   auto cpu = processor_seconds();
   auto virtual_seconds = static_cast<double>(x.virtual_ms) / 1000;
   say(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", x.runs, options.seed, options.seed + x.runs - 1);
-  say(stdout, "{:.0f} virtual seconds in {:.1f} s of processor time: {:.0f} a second\n", virtual_seconds, cpu,
+  say(stdout, "{:.0f} virtual seconds in {:.1f} s of processor time: {:.0f} per second\n", virtual_seconds, cpu,
       virtual_seconds / cpu);
   say(stdout, "{} operations of clients ({} with an unknown outcome), {} slots, {} messages between roles, {} steps of actors\n",
       x.operations, x.unknown, x.slots, x.messages, x.steps);
   say(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", x.fault_events, x.starts, x.cuts);
   if (x.leased_rounds > 0)
-    say(stdout, "{} rounds of reads were answered by a lease\n", x.leased_rounds);
+    say(stdout, "{} read rounds were answered under a lease\n", x.leased_rounds);
   if (x.max_wait_ms > 0)
-    say(stdout, "while there were faults, a majority that nothing happened to answered within {:.1f} s\n",
-        static_cast<double>(x.max_wait_ms) / 1000);
+    say(stdout, "during faults, a healthy majority answered within {:.1f} s\n", static_cast<double>(x.max_wait_ms) / 1000);
   if (x.undecided > 0)
-    say(stdout, "{} histories have too many possible orders to be searched; all other checks held for them\n", x.undecided);
+    say(stdout, "the linearizability search reached its step limit for {} histories; they passed all other checks\n",
+        x.undecided);
 }
 
 int report(const run_options& options, const failure& failed, const registry& known) {
@@ -57,7 +57,7 @@ int report(const run_options& options, const failure& failed, const registry& kn
     case outcome::kind::hung:
       say(stdout, "seed {} has not ended after {} minutes\n", failed.seed, max_run.count());
       say(stdout, "\nTo repeat it: {}\n", command_line(failing));
-      return exit_status::failed; // Making it smaller would take as long, many times.
+      return exit_status::failed; // Shrinking would wait for the timeout many times.
     default:
       say(stdout, "seed {} breaks {}; making it smaller ...\n", failed.seed, failed.what.invariant);
   }
@@ -75,7 +75,7 @@ int trace_one(const run_options& options, const registry& known, const std::stri
     std::perror(("error: cannot write " + path).c_str());
     return exit_status::bad_arguments;
   }
-  ::setvbuf(file, nullptr, _IOLBF, 1 << 16); // Whatever becomes of the run, its lines are there.
+  ::setvbuf(file, nullptr, _IOLBF, 1 << 16); // Line buffering preserves the trace if the run crashes.
   auto result = run(options, known, {true, file});
   auto written = std::ferror(file) == 0 && (file == stdout || std::fclose(file) == 0);
   if (!written) {
@@ -95,31 +95,31 @@ int simulate(const registry& known, run_options options, int argc, char** argv) 
   uint64_t runs = 1;
   unsigned nodes = 0, clients = 0, seconds = 60;
   auto jobs = std::max(1u, std::thread::hardware_concurrency());
-  CLI::App app{"Runs the real roles in virtual time, under every fault, and checks the invariants of Paxos all the time.",
+  CLI::App app{"Runs the real roles in virtual time, injects faults, and checks the Paxos invariants after every step.",
                options.program};
-  auto* seed = app.add_option("--seed", options.seed, "Decides everything (default: a random one, which is printed)");
-  app.add_option("--runs", runs, "How many seeds, from --seed on")
+  auto* seed = app.add_option("--seed", options.seed, "Seed that determines the whole run (default: random, and printed)");
+  app.add_option("--runs", runs, "Number of consecutive seeds to run, starting at --seed")
     ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
     ->capture_default_str();
-  app.add_option("--nodes", nodes, "Acceptors: 1 to 7 (default: drawn, 3, 5 or 7)")->check(CLI::Range(1, 7));
-  app.add_option("--clients", clients, "Clients (default: drawn, 1 to 12)")->check(CLI::Range(1, 60));
+  app.add_option("--nodes", nodes, "Number of acceptors (default: 3, 5 or 7, depending on the seed)")->check(CLI::Range(1, 7));
+  app.add_option("--clients", clients, "Number of clients (default: 1 to 12, depending on the seed)")->check(CLI::Range(1, 60));
   app
     .add_option(
       "--faults", faults,
-      "all, of which each run has about half; all,-NAME leaves one out; names, joined by commas, of which it has each; none")
+      "Faults to inject: 'all' (each run picks about half), 'all,-NAME' (never NAME), 'NAME,NAME' (exactly these) or 'none'")
     ->capture_default_str();
   app
     .add_option("--virtual-seconds", seconds,
-                "How long there are faults and new operations in a run; then all has to come to rest")
+                "Duration of faults and load in each run; afterwards all pending operations must complete")
     ->check(CLI::Range(1, 86400))
     ->capture_default_str();
-  app.add_option("--trace", trace_file, "Writes every event of one run to this file; - is standard output");
-  app.add_option("--jobs", jobs, "Runs at a time")->check(CLI::Range(1, 1024))->capture_default_str();
+  app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
+  app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
   app.set_version_flag("--version", SYNOD_VERSION);
   std::string footer = "Faults:\n";
   for (auto& each : fault_descriptions())
     footer += fmt::format("  {:12} {}\n", each.name, each.help);
-  footer += "\nExit status: 0 all runs passed, 1 one failed (its seed is made smaller and told), 2 bad options.";
+  footer += "\nExit status: 0 all runs passed, 1 a run failed (a minimized command to repeat it is printed), 2 invalid options.";
   app.footer(footer);
   if (auto status = parse_command_line(app, argc, argv))
     return *status;
@@ -127,9 +127,9 @@ int simulate(const registry& known, run_options options, int argc, char** argv) 
   if (auto problem = parse_faults(faults, options.faults))
     return bad_arguments(*problem + "\nSee " + options.program + " --help.");
   if (!trace_file.empty() && runs > 1)
-    return bad_arguments("--trace is for one run");
+    return bad_arguments("--trace requires --runs=1");
   if (options.seed + (runs - 1) < options.seed)
-    return bad_arguments(fmt::format("there are no {} seeds from --seed={} on", runs, options.seed));
+    return bad_arguments(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
   options.virtual_time = std::chrono::seconds{seconds};
   if (nodes > 0)
     options.nodes = nodes;
@@ -160,7 +160,7 @@ int run_simulator(const registry& known, const workload& of_user, int argc, char
   if (auto* machine = known.machine(of_user.machine); !machine)
     problem = "the registry has no state machine '" + of_user.machine + "'";
   else if (!of_user.next)
-    problem = "the workload draws no commands";
+    problem = "the workload has no 'next' function to generate commands";
   for (auto& role : of_user.roles)
     if (!known.role(role))
       problem = "the registry has no role '" + role + "'";

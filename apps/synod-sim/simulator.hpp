@@ -1,4 +1,4 @@
-// The simulator as a program: what main() calls.
+// The entry point of a simulator program.
 #pragma once
 
 #include "synod/simulation/workload.hpp"
@@ -7,11 +7,11 @@
 
 namespace synod::simulation {
 
-/// synod-sim for the roles of `known` and the key-value state machine: reads the options from the command line, runs seeds
-/// until all have passed or one fails, and returns the exit status: 0, 1 when an invariant broke, 2 for bad options.
+/// Runs synod-sim with the roles of `known` and the key-value state machine. Parses the command line and runs seeds until all
+/// have passed or one fails. Returns the exit status: 0 on success, 1 if a run failed, 2 for invalid options.
 int run_simulator(const registry& known, int argc, char** argv);
 
-/// The same for a user's state machine and roles.
+/// Runs the simulator with a user's state machine, roles and commands.
 int run_simulator(const registry& known, const workload& of_user, int argc, char** argv);
 
 } // namespace synod::simulation

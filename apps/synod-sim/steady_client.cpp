@@ -8,8 +8,8 @@ namespace synod::simulation {
 
 namespace {
 
-constexpr std::chrono::seconds time_to_begin{5}; // until a cluster that has just been started must answer
-constexpr std::chrono::seconds pause{1};         // between looks; what was not answered is asked again
+constexpr std::chrono::seconds time_to_begin{5}; // time for the cluster to start before the first probe
+constexpr std::chrono::seconds pause{1};         // between probes and between retries
 
 } // namespace
 
@@ -51,8 +51,7 @@ void steady_client::look() {
       x.opened = x.read = false;
     } else if (stage_.time.now() - x.since > max_wait) {
       return stage_.checks->fail(
-        "liveness", fmt::format("nothing happens to a majority that can talk, and the replica of {} has not "
-                                "answered {} for {} s",
+        "liveness", fmt::format("a majority is healthy and connected, but replica {} has not answered {} for {} s",
                                 stage_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", max_wait.count()));
     }
     ask(x);
@@ -66,7 +65,7 @@ void steady_client::read_last(const std::vector<uint32_t>& nodes) {
     auto& x = asked_[node];
     x.number = random_.next() | 1;
     x.since = stage_.time.now();
-    x.opened = true; // That would write.
+    x.opened = true; // Skip opening a session, which would be a write.
     x.read = false;
   }
   read_again();

@@ -1,4 +1,4 @@
-// Asks while there are faults, where nothing is wrong.
+// Checks that a healthy majority stays available during faults.
 #pragma once
 
 #include "client_endpoint.hpp"
@@ -8,15 +8,14 @@
 
 namespace synod::simulation {
 
-/// In some runs nothing happens to a majority that can talk, whatever happens to the other nodes (plan.hpp, `spared`). This
-/// client asks each replica of that majority again and again, for a read and for something to be decided, and says that the run
-/// is broken when one does not answer within `max_wait`: liveness, while faults and load go on. At the end of a run it asks
-/// every replica for a read, while nobody writes.
+/// In some runs, a connected majority is exempt from faults (`plan::spared`). This client repeatedly sends a read and a write to
+/// each replica of that majority. If a replica does not answer within `max_wait`, the client reports a liveness violation. At the
+/// end of every run, it also checks that restarted replicas answer a read while no client writes.
 ///
-/// What it asks for changes no key: the versions of one, and a session.
+/// The probes change no key: the read fetches a key's version, and the write opens a session.
 class steady_client : public participant {
 public:
-  /// A leader that suffers may have to be replaced again and again, each time by one whose timeout has grown.
+  /// Generous, because faulty leaders may have to be replaced several times, with growing timeouts.
   static constexpr std::chrono::seconds max_wait{20};
 
   explicit steady_client(stage& on);
@@ -27,19 +26,19 @@ public:
   void on_peer(uint32_t other, const std::string& name, const caf::strong_actor_ptr& handle) override;
 
   void start();
-  /// Asks no more.
+  /// Stops the periodic probes.
   void finish() { finished_ = true; }
-  /// Asks these nodes' replicas for a read each, until they have answered.
+  /// Sends a read to the replica of each of `nodes`, and retries until it answers.
   void read_last(const std::vector<uint32_t>& nodes);
-  /// The nodes that it has not heard from yet.
+  /// Returns the names of the nodes that have not answered the final read.
   std::string waits_for() const;
-  /// So long it has waited for an answer, at most.
+  /// Returns the longest response time of a periodic probe.
   duration longest() const { return longest_; }
 
 private:
   struct asked {
-    caf::strong_actor_ptr replica; // null: not reached
-    uint64_t number = 0;           // of what is asked for; 0: nothing is
+    caf::strong_actor_ptr replica; // null: unreachable
+    uint64_t number = 0;           // of the probe in flight; 0: none
     duration since{0};
     bool opened = false;
     bool read = false;
@@ -57,7 +56,7 @@ private:
   std::vector<role> roles_;
   random_stream random_;
   std::map<uint32_t, asked> asked_; // by node
-  std::vector<uint32_t> last_;      // nodes that are asked for a last read
+  std::vector<uint32_t> last_;      // nodes that get a final read
   bool finished_ = false;
   duration longest_{0};
 };

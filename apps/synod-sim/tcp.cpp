@@ -67,7 +67,7 @@ public:
       events_->on_turn_end();
   }
 
-  /// Calls something of the gateway's on its strand, as its loop would: one after the other.
+  /// Queues a socket event on the gateway's strand. `calls_` keeps the order, because the timeline picks jobs at random.
   void push(std::function<void(socket_events&)> call) {
     calls_.push_back(std::move(call));
     of_.timeline_.push(strand_, [keep = of_.listeners_[node_]] {
@@ -129,7 +129,7 @@ void tcp::accept(uint64_t number) {
     return forget(number);
   auto& x = found->second;
   auto listening = listeners_.find(x.node);
-  if (listening == listeners_.end()) // The host refuses, if there is one.
+  if (listening == listeners_.end()) // Connection refused.
     return network_.carry_bytes(x.node, x.from, [this, number] { close_client(number); });
   auto server = listening->second;
   x.server = server;
@@ -160,7 +160,7 @@ void tcp::write(uint64_t number, std::string bytes) {
   network_.carry_bytes(found->second.from, found->second.node, [this, number, sent = std::move(bytes)] { arrive(number, sent); });
 }
 
-/// Bytes have come to the gateway's host.
+/// Handles bytes that arrive at the gateway's host.
 void tcp::arrive(uint64_t number, std::string bytes) {
   auto found = connections_.find(number);
   if (found == connections_.end() || !found->second.server)
@@ -192,7 +192,7 @@ void tcp::end_writing(uint64_t number) {
   network_.carry_bytes(found->second.from, found->second.node, [this, number] { arrive_end(number); });
 }
 
-/// The gateway sees the end behind all that it has read.
+/// Reports end of file to the gateway once it has read all earlier bytes.
 void tcp::arrive_end(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end() || !found->second.server)
@@ -207,7 +207,7 @@ void tcp::slow_down(uint64_t number, duration reading) {
     found->second.reading = reading;
 }
 
-/// Bytes have come to the client's host; the client reads them in its own time.
+/// Handles bytes that arrive at the client's host. The client reads them after its read delay.
 void tcp::deliver(uint64_t number, std::string bytes) {
   auto found = connections_.find(number);
   if (found == connections_.end())
@@ -235,7 +235,7 @@ void tcp::read_by_client(uint64_t number, const std::string& bytes) {
     x.who->on_bytes(number, bytes);
 }
 
-/// The client reads what was sent before, and then the end.
+/// Reports the close to the client once it has read all earlier bytes.
 void tcp::close_client(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end())

@@ -1,4 +1,4 @@
-// Connections between Redis clients and gateways: bytes, in order.
+// Simulated TCP connections between Redis clients and gateways.
 #pragma once
 
 #include "network.hpp"
@@ -11,9 +11,8 @@
 
 namespace synod::simulation {
 
-/// What TCP does for clients and gateways, over the links of the network: bytes arrive in order, in pieces, after a
-/// while; what is sent while a link is cut comes when it is mended. A gateway's process that ends closes its connections,
-/// and its clients are told, unless its host ended with it.
+/// Carries byte streams over the links of `network`, in order and with delay. Bytes sent during a cut arrive after the repair.
+/// When a gateway's process stops, its clients see their connections close, unless the host has lost power.
 class tcp {
 public:
   /// A client's end of a connection.
@@ -22,26 +21,26 @@ public:
     virtual ~client_end() = default;
     virtual void on_connected(uint64_t connection) = 0;
     virtual void on_bytes(uint64_t connection, std::string_view bytes) = 0;
-    /// It is over; or it was refused.
+    /// The connection was closed or refused.
     virtual void on_closed(uint64_t connection) = 0;
   };
 
-  /// So many bytes may be on their way to a client that does not read.
+  /// A gateway can send `socket_buffer_bytes` to a client that does not read before the socket is full.
   tcp(timeline& in, network& over, size_t socket_buffer_bytes)
     : timeline_{in}, network_{over}, socket_buffer_bytes_{socket_buffer_bytes} {}
 
-  /// The sockets of a gateway's process, which runs on that strand.
+  /// Returns the sockets for the gateway of `node`. Their events run on the strand `on`.
   std::shared_ptr<sockets> listen(uint32_t node, strand& on);
-  /// That process has ended.
+  /// Closes the connections of a stopped process. With `silently`, the clients are not notified.
   void end(uint32_t node, bool silently);
 
-  /// A client's calls. Connections have numbers from 1.
+  /// Connects the participant `from` to the gateway of `node`. Returns the connection's number, which is never 0.
   uint64_t connect(uint32_t from, uint32_t node, client_end& who);
   void write(uint64_t connection, std::string bytes);
   void close(uint64_t connection);
-  /// It writes no more, and goes on reading.
+  /// Half-closes the connection: the client stops writing and continues to read.
   void end_writing(uint64_t connection);
-  /// How long the client takes to read what has arrived.
+  /// Sets the time that the client needs to read each chunk of bytes.
   void slow_down(uint64_t connection, duration reading);
 
 private:
@@ -52,9 +51,9 @@ private:
     uint32_t node = 0;
     client_end* who = nullptr;        // null: the client has closed it
     std::shared_ptr<listener> server; // null: not accepted, or closed
-    bool wanted = true;               // the gateway reads
+    bool wanted = true;               // the gateway has reading enabled
     std::string held;                 // arrived, not read by the gateway
-    bool ended = false;               // and nothing will come behind that
+    bool ended = false;               // end of file follows `held`
     size_t unread_bytes = 0;          // sent to the client, not read by it
     duration reading{0};
     duration read_until{0};

@@ -17,7 +17,7 @@ timeline::timeline(uint64_t seed, const registry& known)
     random_{seed, "schedule"} {}
 
 timeline::~timeline() {
-  // An actor system waits for its actors: one that nobody ends any more is left alone with it. The run has failed by it.
+  // The actor system's destructor would wait forever for leftover actors, so leak it. The run has already failed in this case.
   if (running() > 0)
     static_cast<void>(actors_.release());
 }
@@ -32,14 +32,14 @@ void timeline::pin(const caf::actor& actor, strand& on) {
     where_[runs] = &on;
 }
 
-/// Takes over what the coordinator was given, and finds out where it belongs.
+/// Moves newly runnable actors from the coordinator to their strands.
 void timeline::claim() {
   auto& jobs = coordinator_.jobs;
   while (!jobs.empty()) {
     auto* actor = jobs.front();
     jobs.pop_front();
     auto& known = where_[actor];
-    // A scout or commander runs where it was spawned; an address may have had another owner before.
+    // A scout or commander runs where it was spawned. Its address may be reused from an actor of another process.
     if (current_ && (!known || known->process != current_->process))
       known = current_;
     place({known, actor, {}});

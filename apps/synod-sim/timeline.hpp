@@ -1,4 +1,4 @@
-// Virtual time, and which of the runnable actors goes next.
+// Virtual time and the deterministic scheduler.
 #pragma once
 
 #include "random.hpp"
@@ -16,65 +16,63 @@
 
 namespace synod::simulation {
 
-/// What runs one after the other: the actors that share a thread of a host. It may be held up: a slow host, a stopped
-/// process, a disk that takes its time.
+/// A simulated thread, whose actors run one at a time. A strand can be delayed to model a slow host or a paused process.
 struct strand {
-  uint64_t process = 0;  ///< which start of which host; messages stay within it or go through links
-  duration free_at{0};   ///< it runs nothing before
-  bool held = false;     ///< it runs nothing at all until released
-  duration cost{0};      ///< what each job costs
-  bool wake_set = false; // an event at free_at is on its way
+  uint64_t process = 0;  ///< unique for each start of a process
+  duration free_at{0};   ///< no job runs before this time
+  bool held = false;     ///< no job runs until `timeline::release`
+  duration cost{0};      ///< virtual time per job
+  bool wake_set = false; // a wake-up event is scheduled
   struct job {
     strand* on = nullptr;
-    caf::resumable* actor = nullptr; // one reference; or:
+    caf::resumable* actor = nullptr; // owns one reference; if null, `call` runs instead
     std::function<void()> call;
   };
-  std::deque<job> waiting; // while it is held or not free
+  std::deque<job> waiting; // jobs parked while the strand is held or busy
 };
 
-/// Runs CAF's test coordinator by a seed: any runnable actor may be next, time passes only when none is. Actors of
-/// one strand run one at a time; timers are the coordinator's virtual clock, everything else of the simulation is an
-/// event here.
+/// Drives CAF's test coordinator. The seed determines which runnable actor is next, and time advances only when no actor is
+/// runnable. Actors' timers use the coordinator's virtual clock. Everything else in the simulation is an event scheduled here.
 class timeline {
 public:
   timeline(uint64_t seed, const registry& known);
   ~timeline();
 
   caf::actor_system& system() { return actors_->system; }
-  /// Actors that have not ended.
+  /// Returns the number of live actors.
   size_t running() const { return actors_->system.registry().running(); }
   duration now() const { return now_; }
 
-  /// Calls `what` when that time has come; in the order of calls among equal times.
+  /// Schedules `action` for the time `when`. Events with equal times run in the order of scheduling.
   void at(duration when, std::function<void()> what);
   void after(duration pause, std::function<void()> what) { at(now_ + pause, std::move(what)); }
 
-  /// Runs one job, or lets time pass to the next event; false: there was nothing left before `end`, which it is now.
+  /// Runs one job, or advances time to the next event. Returns false if time has reached `end`.
   bool step(duration end);
 
-  /// Called behind every job, with its strand.
+  /// Sets a callback that runs after every job, with the job's strand.
   void on_step(std::function<void(strand&)> look) { on_step_ = std::move(look); }
 
-  /// Does something as if on that strand: actors that become runnable by it belong there.
+  /// Calls `action` in the context of a strand. Actors that become runnable during the call are assigned to that strand.
   template <class Do>
   void as(strand& on, Do&& something) {
-    claim(); // What became runnable so far did so on the strand before.
+    claim(); // Actors that are already runnable belong to the previous strand.
     auto* before = std::exchange(current_, &on);
     something();
     claim();
     current_ = before;
   }
 
-  /// This actor runs there, whoever makes it runnable.
+  /// Assigns an actor to a strand, so that timers and network events wake it there.
   void pin(const caf::actor& actor, strand& on);
-  /// Makes a call there, when it is its turn.
+  /// Queues `call` as a job of the strand.
   void push(strand& on, std::function<void()> call) { place({&on, nullptr, std::move(call)}); }
 
-  /// Runs all that these strands have to do, whether or not they are free, until nothing is left.
+  /// Runs the actors of these strands until they are idle, even if the strands are held or busy. Discards queued calls.
   void settle(const std::vector<strand*>& on);
-  /// Lets a strand that was held go on.
+  /// Resumes a held strand.
   void release(strand& on);
-  /// The same for the strands of a dead process, whose actors end by it.
+  /// Settles the strands of a dead process so that its actors terminate, then forgets those actors.
   void drain(const std::vector<strand*>& dead);
 
   uint64_t steps() const { return steps_; }

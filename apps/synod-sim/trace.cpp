@@ -8,7 +8,7 @@ void trace::write(duration now, std::string text) {
   auto us = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
   auto line = fmt::format("{:>4}.{:06} {}", us / 1'000'000, us % 1'000'000, text);
   if (file_)
-    std::fprintf(file_, "%s\n", line.c_str()); // Who opened the file looks for errors.
+    std::fprintf(file_, "%s\n", line.c_str()); // The owner of the file checks for errors.
   last_.push_back(std::move(line));
   if (last_.size() > kept_lines)
     last_.pop_front();
@@ -39,7 +39,7 @@ std::string describe(schema::Batch::Reader value) {
     text += (i == 0 ? ": " : ", ") + describe(requests[i]);
   return text
          + (requests.size() > most ? fmt::format(" and {} more", requests.size() - most)
-            : requests.size() == 0 ? ": the time"
+            : requests.size() == 0 ? ": time only"
                                    : "");
 }
 
@@ -71,12 +71,12 @@ std::string describe(schema::Learned::Reader x) {
 
 std::string describe(schema::SnapshotChunk::Reader x) {
   if (x.getToken() == 0)
-    return "snapshot: none of use, or too busy";
+    return "snapshot: none suitable, or the replica is busy";
   return fmt::format("snapshot {:016x} of slot {}: {} bytes at {} of {}", x.getToken(), x.getSlotOut(), x.getBytes().size(),
                      x.getOffset(), x.getFileBytes());
 }
 
-/// Calls `use` with the message if the content begins with, at `index`, one of schema S.
+/// If the element at `index` has schema S, stores the result of `use` in `text` and returns true.
 template <class S, class Use>
 bool with(const caf::message& content, size_t index, Use use, std::string& text) {
   if (index >= content.size() || !content.match_element<message<S>>(index))
@@ -110,18 +110,19 @@ std::string describe(const caf::message& content) {
             })
       || is(std::type_identity<AskSnapshot>{},
             [](AskSnapshot::Reader x) {
-              return fmt::format("give me a snapshot above slot {}: {:016x} at {}", x.getAbove(), x.getToken(), x.getOffset());
+              return fmt::format("request snapshot above slot {}: {:016x} at {}", x.getAbove(), x.getToken(), x.getOffset());
             })
       || is(std::type_identity<SnapshotChunk>{}, [](SnapshotChunk::Reader x) { return describe(x); })
       || is(std::type_identity<DecideAgain>{},
             [](DecideAgain::Reader x) { return fmt::format("decide again slots {} up to {}", x.getFirstSlot(), x.getEndSlot()); })
       || is(std::type_identity<Leading>{},
             [](Leading::Reader x) {
-              return fmt::format("leading ballot {}, decided below {}, free from {}, the time is {}",
+              return fmt::format("leading ballot {}, decided below {}, free from {}, cluster time {}",
                                  to_string(ballot_of(x.getBallot())), x.getDecidedBelow(), x.getFreeSlot(),
                                  x.getClusterTime().getAtLeast());
             })
-      || is(std::type_identity<Received>{}, [](Received::Reader x) { return fmt::format("received mark {}", x.getAckOffset()); })
+      || is(std::type_identity<Received>{},
+            [](Received::Reader x) { return fmt::format("received ack offset {}", x.getAckOffset()); })
       || is(std::type_identity<Performed>{}, [](Performed::Reader x) { return fmt::format("performed below {}", x.getBelow()); })
       || is(std::type_identity<HigherBallot>{},
             [](HigherBallot::Reader x) { return fmt::format("higher ballot {}", to_string(ballot_of(x.getBallot()))); })
@@ -137,7 +138,7 @@ std::string describe(const caf::message& content) {
               return fmt::format("answers to query {}: {}{}", x.getNumber(), x.getAnswered(), x.getRefused() ? ", refused" : "");
             })
       || is(std::type_identity<AskHighest>{},
-            [](AskHighest::Reader x) { return fmt::format("what is your highest slot? round {}", x.getRound()); })
+            [](AskHighest::Reader x) { return fmt::format("request highest slot, round {}", x.getRound()); })
       || is(std::type_identity<Highest>{},
             [](Highest::Reader x) { return fmt::format("highest round {}: slot {}", x.getRound(), x.getSlot()); })
       || is(std::type_identity<AskLease>{},
@@ -149,7 +150,8 @@ std::string describe(const caf::message& content) {
             [](Lease::Reader x) {
               auto waits = ballot_of(x.getWaits());
               return fmt::format("lease under ballot {}{}", to_string(ballot_of(x.getBallot())),
-                                 waits != ballot{} ? fmt::format(": no, {} waits", to_string(waits)) : std::string{});
+                                 waits != ballot{} ? fmt::format(": refused, ballot {} is waiting", to_string(waits))
+                                                   : std::string{});
             })
       || is(std::type_identity<Leased>{},
             [](Leased::Reader x) {
@@ -160,12 +162,12 @@ std::string describe(const caf::message& content) {
       || is(std::type_identity<Ping>{},
             [](Ping::Reader x) {
               return fmt::format("ping ballot {}{}", to_string(ballot_of(x.getBallot())),
-                                 x.getAsksToLead() ? ", asks it to lead" : "");
+                                 x.getAsksToLead() ? ", asks the receiver to lead" : "");
             })
       || is(std::type_identity<Pong>{},
             [](Pong::Reader x) {
               return fmt::format("pong ballot {}{}{}", to_string(ballot_of(x.getBallot())), x.getActive() ? ", active" : "",
-                                 x.getHears() ? ", hears it" : "");
+                                 x.getHears() ? ", in contact with the leader" : "");
             })
       || is(std::type_identity<Responses>{}, [](Responses::Reader x) {
            return fmt::format("responses session {} cid {}: {}{}{}", x.getSession(), x.getFirstCid(), x.getAnswered(),

@@ -1,4 +1,4 @@
-// What happens in a run, in the paper's words.
+// The event trace of a run, in the paper's terms.
 #pragma once
 
 #include "random.hpp"
@@ -14,13 +14,12 @@
 
 namespace synod::simulation {
 
-/// One line per event: into a file, and the last ones kept in memory. A run that is not traced pays for nothing but
-/// the question.
+/// Writes one line per event to a file and keeps the last `kept_lines` in memory. Formats nothing while tracing is off.
 class trace {
 public:
   static constexpr size_t kept_lines = 60;
 
-  /// `file` may be null: only the last lines are kept.
+  /// Turns tracing on. If `file` is null, only the last lines are kept.
   void begin(std::FILE* file) {
     on_ = true;
     file_ = file;
@@ -44,10 +43,10 @@ private:
   std::deque<std::string> last_;
 };
 
-/// A message between roles as a reader of the paper knows it.
+/// Formats a message between roles.
 std::string describe(const caf::message& content);
 
-/// A value: how many commands, and a number that tells it from others.
+/// Formats a batch as a short hash and its first requests.
 std::string describe(schema::Batch::Reader value);
 std::string describe(schema::Pvalue::Reader pvalue);
 

@@ -1,4 +1,4 @@
-// What a user's state machine is asked in a simulation, and what is checked of it.
+// The commands and checks with which a user's state machine is simulated.
 #pragma once
 
 #include "synod/simulation/random.hpp"
@@ -14,34 +14,35 @@
 
 namespace synod::simulation {
 
-/// One command of one client, and what became of it.
+/// One command of one client, with its outcome.
 struct asked_command {
   std::span<const std::string> command;
   uint32_t client;
   duration called;                  ///< virtual time
-  std::optional<duration> returned; ///< none: its outcome is not known, it may have been performed or not
-  std::optional<std::string> reply; ///< `nil`, `OK`, `5`, `"bytes"`, `[1 2]`, `ERR ...`; none: not known
+  std::optional<duration> returned; ///< `nullopt`: the command may or may not have been performed
+  std::optional<std::string> reply; ///< `nil`, `OK`, `5`, `"bytes"`, `[1 2]`, `ERR ...`; `nullopt`: unknown
 };
 
-/// A user's part of a simulation. The cluster, its faults and its clients are drawn as for the built-in state machine; the
-/// clients ask what `next` draws.
+/// The user's part of a simulation. The cluster, faults and clients are drawn as for the built-in state machine. The clients send
+/// the commands that `next` generates.
 ///
-/// Without a line of the user's it is checked that everything of Paxos holds, that replicas are in equal states, that every
-/// command is performed at most once and in its session's order, and that all replies are linearizable: those of
-/// writes are what `apply` answers in the decided order, those of reads are what `query` answers in some state between
-/// the call and the return.
+/// Even without `check`, the simulator verifies that:
+/// - the Paxos invariants hold and all replicas reach the same state;
+/// - every command is performed at most once, in its session's order;
+/// - the reply to a write is the result of `apply` in the decided order;
+/// - the reply to a read is the result of `query` in some state between the call and the return.
 struct workload {
-  std::string machine;                        ///< its name in the registry
-  std::map<std::string, std::string> options; ///< of the table [state-machine], in the cluster file's syntax
-  std::vector<std::string> roles;             ///< of the user's, by name: each is put on one node or more
+  std::string machine;                        ///< the state machine's name in the registry
+  std::map<std::string, std::string> options; ///< the table [state-machine]; values use the cluster file's syntax
+  std::vector<std::string> roles;             ///< names of the user's roles; each runs on at least one node
 
-  /// Draws the next command of a client. All choices come from `random`: the same seed gives the same run. What it gives, the
-  /// state machine's table of commands allows; it has at most `max_command` bytes.
+  /// Returns the next command of a client. Use only `random` for choices, so that the same seed gives the same run. The command
+  /// must match the state machine's command table and have at most `max_command_bytes`.
   std::function<std::vector<std::string>(random_stream& random, uint32_t client)> next;
   static constexpr size_t max_command = 512;
 
-  /// When all has come to rest: is this the state that it should be, are these the replies? `state` is what the decided
-  /// commands lead to, `all` are the clients' commands in the order of calls. Returns what is wrong, or nothing. May be empty.
+  /// An optional check at the end of a run. `state` results from the decided commands. `all` has the clients' commands in the
+  /// order of their calls. Returns a description of the problem, or `nullopt` if there is none.
   std::function<std::optional<std::string>(const state_machine& state, std::span<const asked_command> all)> check;
 };
 

@@ -40,7 +40,7 @@ operation workload_client::checked_transaction(place looked, std::vector<std::st
   return x;
 }
 
-/// The register, alone or with another key, before it or behind it.
+/// Returns the register, alone or with the counter in either order.
 std::vector<std::string> workload_client::draw_watched(unsigned group) {
   std::vector<std::string> keys{key('r', group)};
   if (auto roll = random_.below(4); roll < 2)
@@ -81,8 +81,9 @@ operation workload_client::draw_of_user() {
   auto arity = found == known.end() ? 0 : found->arity;
   auto count = static_cast<int>(command.size());
   if (found == known.end() || (arity < 0 ? count < -arity : count != arity) || size > workload::max_command)
-    stage_.checks->fail("workload", "the workload draws what the state machine does not know, or a command that is too large: "
-                                      + describe(x));
+    stage_.checks->fail("workload",
+                        "the workload generated a command that is unknown, too large or has the wrong number of arguments: "
+                          + describe(x));
   x.reads = found != known.end() && found->access == command_spec::read;
   return x;
 }
@@ -97,7 +98,7 @@ std::optional<operation> workload_client::draw_of_user(bool reads) {
 
 operation workload_client::draw_write(unsigned group) {
   if (random_.below(40) == 0)
-    return draw_read(group); // In a slot.
+    return draw_read(group); // A session client sends this read through the log.
   operation x;
   x.client = index_;
   auto count = random_.below(6) == 0 ? random_.between(2, 3) : 1;
@@ -108,8 +109,8 @@ operation workload_client::draw_write(unsigned group) {
   return x;
 }
 
-/// No write is asked for twice: each has a value of its own, an increment of its own, or a second key of its own that is
-/// never there. So what was performed tells who asked for it.
+/// Draws a unique write, so that each performed command identifies its operation. The write has a unique value, a unique
+/// increment, or a unique second key that never exists.
 std::vector<std::string> workload_client::draw_command(unsigned group) {
   auto number = [this](int64_t least, int64_t most) { return std::to_string(random_.between(least, most)); };
   auto r = key('r', group), c = key('c', group), l = key('l', group);
@@ -155,7 +156,7 @@ std::vector<std::string> workload_client::draw_command(unsigned group) {
   }
 }
 
-/// With options that go together.
+/// Draws a SET with a valid combination of options.
 std::vector<std::string> workload_client::draw_set(unsigned group) {
   std::vector<std::string> command{"SET", key('r', group), fresh_value()};
   if (auto roll = random_.below(3); roll > 0)
@@ -169,7 +170,7 @@ std::vector<std::string> workload_client::draw_set(unsigned group) {
   return command;
 }
 
-/// What says nothing of who asked for it: behind a command that does, in one transaction.
+/// Draws a command that is not unique. Use it only in a transaction, after a unique command.
 std::vector<std::string> workload_client::draw_more(unsigned group) {
   auto number = [this](int64_t least, int64_t most) { return std::to_string(random_.between(least, most)); };
   auto r = key('r', group), c = key('c', group), l = key('l', group);

@@ -1,4 +1,4 @@
-// What all clients have in common: what they ask for, and a record of what they were told.
+// The base class of the clients that generate load.
 #pragma once
 
 #include "history.hpp"
@@ -9,7 +9,7 @@ namespace synod::simulation {
 /// The reply to a command that is sent again when its session no longer holds the result.
 constexpr const char* result_gone = "ERR the command was performed, its result is no longer kept";
 
-/// Something that asks, and that can be told to stop.
+/// Generates random operations and records their calls and replies in the histories. Subclasses provide the transport.
 class workload_client {
 public:
   workload_client(stage& on, uint32_t index, record_book& book)
@@ -17,43 +17,43 @@ public:
   virtual ~workload_client() = default;
 
   virtual void start() = 0;
-  /// Begins nothing new.
+  /// Stops generating new operations.
   void finish() { finishing_ = true; }
-  /// Writes once more and reads every key, and asks for each of that until it is answered.
+  /// Sends one more write and reads every key. Retries each of these operations until it is answered.
   virtual void ask_last() = 0;
-  /// What it still waits for; empty: nothing.
+  /// Returns a description of a pending operation, or an empty string if the client is idle.
   virtual std::string waits_for() const = 0;
-  /// The run is over.
+  /// Stops the client's actors at the end of the run.
   virtual void end_process() {}
 
 protected:
-  /// Of an operation in the book.
+  /// Identifies an operation in the histories.
   struct place {
     unsigned group;
     size_t index;
   };
 
-  /// Keys: a register, a counter and a log in each group.
+  /// Returns the name of a key. Each group has a register ('r'), a counter ('c') and a log ('l').
   static std::string key(char kind, unsigned group) { return kind + std::to_string(group); }
 
   unsigned some_group() { return static_cast<unsigned>(random_.below(stage_.drawn.groups)); }
   operation draw_read(unsigned group);
   operation draw_write(unsigned group);
-  /// The user's workload draws, not this one.
+  /// Returns whether the commands come from a user's workload.
   bool of_user() const { return stage_.drawn.options.of_user != nullptr; }
   operation draw_of_user();
-  /// What is asked for at the end; of a user's workload there may be none.
+  /// The final operations of a run. A user's workload may have no write or no read.
   std::optional<operation> last_write(unsigned group);
   std::vector<std::pair<unsigned, operation>> last_reads();
-  /// To be performed only if nobody has changed the register since it was looked at, with what it was told then.
+  /// Returns a transaction that must be performed only if the `watched` keys are unchanged since `watch_read`.
   operation checked_transaction(place looked, std::vector<std::string> watched);
-  /// The keys that it watches.
+  /// Draws the keys that a transaction watches.
   std::vector<std::string> draw_watched(unsigned group);
 
   place begin(unsigned group, operation x);
-  /// It took effect; its reply may have been lost.
+  /// Records that the operation took effect. `reply` is `nullopt` if the result was lost.
   void end(place where, std::optional<std::string> reply);
-  /// It is certain to have no effect, now or later.
+  /// Records that the operation has no effect, now or later.
   void withdraw(place where);
   operation& at(place where) { return book_.groups[where.group][where.index]; }
   const operation& at(place where) const { return book_.groups[where.group][where.index]; }
@@ -69,7 +69,7 @@ private:
   std::vector<std::string> draw_more(unsigned group);
   std::string fresh_value();
   std::string fresh_number();
-  /// The next one that reads, or that writes.
+  /// Draws from the user's workload until it yields a read (`reads`) or a write. Returns `nullopt` after 1,000 attempts.
   std::optional<operation> draw_of_user(bool reads);
 
   record_book& book_;

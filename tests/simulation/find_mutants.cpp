@@ -1,7 +1,7 @@
-// Runs the simulator with each wrong role until a check fails, and tells after how many runs.
+// Runs the simulator with each mutant until a check fails, and prints the seed.
 // Usage: find-mutants [--seeds mutants.md] [NAME ...]
 //        find-mutants --table                   writes mutants.md
-//        find-mutants --run NAME [OPTION ...]   is synod-sim with that wrong role
+//        find-mutants --run NAME [OPTION ...]   runs synod-sim with that mutant
 #include "simulation/mutants.hpp"
 
 #include "processes.hpp"
@@ -27,11 +27,12 @@ namespace {
 constexpr uint64_t max_runs = 600;
 
 constexpr const char* table_head =
-  R"(What the simulator finds: each row is a role made wrong on purpose (`mutants.cpp`), the check that noticed, and how many
-runs that took, with seeds 1, 2, 3, ... The test `mutants` fails if one is not found within 600 runs. The last column
-changes with the roles and the simulator. `reads-earlier-round` shows where messages are delayed, doubled and overtake each
-other, and has runs with these faults alone; the others have any. The test tries the recorded seed first, so it is much faster
-with a current table. To write this table again:
+  R"(Each row is a role with a deliberate bug (see `mutants/`), the simulator's check that detects it, and the number of runs needed
+with seeds 1, 2, 3, ... The test `mutants` fails if a mutant survives 600 runs. `reads-earlier-round` runs with only the faults
+that expose it: delay, duplicate and reorder. The other mutants run with random faults.
+
+The last column changes with the roles and the simulator. The test tries the recorded seed first, so it is much faster with a
+current table. To regenerate the table:
 `build/release/bin/find-mutants --table > tests/simulation/mutants.md`.
 
 | mutant | what is wrong | found by | runs |
@@ -47,8 +48,7 @@ uint64_t recorded_seed(const std::string& table, const mutant& wrong) {
   return 1;
 }
 
-/// Tries the seeds from 1 to `max_runs`, with `first_seed` in place of 1 and the other way round. Prints one row. Returns
-/// whether a check has failed.
+/// Tries the seeds from 1 to `max_runs`, with `first_seed` and 1 swapped. Prints one row. Returns whether a check has failed.
 bool find(const mutant& wrong, bool as_table, uint64_t first_seed) {
   auto known = registry_with(wrong);
   simulation::run_options options;
@@ -116,7 +116,7 @@ int main(int argc, char** argv) {
     if (free == 0)
       wait_for_one();
     --free;
-    std::fflush(stdout); // Or the child prints it, too.
+    std::fflush(stdout); // Otherwise the child would print the buffered output again.
     auto process = ::fork();
     if (process < 0) {
       std::perror("fork");

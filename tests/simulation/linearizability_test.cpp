@@ -18,13 +18,13 @@ words split(const std::string& text) {
   return {std::istream_iterator<std::string>{in}, {}};
 }
 
-/// A history from lines of (call, return, command, reply); a return of 0: its outcome is unknown.
+/// One operation of a history. `returned == 0` means an unknown outcome.
 struct line {
   int called, returned;
   std::string command, reply;
   uint64_t place = 0;
   int64_t earliest_log_time = 0, latest_log_time = INT64_MAX;
-  uint64_t stream = 0; // all of one client
+  uint64_t stream = 0; // all streams belong to client 0
 };
 
 history history_of(const std::vector<line>& lines) {
@@ -55,7 +55,7 @@ bool linearizable(const std::vector<line>& lines) {
 
 } // namespace
 
-TEST_CASE("one after the other: a reply has to be what the commands before it lead to") {
+TEST_CASE("sequential operations must see the effects of all earlier ones") {
   CHECK(linearizable({{1, 2, "SET r v", "OK"}, {3, 4, "GET r", "\"v\""}, {5, 6, "DEL r x", "1"}, {7, 8, "GET r", "nil"}}));
   CHECK_FALSE(linearizable({{1, 2, "SET r v", "OK"}, {3, 4, "GET r", "nil"}}));
   CHECK(linearizable(
@@ -63,10 +63,10 @@ TEST_CASE("one after the other: a reply has to be what the commands before it le
   CHECK_FALSE(linearizable({{1, 2, "INCRBY c 5", "5"}, {3, 4, "INCRBY c 7", "7"}}));
 }
 
-TEST_CASE("at the same time: any order will do that explains all replies") {
+TEST_CASE("concurrent operations may take effect in any order that explains all replies") {
   CHECK(linearizable({{1, 10, "SET r v", "OK"}, {2, 3, "GET r", "nil"}, {4, 5, "GET r", "\"v\""}}));
   CHECK_FALSE(linearizable({{1, 10, "SET r v", "OK"}, {2, 3, "GET r", "\"v\""}, {4, 5, "GET r", "nil"}}));
-  // Each of two reads sees another order of two writes.
+  // The reads imply contradictory orders of the two writes.
   CHECK_FALSE(linearizable({{1, 10, "SET r a", "OK"},
                             {1, 10, "SET r b", "OK"},
                             {2, 3, "GET r", "\"a\""},
@@ -75,7 +75,7 @@ TEST_CASE("at the same time: any order will do that explains all replies") {
   CHECK(linearizable({{1, 10, "INCRBY c 1", "3"}, {2, 9, "INCRBY c 2", "2"}}));
 }
 
-TEST_CASE("through one connection: in the order of asking, also where the replies were not waited for") {
+TEST_CASE("pipelined operations of one connection take effect in the order of sending") {
   auto sent_together = [](const char* first, const char* first_reply, const char* second, const char* second_reply) {
     line a{1, 10, first, first_reply}, b{1, 10, second, second_reply};
     a.stream = b.stream = 7;
@@ -91,17 +91,17 @@ TEST_CASE("through one connection: in the order of asking, also where the replie
   CHECK_FALSE(linearizable({{1, 10, "SET r v", "OK"}, first, second}));
   line lost{1, 0, "SET r v", ""};
   lost.stream = 7;
-  CHECK(linearizable({lost, second})); // It may take effect late.
+  CHECK(linearizable({lost, second})); // The unanswered write may take effect late.
 }
 
-TEST_CASE("an unknown outcome: it may take effect late, or never") {
+TEST_CASE("an operation with an unknown outcome may take effect late or never") {
   CHECK(linearizable({{1, 0, "SET r v", ""}, {2, 3, "GET r", "nil"}, {4, 5, "GET r", "\"v\""}}));
   CHECK(linearizable({{1, 0, "SET r v", ""}, {2, 3, "GET r", "nil"}, {400, 500, "GET r", "nil"}}));
   CHECK_FALSE(linearizable({{1, 0, "SET r v", ""}, {2, 3, "GET r", "\"v\""}, {4, 5, "GET r", "nil"}}));
   CHECK_FALSE(linearizable({{1, 2, "GET r", "\"v\""}, {3, 0, "SET r v", ""}}));
 }
 
-TEST_CASE("the order of deciding is a hint, no more") {
+TEST_CASE("the decided order is only a hint for the search") {
   std::vector<line> right{{1, 10, "SET r a", "OK", 2}, {1, 10, "SET r b", "OK", 1}, {11, 12, "GET r", "\"a\""}};
   CHECK(linearizable(right));
   std::swap(right[0].place, right[1].place);
@@ -109,17 +109,17 @@ TEST_CASE("the order of deciding is a hint, no more") {
   CHECK_FALSE(linearizable({{1, 2, "SET r a", "OK", 2}, {3, 4, "SET r b", "OK", 1}, {11, 12, "GET r", "\"a\""}}));
 }
 
-TEST_CASE("expiry: a value ends at a log time that the operation can have seen") {
+TEST_CASE("a read sees a key as expired only if its range of log times allows that") {
   line set{1, 2, "SET r v PX 100", "OK", 1, 1000, 1000};
   CHECK(linearizable({set, {3, 4, "GET r", "\"v\"", 0, 1000, 1099}}));
   CHECK(linearizable({set, {3, 4, "GET r", "nil", 0, 1000, 1100}}));
   CHECK_FALSE(linearizable({set, {3, 4, "GET r", "nil", 0, 1000, 1099}}));
   CHECK_FALSE(linearizable({set, {3, 4, "GET r", "\"v\"", 0, 1100, 1200}}));
-  // Log time does not go back: gone is gone.
+  // Log time is monotonic, so an expired key cannot reappear.
   CHECK_FALSE(linearizable({set, {3, 4, "GET r", "nil", 0, 1000, 1200}, {5, 6, "GET r", "\"v\"", 0, 1000, 1200}}));
 }
 
-TEST_CASE("commands with options, and with more than one key") {
+TEST_CASE("the model supports commands with options and with several keys") {
   auto one_after_the_other = [](const std::vector<std::pair<std::string, std::string>>& all) {
     std::vector<line> lines;
     int now = 0;
@@ -161,7 +161,7 @@ TEST_CASE("commands with options, and with more than one key") {
   CHECK_FALSE(one_after_the_other({{"SET r v NX", "OK"}, {"SET r w NX", "OK"}}));
 }
 
-TEST_CASE("a transaction is one step, and watched keys decide") {
+TEST_CASE("a transaction is atomic and aborts if a watched key has changed") {
   auto transaction = [](int called, int returned, std::vector<words> commands, std::optional<std::string> expects,
                         std::string reply) {
     operation x{9, operation::kind::transaction, std::move(commands)};
@@ -181,18 +181,18 @@ TEST_CASE("a transaction is one step, and watched keys decide") {
   CHECK(check({{1, 2, "SET r a", "OK"}}, transaction(3, 4, both, "\"a\"", "[OK 1]")));
   CHECK_FALSE(check({{1, 2, "SET r a", "OK"}}, transaction(3, 4, both, "\"z\"", "[OK 1]")));
   CHECK(check({{1, 2, "SET r a", "OK"}, {5, 6, "GET c", "nil"}}, transaction(3, 4, both, "\"z\"", "none")));
-  // Half of it cannot be seen.
+  // A partial transaction must not be visible.
   CHECK_FALSE(check({{1, 10, "GET c", "\"1\""}, {11, 12, "GET r", "nil"}}, transaction(2, 20, both, std::nullopt, "[OK 1]")));
 }
 
-TEST_CASE("what cannot be explained is explained") {
+TEST_CASE("the explanation of a violation names the conflicting operations") {
   auto found = check_linearizable(history_of({{1, 2, "SET r v", "OK"}, {3, 4, "GET r", "nil"}}));
   REQUIRE(found.what == verdict::kind::broken);
   CHECK(found.explanation.find("client 0 at 1.000 ms: SET r v -> OK at 2.000 ms") != std::string::npos);
   CHECK(found.explanation.find("client 1 at 3.000 ms: GET r -> nil at 4.000 ms") != std::string::npos);
 }
 
-TEST_CASE("a search that would take too long is given up") {
+TEST_CASE("the search gives up at its step limit") {
   std::vector<line> lines;
   for (int i = 0; i < 40; ++i)
     lines.push_back({1, 100, "APPEND l " + std::to_string(i) + ";", "9999"});

@@ -1,4 +1,4 @@
-// Wrong variants of the roles: proof that the simulator's checks can fail.
+// Mutants: roles with deliberate bugs, which prove that the simulator's checks can fail.
 #pragma once
 
 #include "synod/actors/role/registry.hpp"
@@ -10,20 +10,20 @@ namespace synod::test {
 
 struct mutant {
   const char* name;
-  const char* what;                      ///< is wrong with it
-  std::function<role_definition()> role; ///< takes the place of the built-in one of that name
-  const char* faults = nullptr;          ///< that show it soonest, where hardly any others do; null: any
+  const char* what;                      ///< describes the bug
+  std::function<role_definition()> role; ///< replaces the built-in role of the same name
+  const char* faults = nullptr;          ///< the faults needed to expose the bug quickly; null: drawn as usual
 };
 
 const std::vector<mutant>& mutants();
 
-// Of each role, in a file of its own (mutants/).
+// Defined in mutants/, one file per role.
 std::vector<mutant> wrong_acceptors();
 std::vector<mutant> wrong_leaders();
 std::vector<mutant> wrong_replicas();
 std::vector<mutant> wrong_gateways();
 
-/// The built-in roles, one of them wrong.
+/// Returns the built-in roles, with one replaced by the mutant.
 registry registry_with(const mutant& wrong);
 
 } // namespace synod::test

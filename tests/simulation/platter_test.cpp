@@ -12,25 +12,25 @@ using synod::simulation::random_stream;
 
 namespace {
 
-/// A host's log from one start to the next. Records are numbered; a record counts as told once a write behind it, or a
-/// replay, has ended: from then on it must never be missing.
+/// Uses a write-ahead log across restarts. Records are numbered. A record counts as acknowledged once it was synced or replayed,
+/// and must never be missing afterwards.
 struct disk_owner {
   explicit disk_owner(uint64_t seed) : disk{seed, 0}, random{seed, "lives"} {}
 
-  /// Opens the log, checks what is there, and appends until something ends it. True: it came so far as to append.
+  /// Simulates one process: opens the log, checks its records, and appends more. Returns whether the log could be opened.
   bool live() {
     auto files = disk.plug();
     if (random.below(4) == 0)
       disk.unplug_after(random.below(150));
     opened_log opened{*files, {"/log", "test", "a", 8 << 10}};
     if (!disk.plugged())
-      return false; // It ended in the middle of it.
+      return false; // The process died while opening the log.
     if (!opened.log) {
       CHECK_MESSAGE(text_of(opened.failure).find("(simulated)") != std::string::npos, text_of(opened.failure));
       return false;
     }
     auto& found = opened.found;
-    CHECK_MESSAGE(static_cast<int64_t>(found.size()) >= told, found.size(), " records are there, ", told, " were told of");
+    CHECK_MESSAGE(static_cast<int64_t>(found.size()) >= told, found.size(), " records are there, ", told, " were acknowledged");
     CHECK(found == numbers(1, static_cast<int64_t>(found.size())));
     told = static_cast<int64_t>(found.size());
     cuts += !opened.log->cut().empty();
@@ -45,7 +45,7 @@ struct disk_owner {
       if (random.below(3) > 0)
         continue;
       if (log.settle())
-        return; // That is final.
+        return; // The log is unusable after an error.
       if (disk.plugged())
         told = last;
     }
@@ -63,7 +63,7 @@ struct disk_owner {
 
 } // namespace
 
-TEST_CASE("the log keeps what it told of over kills, power cuts and failed writes") {
+TEST_CASE("the log keeps acknowledged records across kills, power cuts and failed writes") {
   uint64_t lives = 0;
   auto cuts = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
@@ -84,10 +84,10 @@ TEST_CASE("the log keeps what it told of over kills, power cuts and failed write
   CHECK(cuts > 30);
 }
 
-TEST_CASE("what a start finds in a segment that is full to its last byte is durable, too") {
+TEST_CASE("records replayed from a completely full segment become durable") {
   constexpr int64_t count = 100;
   log_segments sizes{{"/log", "test", "a", 0}};
-  // Room is kept for a record that says that the log was closed.
+  // The segment reserves space for the record that marks a clean close.
   auto full = 2 * sizes.start_bytes() + count * record_bytes(numbered(1));
   log_segments::options options{"/log", "test", "a", full};
   platter disk{1, 0};
@@ -97,7 +97,7 @@ TEST_CASE("what a start finds in a segment that is full to its last byte is dura
     REQUIRE(opened.log);
     for (int64_t i = 1; i <= count; ++i)
       opened.log->append(record_kind::pvalue, numbered(i));
-    disk.on_sync = [&] { disk.behaviour().error_per_million = 1'000'000; }; // It is the sync that fails, not the write.
+    disk.on_sync = [&] { disk.behaviour().error_per_million = 1'000'000; }; // Fail the sync, not the write.
     REQUIRE(opened.log->settle());
     disk.on_sync = nullptr;
     disk.behaviour().error_per_million = 0;
@@ -112,7 +112,7 @@ TEST_CASE("what a start finds in a segment that is full to its last byte is dura
   CHECK(opened_log{*files, options}.found == numbers(1, count));
 }
 
-TEST_CASE("a platter loses in a power cut what was not synced, and in a failed sync, too") {
+TEST_CASE("a platter may lose data that was not synced successfully") {
   platter subject{1, 0};
   auto read = [&] {
     auto files = subject.plug();
@@ -145,7 +145,7 @@ TEST_CASE("a platter loses in a power cut what was not synced, and in a failed s
     subject.unplug();
     CHECK(read() == std::pair{'b', 'b'});
   }
-  SUBCASE("a power cut may lose anything") {
+  SUBCASE("a power cut may lose any unsynced sector") {
     auto lost = 0, torn = 0;
     subject.behaviour().torn = true;
     for (int i = 0; i < 100; ++i) {
@@ -158,7 +158,7 @@ TEST_CASE("a platter loses in a power cut what was not synced, and in a failed s
     CHECK(lost > 0);
     CHECK(torn > 0);
   }
-  SUBCASE("after a failed sync another one is no help, only writing again is") {
+  SUBCASE("after a failed sync, data becomes durable only if it is written again") {
     auto lost = 0;
     for (int i = 0; i < 100; ++i) {
       REQUIRE(!write('a', true));
@@ -179,7 +179,7 @@ TEST_CASE("a platter loses in a power cut what was not synced, and in a failed s
   }
 }
 
-TEST_CASE("a name is there after a power cut if its directory was synced, and otherwise by chance") {
+TEST_CASE("a file name is certain to survive a power cut only if its directory was synced") {
   int made = 0, renamed = 0, removed = 0;
   for (uint64_t seed = 0; seed < 100; ++seed) {
     CAPTURE(seed);
@@ -208,7 +208,7 @@ TEST_CASE("a name is there after a power cut if its directory was synced, and ot
   }
 }
 
-TEST_CASE("a kill loses no names, and a synced directory none in a power cut") {
+TEST_CASE("file names survive a kill, and synced file names survive a power cut") {
   platter subject{1, 0};
   auto files = subject.plug();
   REQUIRE(files->create("/d/a"));
@@ -220,7 +220,7 @@ TEST_CASE("a kill loses no names, and a synced directory none in a power cut") {
   CHECK(*subject.plug()->list("/d") == std::vector<std::string>{"b"});
 }
 
-TEST_CASE("a file is written whole or not at all, whenever the power goes") {
+TEST_CASE("a file is replaced atomically, whenever the power fails") {
   auto content = [](char what) { return std::vector<std::byte>(3000, static_cast<std::byte>(what)); };
   int before = 0, after = 0;
   for (uint64_t seed = 0; seed < 200; ++seed) {
@@ -249,7 +249,7 @@ TEST_CASE("a file is written whole or not at all, whenever the power goes") {
   CHECK(after > 20);
 }
 
-TEST_CASE("a file that grew and was not synced has its old size after a power cut, or the new one") {
+TEST_CASE("after a power cut, a file with unsynced growth has its old or its new size") {
   int grown = 0;
   for (uint64_t seed = 0; seed < 50; ++seed) {
     platter subject{seed, 0};
@@ -267,7 +267,7 @@ TEST_CASE("a file that grew and was not synced has its old size after a power cu
   CHECK(grown < 45);
 }
 
-TEST_CASE("a platter that is unplugged takes no harm") {
+TEST_CASE("an unplugged platter ignores modifications") {
   platter subject{1, 0};
   auto files = subject.plug();
   REQUIRE(files->create("/d/a"));
@@ -280,14 +280,14 @@ TEST_CASE("a platter that is unplugged takes no harm") {
   CHECK(!files->remove("/d/a"));
   files->submit(disk::lane::durable,
                 [] {
-                  FAIL("it is unplugged");
+                  FAIL("a job ran on an unplugged platter");
                   return caf::error{};
                 },
                 {});
   CHECK(subject.plug()->list("/d")->size() == 3);
 }
 
-TEST_CASE("on a disk that is full nothing grows, and what is there is still written") {
+TEST_CASE("on a full disk, files cannot grow but can be overwritten") {
   platter on{1, 0};
   auto files = on.plug();
   std::vector<std::byte> bytes(1000, std::byte{1});
@@ -300,7 +300,7 @@ TEST_CASE("on a disk that is full nothing grows, and what is there is still writ
   auto failure = write_atomically(*files, "/d/three", part);
   CHECK(is_disk_full(failure));
   CHECK(caf::to_string(failure).find("No space left on device (simulated)") != std::string::npos);
-  CHECK(*files->free_bytes("/d") == 500); // What there was of it was removed.
+  CHECK(*files->free_bytes("/d") == 500); // The partial file was removed.
   auto file = files->open("/d/two");
   REQUIRE(file);
   CHECK(!(*file)->write(0, {&part, 1}));

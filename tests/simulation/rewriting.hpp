@@ -1,4 +1,4 @@
-// A role that gets other messages than it was sent.
+// Builds a mutant by altering the messages that a role receives.
 #pragma once
 
 #include <caf/all.hpp>
@@ -8,8 +8,8 @@
 
 namespace synod::test {
 
-/// A role whose messages are looked at, replaced or dropped by `Filter` before it gets them: the role stays as it is, and what
-/// it does is wrong all the same. A filter is made with the role and has
+/// Passes each incoming message through `Filter`, so that an unmodified role behaves wrongly. The filter returns the message to
+/// deliver, or `nullopt` to drop it. Each role has its own filter object, with the member function
 /// `std::optional<caf::message> operator()(Role&, const caf::message&, const caf::strong_actor_ptr& sender)`.
 template <class Role, class Filter>
 class rewriting : public Role {
@@ -27,7 +27,7 @@ private:
   Filter filter_;
 };
 
-/// The message at `index`, if it is one of that type; null otherwise.
+/// Returns the element at `index`, or null if it does not have type T.
 template <class T>
 const T* part(const caf::message& content, size_t index = 0) {
   return index < content.size() && content.match_element<T>(index) ? &content.get_as<T>(index) : nullptr;

@@ -66,7 +66,7 @@ TEST_CASE("faults are chosen by name") {
   }
 }
 
-TEST_CASE("the same seed gives the same trace, another one another") {
+TEST_CASE("the same seed gives the same trace, and different seeds give different traces") {
   for (uint64_t number = 1; number <= 3; ++number) {
     auto first = traced(seed(number));
     CHECK(first.size() > 100'000);
@@ -75,7 +75,7 @@ TEST_CASE("the same seed gives the same trace, another one another") {
   }
 }
 
-TEST_CASE("what happens does not depend on whether it is traced") {
+TEST_CASE("tracing does not change a run") {
   auto known = built_in();
   auto silent = run(seed(7), known);
   auto loud = run(seed(7), known, {true, nullptr});
@@ -84,7 +84,7 @@ TEST_CASE("what happens does not depend on whether it is traced") {
   CHECK(loud.last.size() == trace::kept_lines);
 }
 
-TEST_CASE("a run has what was chosen, and does what it says") {
+TEST_CASE("a run uses the given numbers of nodes and clients and the given faults") {
   auto options = seed(3);
   options.nodes = 7;
   options.clients = 9;
@@ -100,7 +100,7 @@ TEST_CASE("a run has what was chosen, and does what it says") {
   CHECK(x.numbers.slots > 10);
 }
 
-TEST_CASE("without faults nothing is lost or dropped, and nodes restart at the end alone") {
+TEST_CASE("without faults, all outcomes are known and nodes restart only for the final read") {
   auto options = seed(5);
   options.faults.reset();
   auto x = run(options, built_in());
@@ -110,8 +110,8 @@ TEST_CASE("without faults nothing is lost or dropped, and nodes restart at the e
   CHECK(x.numbers.starts == 2 * draw(options, built_in()).config->nodes.size());
 }
 
-TEST_CASE("clocks as wrong as they may be break nothing; where they are worse reads by a lease miss what was acknowledged") {
-  workload one_counts; // And the others look: who asks a leader that is cut off for nothing but reads is answered.
+TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes leased reads stale") {
+  workload one_counts; // Only client 0 writes, so the others never block on a write at an isolated leader.
   one_counts.machine = "key-value";
   one_counts.next = [](random_stream&, uint32_t client) -> std::vector<std::string> {
     if (client == 0)
@@ -139,10 +139,10 @@ TEST_CASE("clocks as wrong as they may be break nothing; where they are worse re
     CHECK(leased_rounds > 100);
     return;
   }
-  FAIL("no seed shows what clocks beyond their bound lead to");
+  FAIL("no seed produced a stale read with drift beyond the bound");
 }
 
-TEST_CASE("a failing seed fails again in the same way, and is made smaller") {
+TEST_CASE("a failing seed is reproducible and can be minimized") {
   auto known = with_mutant("forgets-ballot");
   auto first = run(seed(1), known, {true, nullptr});
   REQUIRE(first.broken);
@@ -161,7 +161,7 @@ TEST_CASE("a failing seed fails again in the same way, and is made smaller") {
   CHECK(run(small, known).broken);
 }
 
-TEST_CASE("a run that crashes is a failure like any other") {
+TEST_CASE("a run that crashes is reported as a failure") {
   auto known = built_in();
   auto role = *known.role("acceptor");
   role.spawn = [](const role_context&) -> caf::expected<caf::actor> {
@@ -174,7 +174,7 @@ TEST_CASE("a run that crashes is a failure like any other") {
   CHECK(x.signal == SIGABRT);
 }
 
-TEST_CASE("the command that repeats a run says which faults it has, or which it draws from") {
+TEST_CASE("the command that repeats a run lists its fixed or excluded faults") {
   auto options = seed(3);
   CHECK(command_line(options).find("--faults=all ") != std::string::npos);
   REQUIRE(!parse_faults("all,-kill,-clock", options.faults));

@@ -1,4 +1,4 @@
-// Wrong acceptors.
+// Mutants of the acceptor.
 #include "simulation/mutants.hpp"
 #include "simulation/rewriting.hpp"
 
@@ -10,7 +10,7 @@ namespace synod::test {
 
 namespace {
 
-// -- another memory -----------------------------------------------------------
+// -- altered state and options ------------------------------------------------
 
 caf::expected<caf::actor> without_a_ballot(const role_context& context) {
   auto before = acceptor_memory(context);
@@ -21,7 +21,7 @@ caf::expected<caf::actor> without_a_ballot(const role_context& context) {
     context.environment->system().spawn<acceptor>(std::move(*before), acceptor_options(context), context.environment));
 }
 
-/// Takes what it knew with it, but for the first kept slot.
+/// Recovers the accepted pvalues but not the first kept slot.
 caf::expected<caf::actor> without_first_kept(const role_context& context) {
   auto before = acceptor_memory(context);
   if (!before)
@@ -29,7 +29,7 @@ caf::expected<caf::actor> without_first_kept(const role_context& context) {
   accepted_pvalues all{context.options.bytes("cache-size")};
   record_number record = 0;
   for (auto& [slot, each] : before->accepted.entries()) {
-    builder<schema::Pvalue> pvalue; // Its value is read back from the log.
+    builder<schema::Pvalue> pvalue; // The value is read back from the log.
     write(each.under, pvalue->initBallot());
     pvalue->setSlot(slot);
     all.accept(each.pvalue ? each.pvalue : pvalue.finish(), ++record, each.where);
@@ -40,7 +40,7 @@ caf::expected<caf::actor> without_first_kept(const role_context& context) {
     context.environment->system().spawn<acceptor>(std::move(*before), acceptor_options(context), context.environment));
 }
 
-/// As if nobody might fail.
+/// Assumes a cluster with one acceptor, in which a single durable replica allows truncation.
 caf::expected<caf::actor> collects_for_one(const role_context& context) {
   auto before = acceptor_memory(context);
   if (!before)
@@ -52,9 +52,9 @@ caf::expected<caf::actor> collects_for_one(const role_context& context) {
     context.environment->system().spawn<acceptor>(std::move(*before), options, context.environment));
 }
 
-// -- another disk -------------------------------------------------------------
+// -- altered disks ------------------------------------------------------------
 
-/// The environment's disk, as it is.
+/// Forwards all calls to the real disk.
 class same_disk : public disk {
 public:
   explicit same_disk(disk& real) : real_{real} {}
@@ -80,7 +80,7 @@ private:
   disk& real_;
 };
 
-/// Says that a write is done when it is asked for, and lets many be done much later.
+/// Reports durable writes as complete immediately, but runs them only when 20 have accumulated.
 class hasty_disk : public same_disk {
 public:
   using same_disk::same_disk;
@@ -100,7 +100,7 @@ private:
   std::vector<std::function<caf::error()>> held_back_;
 };
 
-/// Until `started`, changes nothing in a file that has something in it.
+/// Ignores writes and syncs to log files with content until `started` is called.
 class untouched_disk : public same_disk {
 public:
   using same_disk::same_disk;
@@ -139,7 +139,7 @@ private:
   std::shared_ptr<bool> started_ = std::make_shared<bool>(false);
 };
 
-/// The environment as it is, with another disk.
+/// Forwards all calls to the real environment, but wraps its disk in `Disk`.
 template <class Disk>
 class environment_with : public environment {
 public:
@@ -173,9 +173,9 @@ caf::expected<caf::actor> with_an_unmended_tail(const role_context& context) {
   return spawned;
 }
 
-// -- other messages -----------------------------------------------------------
+// -- altered messages ---------------------------------------------------------
 
-/// A p2a, taken apart.
+/// The fields of a p2a message.
 struct p2a {
   explicit p2a(const caf::message& content) {
     if (content.size() == 3 && content.match_element<p2a_atom>(0)) {
@@ -188,13 +188,13 @@ struct p2a {
     }
   }
 
-  const message<schema::Pvalue>* pvalue = nullptr; // null: it is none
+  const message<schema::Pvalue>* pvalue = nullptr; // null: the message is not a p2a
   uint64_t ack_offset = 0;
   slot_number slot = 0;
   ballot under;
 };
 
-/// Votes for a pvalue that the acceptor never hears of.
+/// Sends a p2b for a pvalue that the acceptor never receives.
 void vote_for(const acceptor& self, const p2a& asked, const caf::strong_actor_ptr& leader) {
   builder<schema::P2b> answer;
   answer->setAcceptor(self.limits().node);
@@ -263,7 +263,7 @@ struct the_highest_slot_too_early {
   }
 };
 
-/// The highest slot as it was when a replica first asked.
+/// Reports the highest slot as of the previous request.
 struct an_old_highest_slot {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
     auto* asked = part<message<schema::AskHighest>>(content);
@@ -281,7 +281,7 @@ struct an_old_highest_slot {
   slot_number highest_ = 0;
 };
 
-/// Hears that replicas hold durably what they do not hold yet.
+/// Adds 64 slots to the replicas' reports of durable state.
 struct collects_ahead {
   std::optional<caf::message> operator()(acceptor&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* told = part<message<schema::Durable>>(content);
@@ -294,7 +294,7 @@ struct collects_ahead {
   }
 };
 
-/// As if its leader had given up the lease that another one waits for.
+/// Releases the current lease whenever a p1a with a higher ballot arrives.
 struct as_if_leases_were_given_up {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* asked = part<message<schema::P1a>>(content);
@@ -330,21 +330,21 @@ std::vector<mutant> wrong_acceptors() {
   return {
     {"forgets-ballot", "an acceptor forgets its ballot on restart", acceptor_that<without_a_ballot>},
     {"replies-before-sync", "an acceptor replies before the sync", acceptor_that<with_a_hasty_disk>},
-    {"tail-not-mended", "an acceptor leaves the end of its log as a crash left it", acceptor_that<with_an_unmended_tail>},
+    {"tail-not-mended", "an acceptor does not repair the end of its log after a crash", acceptor_that<with_an_unmended_tail>},
     {"accepts-below-ballot", "an acceptor accepts below its ballot", acceptor_that<rewritten<below_its_ballot>>},
     {"keeps-lower-pvalue", "an acceptor keeps the pvalue with the lower ballot", acceptor_that<rewritten<the_lower_pvalue>>},
-    {"retries-other-ballot", "an acceptor accepts what comes again under another ballot",
+    {"retries-other-ballot", "an acceptor accepts a retransmitted p2a under another ballot",
      acceptor_that<rewritten<retries_under_another_ballot>>},
-    {"votes-without-room", "an acceptor whose disk is full votes for what it does not write",
+    {"votes-without-room", "an acceptor with a full disk votes without storing the pvalue",
      acceptor_that<rewritten<without_room>>},
-    {"highest-too-early", "an acceptor tells reads of a slot before it is durable",
+    {"highest-too-early", "an acceptor reports a highest slot that is not durable",
      acceptor_that<rewritten<the_highest_slot_too_early>>},
     {"forgets-first-kept", "an acceptor forgets its first kept slot on restart", acceptor_that<without_first_kept>},
-    {"collects-for-one", "an acceptor collects what one replica holds durably", acceptor_that<collects_for_one>},
-    {"collects-ahead", "an acceptor collects what replicas do not hold durably yet", acceptor_that<rewritten<collects_ahead>>},
-    {"highest-too-late", "an acceptor tells reads what was its highest slot at an earlier read",
+    {"collects-for-one", "an acceptor truncates slots that only one replica holds durably", acceptor_that<collects_for_one>},
+    {"collects-ahead", "an acceptor truncates slots before replicas hold them durably", acceptor_that<rewritten<collects_ahead>>},
+    {"highest-too-late", "an acceptor reports the highest slot as of the previous read",
      acceptor_that<rewritten<an_old_highest_slot>>},
-    {"promises-under-a-lease", "an acceptor promises another leader its ballot while a lease lasts",
+    {"promises-under-a-lease", "an acceptor promises another leader's ballot during a lease",
      acceptor_that<rewritten<as_if_leases_were_given_up>>},
   };
 }

@@ -1,4 +1,4 @@
-// Wrong gateways.
+// Mutants of the gateway.
 #include "simulation/mutants.hpp"
 #include "simulation/rewriting.hpp"
 
@@ -19,7 +19,7 @@ role_definition gateway_variant() {
   return role;
 }
 
-/// Gives the first two commands of a message each other's replies.
+/// Swaps the first two replies of a message.
 struct mixes_replies_up {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* responses = part<message<schema::Responses>>(content);
@@ -38,7 +38,7 @@ struct mixes_replies_up {
   }
 };
 
-/// Tells clients that everything was performed up to a command that the replica has refused.
+/// Answers OK to all pending commands up to one that the replica has refused.
 struct takes_refused_for_performed {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* responses = part<message<schema::Responses>>(content);
@@ -61,7 +61,7 @@ struct takes_refused_for_performed {
   std::map<uint64_t, uint64_t> first_waiting_; // session to cid; 0: no reply has come yet
 };
 
-/// Answers reads with what the query before them was answered.
+/// Answers each query with the replies to the previous query.
 struct answers_with_earlier_reads {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* answers = part<message<schema::Answers>>(content);
@@ -86,8 +86,8 @@ struct answers_with_earlier_reads {
 
 std::vector<mutant> wrong_gateways() {
   return {
-    {"mixes-replies", "a gateway gives two commands each other's replies", gateway_variant<mixes_replies_up>},
-    {"refused-as-performed", "a gateway takes commands up to a refused one for performed",
+    {"mixes-replies", "a gateway swaps the replies of two commands", gateway_variant<mixes_replies_up>},
+    {"refused-as-performed", "a gateway treats commands up to a refused one as performed",
      gateway_variant<takes_refused_for_performed>},
     {"stale-reads", "a gateway answers reads with earlier answers", gateway_variant<answers_with_earlier_reads>},
   };

@@ -1,4 +1,4 @@
-// Wrong leaders, scouts and commanders.
+// Mutants of the leader, scout and commander.
 #include "simulation/mutants.hpp"
 #include "simulation/rewriting.hpp"
 
@@ -12,9 +12,9 @@ namespace synod::test {
 
 namespace {
 
-// -- other values -------------------------------------------------------------
+// -- altered options ----------------------------------------------------------
 
-/// The leader, told something else than its context says.
+/// Returns a leader whose options are modified by `change`.
 template <class Change>
 std::function<role_definition()> with_options(Change change) {
   return [change] {
@@ -34,7 +34,7 @@ void need_fewer(leader::options& x, size_t fewer_promises, size_t fewer_accepts)
                                                   members.quorum(phase::accept).needed() - fewer_accepts)};
 }
 
-// -- other messages -----------------------------------------------------------
+// -- altered messages ---------------------------------------------------------
 
 template <class Filter>
 role_definition with_filter() {
@@ -46,7 +46,7 @@ role_definition with_filter() {
   return role;
 }
 
-/// A copy of a p1b with something changed.
+/// Returns a copy of a p1b, modified by `change`.
 template <class Change>
 caf::message altered(const message<schema::P1b>& answer, Change change) {
   builder<schema::P1b> other{answer.size_bytes() + 64};
@@ -62,7 +62,7 @@ caf::message altered(const message<schema::P1b>& answer, Change change) {
   return caf::make_message(other.finish());
 }
 
-/// Changes what the leader's scouts are told.
+/// Alters the p1b messages for the leader's scouts.
 template <class Change>
 struct of_p1b {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -75,7 +75,7 @@ struct without_pvalues {
   void operator()(leader&, schema::P1b::Builder x) { x.initPvalues(0); }
 };
 
-/// Ballots upside down, so that pmax finds the lowest.
+/// Inverts the order of ballots, so that pmax finds the lowest.
 struct with_inverted_ballots {
   void operator()(leader&, schema::P1b::Builder x) {
     for (unsigned i = 0; i < x.getPvalues().size(); ++i) {
@@ -93,7 +93,7 @@ struct with_inverted_ballots {
   }
 };
 
-/// Of proposals: all bear the time of the first.
+/// Gives every proposal the time of the first one.
 struct as_if_time_stood_still {
   std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* proposed = part<message<schema::Pvalue>>(content, 1);
@@ -117,7 +117,7 @@ struct as_last_piece {
   void operator()(leader&, schema::P1b::Builder x) { x.setNextSlot(0); }
 };
 
-/// An acceptor leaves out what it knows to be decided.
+/// Acceptors omit decided slots from a p1b, so these slots now look empty.
 struct as_if_nothing_were_decided {
   void operator()(leader&, schema::P1b::Builder x) { x.setDecidedBelow(1); }
 };
@@ -126,7 +126,7 @@ struct as_if_one_more_were_decided {
   void operator()(leader&, schema::P1b::Builder x) { x.setDecidedBelow(x.getDecidedBelow() + 1); }
 };
 
-/// An acceptor that promised more answers with that ballot.
+/// Turns a refusal, which carries a higher ballot, into a promise.
 struct as_promise {
   void operator()(leader& self, schema::P1b::Builder x) {
     if (ballot_of(x.getBallot()) > self.own_ballot())
@@ -134,7 +134,7 @@ struct as_promise {
   }
 };
 
-/// Does not hear of ballots that replicas saw: a leader that was preempted behind its back goes on.
+/// Drops reports of higher ballots, so that an idle leader does not notice that it was preempted.
 struct deaf_to_higher_ballots {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto higher = part<message<schema::HigherBallot>>(content) || (self.leads() && part<message<schema::Ping>>(content));
@@ -142,7 +142,7 @@ struct deaf_to_higher_ballots {
   }
 };
 
-/// Sends acceptors what else is proposed for a slot, as a second commander would.
+/// Sends a p2a for a competing proposal in the same slot, as a second commander would.
 class with_two_commanders {
 public:
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -173,10 +173,10 @@ private:
 
   std::map<node_id, caf::strong_actor_ptr> acceptors_;
   ballot ballot_;
-  pvalue_map proposals_; // the first ones that came under this ballot
+  pvalue_map proposals_; // the first proposal for each slot under this ballot
 };
 
-/// Lets a leader be told of other configurations than were decided.
+/// Alters the configurations that replicas report to the leader.
 template <class Alter>
 struct of_performed {
   std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -210,20 +210,20 @@ struct with_the_acceptors_before {
 std::vector<mutant> wrong_leaders() {
   return {
     {"commander-minority", "a commander decides with one vote too few", with_options([](auto& x) { need_fewer(x, 0, 1); })},
-    {"scout-minority", "a scout is content with one promise too few", with_options([](auto& x) { need_fewer(x, 1, 0); })},
+    {"scout-minority", "a scout reports adoption with one promise too few", with_options([](auto& x) { need_fewer(x, 1, 0); })},
     {"ignores-adopted", "a leader ignores the pvalues it adopted", with_filter<of_p1b<without_pvalues>>},
     {"lowest-pvalue", "a scout takes the lowest ballot's pvalue", with_filter<of_p1b<with_inverted_ballots>>},
     {"time-stands-still", "a leader gives every batch the time of its first one", with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence",
      with_options([](auto& x) { x.leading.smallest_timeout = x.leading.max_timeout = std::chrono::seconds{40}; })},
-    {"deaf-leader", "an active leader hears of no higher ballot while it is idle", with_filter<deaf_to_higher_ballots>},
-    {"first-piece", "a scout takes the first piece of a p1b for all of it", with_filter<of_p1b<as_last_piece>>},
-    {"counts-refusals", "a scout takes an acceptor's higher ballot for a promise", with_filter<of_p1b<as_promise>>},
-    {"fills-decided-slots", "a leader fills slots with no-ops that acceptors left out as decided",
+    {"deaf-leader", "an idle active leader ignores higher ballots", with_filter<deaf_to_higher_ballots>},
+    {"first-piece", "a scout treats the first chunk of a p1b as the whole answer", with_filter<of_p1b<as_last_piece>>},
+    {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", with_filter<of_p1b<as_promise>>},
+    {"fills-decided-slots", "a leader proposes no-ops for slots that acceptors omitted as decided",
      with_filter<of_p1b<as_if_nothing_were_decided>>},
-    {"skips-a-slot", "a leader takes the first undecided slot for decided", with_filter<of_p1b<as_if_one_more_were_decided>>},
+    {"skips-a-slot", "a leader treats the first undecided slot as decided", with_filter<of_p1b<as_if_one_more_were_decided>>},
     {"reuses-ballot", "a leader uses a ballot again after a restart", with_options([](auto& x) { x.incarnation = 1; })},
-    {"asks-new-acceptors", "a leader asks a new configuration's acceptors about slots that it does not rule",
+    {"asks-new-acceptors", "a leader uses a new configuration's acceptors for earlier slots",
      with_filter<of_performed<as_if_the_latest_ruled_all>>},
     {"counts-old-votes", "a leader counts the votes of a configuration for the next one's slots",
      with_filter<of_performed<with_the_acceptors_before>>},

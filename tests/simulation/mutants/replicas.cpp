@@ -1,4 +1,4 @@
-// Wrong replicas.
+// Mutants of the replica.
 #include "simulation/mutants.hpp"
 #include "simulation/rewriting.hpp"
 
@@ -11,7 +11,7 @@ namespace synod::test {
 
 namespace {
 
-/// A replica with an execution, or options, of its own.
+/// Spawns a replica with a custom execution or custom options.
 template <class Replica = replica, class Execution = execution, class... Ts>
 caf::expected<caf::actor> spawn_replica(const role_context& context, const replica::options& options, const Ts&... xs) {
   auto before = restored_state(context, options);
@@ -40,7 +40,7 @@ role_definition execution_variant() {
   return role;
 }
 
-/// Asks other numbers of acceptors than are needed.
+/// Reduces the quorum sizes by `Promises` and `Accepts`.
 template <size_t Promises, size_t Accepts>
 role_definition needs_fewer() {
   auto role = replica_role();
@@ -49,7 +49,7 @@ role_definition needs_fewer() {
     options.fresh_state = [fresh = options.fresh_state] {
       auto state = fresh();
       if (state.members.empty())
-        return state; // It joins.
+        return state; // A joining node has no configuration.
       auto& right = state.members.latest();
       auto fewer = [&](phase which, size_t by) {
         auto needed = right.quorum(which).needed();
@@ -63,7 +63,7 @@ role_definition needs_fewer() {
   return role;
 }
 
-/// Lets a configuration rule from the slot on in which it is decided.
+/// Applies a configuration from the slot in which it is decided, instead of WINDOW slots later.
 role_definition rules_at_once() {
   auto role = replica_role();
   role.spawn = [](const role_context& context) {
@@ -78,7 +78,7 @@ role_definition rules_at_once() {
   return role;
 }
 
-/// Fails now and then, at one node alone.
+/// Throws after every 64th command. Used on one node only.
 class throws_here : public simulation::observed_machine {
 public:
   explicit throws_here(std::unique_ptr<state_machine> inner) : observed_machine{std::move(inner), std::make_shared<nobody>()} {}
@@ -86,7 +86,7 @@ public:
   void apply(arguments command, reply answer) override {
     observed_machine::apply(command, answer);
     if (++applied_ % 64 == 0)
-      throw std::runtime_error{"a bad day"};
+      throw std::runtime_error{"injected failure"};
   }
 
 private:
@@ -113,7 +113,7 @@ role_definition fails_here() {
   return role;
 }
 
-/// Lets a replica see decisions as `Alter` alters them.
+/// Passes the replica's incoming decisions through `Alter`.
 template <class Alter>
 struct of_decisions {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -144,7 +144,7 @@ struct empties_some {
   }
 };
 
-/// Performs single commands at a turn that is not theirs.
+/// Also performs commands that are duplicates or too early, as selected by `Wrong`.
 template <session_table::turn Wrong>
 struct performs_out_of_turn : execution {
   performs_out_of_turn(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
@@ -167,7 +167,7 @@ struct performs_out_of_turn : execution {
   }
 };
 
-/// As if the table of sessions were not part of the state that a restarted replica comes to.
+/// Clears the session table once after a restart.
 class forgets_its_sessions : public execution {
 public:
   forgets_its_sessions(replicated_state initial, const role_context& context)
@@ -186,7 +186,7 @@ private:
   bool forgets_;
 };
 
-/// As if sessions were not part of a snapshot.
+/// Discards the sessions of the restored snapshot.
 caf::expected<caf::actor> restores_no_sessions(const role_context& context) {
   auto options = replica_options(context);
   auto before = restored_state(context, options);
@@ -199,7 +199,7 @@ caf::expected<caf::actor> restores_no_sessions(const role_context& context) {
     options));
 }
 
-/// As if a snapshot were of one slot more.
+/// Skips one slot after restoring a snapshot.
 caf::expected<caf::actor> restores_a_slot_too_far(const role_context& context) {
   auto options = replica_options(context);
   auto before = restored_state(context, options);
@@ -232,7 +232,7 @@ private:
   environment_ptr environment_;
 };
 
-/// Lets a replica see what acceptors tell of the highest slot they accepted as `Alter` alters it.
+/// Passes the acceptors' reports of their highest slots through `Alter`.
 template <class Alter>
 struct of_highest_slots {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -248,7 +248,7 @@ struct of_highest_slots {
   }
 };
 
-/// What its leader, which holds the lease, says need not be waited for.
+/// Makes leased reads skip the wait for the slots that the leader has proposed.
 struct has_all_that_is_leased {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* told = part<message<schema::Leased>>(content);
@@ -262,7 +262,7 @@ struct has_all_that_is_leased {
   }
 };
 
-/// Is told a time that is an hour ahead, as if the wall clock of the leader's host alone counted and were wrong.
+/// Moves the cluster time one hour ahead, as if it came from a single wrong clock.
 struct an_hour_ahead {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* told = part<message<schema::Leading>>(content);
@@ -279,21 +279,21 @@ struct an_hour_ahead {
   }
 };
 
-/// What comes back from other roles is not noted: after a while nothing is sent to them.
+/// Drops acknowledgements after slot 100, so that flow control eventually blocks the replica.
 struct without_marks {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     return part<message<schema::Received>>(content) && self.slot_out() > 100 ? std::nullopt : std::optional{content};
   }
 };
 
-/// Does not hear that requests were forwarded to it.
+/// Drops forwarded requests.
 struct forwards_in_vain {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     return content.match_element<forward_atom>(0) ? std::nullopt : std::optional{content};
   }
 };
 
-/// A session that is opened leaves the one that it replaces as it is.
+/// Opens a session without closing the session that it replaces.
 struct replaces_no_session {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* asked = part<message<schema::Request>>(content);
@@ -320,30 +320,29 @@ struct takes_any_round {
 std::vector<mutant> wrong_replicas() {
   constexpr size_t all = SIZE_MAX;
   return {
-    {"applies-across-hole", "a replica applies what lies behind a hole", filtered<of_decisions<skips_the_hole>>},
-    {"performs-another", "a replica performs another value than the decided one", filtered<of_decisions<empties_some>>},
+    {"applies-across-hole", "a replica skips a gap in the decisions", filtered<of_decisions<skips_the_hole>>},
+    {"performs-another", "a replica performs a value that was not decided", filtered<of_decisions<empties_some>>},
     {"performs-twice", "a replica does not filter duplicates",
      execution_variant<performs_out_of_turn<session_table::turn::performed>>},
     {"performs-too-early", "a replica performs a command before its session's turn",
      execution_variant<performs_out_of_turn<session_table::turn::too_early>>},
     {"forgets-sessions", "a replica forgets its sessions on restart", execution_variant<forgets_its_sessions>},
-    {"replaces-no-session", "a replica lets a session go on that another one has replaced", filtered<replaces_no_session>},
+    {"replaces-no-session", "a replica keeps a replaced session open", filtered<replaces_no_session>},
     {"snapshot-without-sessions", "a snapshot has no sessions", replica_that<restores_no_sessions>},
-    {"snapshot-of-another-slot", "a replica goes on one slot behind what its snapshot holds",
-     replica_that<restores_a_slot_too_far>},
-    {"fails-alone", "a state machine throws at one replica alone", fails_here},
-    {"rules-at-once", "a configuration rules from the slot on in which it is decided", rules_at_once},
+    {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", replica_that<restores_a_slot_too_far>},
+    {"fails-alone", "a state machine throws at only one replica", fails_here},
+    {"rules-at-once", "a configuration applies from the slot in which it is decided", rules_at_once},
     {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},
     {"reads-at-once", "a replica answers reads without waiting for the highest slot",
      filtered<of_highest_slots<forgets_the_slot>>},
-    {"leased-reads-at-once", "a replica answers reads by a lease without waiting for what its leader has proposed",
+    {"leased-reads-at-once", "a replica answers leased reads without waiting for the leader's proposals",
      filtered<has_all_that_is_leased>},
     {"reads-earlier-round", "a replica counts answers to an earlier round of reads", filtered<of_highest_slots<takes_any_round>>,
      "delay,duplicate,reorder"},
-    {"learns-from-minority", "a replica learns what one acceptor too few has accepted", needs_fewer<0, 1>},
-    {"believes-one-clock", "a replica takes the time of a clock that is an hour ahead", filtered<an_hour_ahead>},
-    {"forgets-marks", "a replica does not note what arrived", filtered<without_marks>},
-    {"drops-forwards", "a replica does not propose what other replicas hand on", filtered<forwards_in_vain>},
+    {"learns-from-minority", "a replica learns a value with one vote too few", needs_fewer<0, 1>},
+    {"believes-one-clock", "a replica trusts a clock that is an hour ahead", filtered<an_hour_ahead>},
+    {"forgets-marks", "a replica ignores acknowledgements", filtered<without_marks>},
+    {"drops-forwards", "a replica drops requests that other replicas forward", filtered<forwards_in_vain>},
     {"local-expiry", "keys expire by the replica's own clock", execution_variant<expires_by_the_local_clock>},
   };
 }
