@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Backups of a running cluster, and clusters of other sizes and names that begin with one."""
+"""Takes backups of a running cluster, and restores them into clusters of other sizes and names."""
 
 import json
 import os
@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import time
 
-from cluster import BIN, Client, Cluster, Failure, Load, ReplyError, check, free_ports
+from cluster import BIN, Client, Cluster, Failure, Load, ReplyError, check, free_ports, wait_until
 
 ROLES = ["replica", "leader", "acceptor", "gateway"]
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
@@ -15,20 +15,20 @@ KEYS = 2000
 
 
 def ctl(*args):
-    """Exit status, what was printed, and what was said on standard error."""
+    """Runs synod-ctl. Returns the exit status, standard output and standard error."""
     done = subprocess.run([os.path.join(BIN, "synod-ctl"), *args], capture_output=True, text=True, timeout=90)
     return done.returncode, done.stdout, done.stderr
 
 
-def good(*args):
-    status, out, said = ctl(*args)
-    check(status == 0, "%s: %s%s" % (" ".join(args), out, said))
+def succeeds(*args):
+    status, out, err = ctl(*args)
+    check(status == 0, "%s: %s%s" % (" ".join(args), out, err))
     return out
 
 
 def refused(why, *args, status=1):
-    got, out, said = ctl(*args)
-    check(got == status and why in said, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + said, why))
+    got, out, err = ctl(*args)
+    check(got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why))
 
 
 def log_of(cluster, name):
@@ -37,7 +37,7 @@ def log_of(cluster, name):
 
 
 class Restored(Cluster):
-    """A cluster whose data directories were made of a backup before its nodes are started."""
+    """A cluster whose data directories are restored from a backup before its nodes start."""
 
     def __init__(self, names, backup, extra=EXTRA, cluster="restored"):
         super().__init__(layout={name: ROLES for name in names}, extra=extra)
@@ -48,13 +48,13 @@ class Restored(Cluster):
         self.backup = backup
 
     def __enter__(self):
-        told = good("--config-file=" + self.config, "restore", self.backup, self.dir)
-        check(told.count("was restored from") == len(self.layout), told)
+        report = succeeds("--config-file=" + self.config, "restore", self.backup, self.dir)
+        check(report.count("was restored from") == len(self.layout), report)
         return super().__enter__()
 
 
 class Counting:
-    """Clients that count; `acknowledged` is what each was told last."""
+    """Clients that increment counters. `acknowledged` holds the latest reply for each counter."""
 
     def __init__(self, cluster):
         self.cluster = cluster
@@ -64,15 +64,15 @@ class Counting:
             self.load.run(self.write, "counter:%d" % i, node)
         deadline = time.monotonic() + 20
         while len(self.acknowledged) < len(cluster.resp):
-            check(time.monotonic() < deadline, "nobody counts")
+            check(time.monotonic() < deadline, "some clients make no progress")
             time.sleep(0.01)
 
     def write(self, key, node):
-        """Two keys, one behind the other, and two more as one."""
+        """Increments two keys in sequence, then two more in one transaction."""
         client = self.cluster.client(node)
         while not self.load.stopping.is_set():
             self.acknowledged[key] = client("INCR", key)
-            client("INCR", key + ":behind")
+            client("INCR", key + ":second")
             client.pipeline([["MULTI"], ["INCR", key + ":one"], ["INCR", key + ":other"], ["EXEC"]])
         client.close()
 
@@ -84,67 +84,67 @@ class Counting:
 def fill(cluster):
     client = cluster.client("a", timeout=30)
     replies = client.pipeline([["SET", "key:%d" % i, "value:%d" % i] for i in range(KEYS)])
-    check(all(each == "OK" for each in replies), "SETs were answered %r" % [each for each in replies if each != "OK"][:3])
+    check(all(each == "OK" for each in replies), "SETs returned %r" % [each for each in replies if each != "OK"][:3])
     client("SET", "binary", bytes(range(256)))
     client("SET", "long gone", "x", "PX", "1")
     client("SET", "for hours", "x", "EX", "7200")
     client.close()
 
 
-def holds(cluster, name, before, after):
+def check_data(cluster, name, before, after):
     client = cluster.client(name, timeout=30)
     for i in range(0, KEYS, 97):
         check(client("GET", "key:%d" % i) == b"value:%d" % i, "key:%d at %s" % (i, name))
     check(client("GET", "binary") == bytes(range(256)), "bytes at %s" % name)
     check(client("GET", "long gone") is None, "an expired key came back")
     check(7000 < client("TTL", "for hours") <= 7200, "TTL at %s" % name)
-    for key, least in before.items():
+    for key, minimum in before.items():
         have = int(client("GET", key))
-        check(least <= have <= after[key], "%s is %d: %d was acknowledged before the backup began, %d when it was there"
-              % (key, have, least, after[key]))
-        behind, one, other = (int(client("GET", key + each) or 0) for each in (":behind", ":one", ":other"))
-        check(have - behind in (0, 1) and behind - one in (0, 1) and one == other,
-              "of different slots: %d, %d, %d, %d" % (have, behind, one, other))
+        check(minimum <= have <= after[key], "%s is %d, but it was %d before the backup and at most %d after it"
+              % (key, have, minimum, after[key]))
+        second, one, other = (int(client("GET", key + each) or 0) for each in (":second", ":one", ":other"))
+        check(have - second in (0, 1) and second - one in (0, 1) and one == other,
+              "the backup mixes states of different slots: %d, %d, %d, %d" % (have, second, one, other))
     client.close()
 
 
 def consistent_at_one_slot(cluster, path):
-    """Taken while clients write."""
+    """Takes a backup under load. Returns lower and upper bounds for the counters in it, and its duration."""
     counting = Counting(cluster)
     before = dict(counting.acknowledged)
-    begun = time.monotonic()
-    told = json.loads(good("--config-file=" + cluster.config, "--json", "backup", path))
-    took = time.monotonic() - begun
+    started = time.monotonic()
+    report = json.loads(succeeds("--config-file=" + cluster.config, "--json", "backup", path))
+    took = time.monotonic() - started
     after = counting.stop()
     for key in after:
-        after[key] += 1  # One may be under way.
-    check(told["cluster"] == "test" and told["bytes"] == os.path.getsize(path), told)
-    check("is intact" in good("verify", path), "verify")
+        after[key] += 1  # One increment may be in flight.
+    check(report["cluster"] == "test" and report["bytes"] == os.path.getsize(path), report)
+    check("is intact" in succeeds("verify", path), "verify")
     refused("already exists", "--config-file=" + cluster.config, "backup", path)
-    check(os.listdir(os.path.dirname(path)) == [os.path.basename(path)], "a backup leaves something behind")
+    check(os.listdir(os.path.dirname(path)) == [os.path.basename(path)], "the backup left temporary files")
     return before, after, took
 
 
-def of_another_size(path, before, after, names):
+def restore_into(path, before, after, names):
     with Restored(names, path) as cluster:
         cluster.wait_for_service(limit=20)
         for name in names:
-            holds(cluster, name, before, after)
+            check_data(cluster, name, before, after)
         if len(names) > 2:
             cluster.kill(*names[:(len(names) - 1) // 2])
             cluster.wait_for_service(names[(len(names) - 1) // 2:], limit=20)
             cluster.start(*names[:(len(names) - 1) // 2])
         for name in names:
             cluster.terminate(name)
-        told = good("verify", cluster.data(names[0]))
-        check("restored from backup" in told, told)
+        report = succeeds("verify", cluster.data(names[0]))
+        check("restored from backup" in report, report)
         cluster.start(*names)
         cluster.wait_for_service(limit=20)
-        holds(cluster, names[-1], before, after)
+        check_data(cluster, names[-1], before, after)
 
 
-def grows_and_loses(path, before, after):
-    """A restored cluster is one like any other: a node joins, and another one loses its snapshots."""
+def join_and_damage_after_restore(path, before, after):
+    """A restored cluster works like any other: a node can join, and a node recovers from damaged snapshots."""
     with Restored("abc", path, cluster="grows") as cluster:
         cluster.wait_for_service(limit=20)
         cluster.address["d"], cluster.resp["d"] = free_ports(2)
@@ -161,20 +161,20 @@ def grows_and_loses(path, before, after):
                 stdout=subprocess.PIPE, stderr=log, text=True)
         line = cluster.processes["d"].stdout.readline()
         check(line.startswith("ready node=d"), "d does not join: %r\n%s" % (line, log_of(cluster, "d")))
-        good("--config-file=" + cluster.config, "add-node", "d")
-        holds(cluster, "d", before, after)
-        # All that are members are told of, whatever the file says.
+        succeeds("--config-file=" + cluster.config, "add-node", "d")
+        check_data(cluster, "d", before, after)
+        # Status lists all members, including those that the cluster file lacks.
         check(set(cluster.status()) == set("abcd"), cluster.status().keys())
         cluster.terminate("b")
         folder = os.path.join(cluster.data("b"), "replica")
-        only = sorted(each for each in os.listdir(folder) if each.endswith(".snapshot"))
-        check(only, "b has no snapshot")
-        for name in only:
+        snapshots = sorted(each for each in os.listdir(folder) if each.endswith(".snapshot"))
+        check(snapshots, "b has no snapshot")
+        for name in snapshots:
             flip(os.path.join(folder, name), os.path.getsize(os.path.join(folder, name)) // 2)
-        good("--config-file=" + cluster.config, "backup", os.path.join(cluster.dir, "again"))
+        succeeds("--config-file=" + cluster.config, "backup", os.path.join(cluster.dir, "again"))
         cluster.start("b")
-        holds(cluster, "b", before, after)
-        check("is damaged" in log_of(cluster, "b"), "b does not tell of its damaged snapshot")
+        check_data(cluster, "b", before, after)
+        wait_until(lambda: "is damaged" in log_of(cluster, "b"), "node b logs its damaged snapshot")
 
 
 def flip(path, at):
@@ -185,8 +185,8 @@ def flip(path, at):
         f.write(bytes([byte[0] ^ 1]))
 
 
-def wrong(cluster, path, scratch):
-    """Bad backups, bad directories, and nodes that do not begin with the same."""
+def bad_input(cluster, path, scratch):
+    """Damaged backups, unusable directories and unknown nodes are refused."""
     config = "--config-file=" + cluster.config
     changed = os.path.join(scratch, "changed")
     for at in (20, os.path.getsize(path) // 2, os.path.getsize(path) - 5):
@@ -198,14 +198,14 @@ def wrong(cluster, path, scratch):
     os.truncate(changed, os.path.getsize(path) - 100)
     refused("is damaged", config, "restore", changed, os.path.join(scratch, "none"))
     os.remove(changed)
-    check(not os.path.exists(os.path.join(scratch, "none")), "a bad backup was begun with")
+    check(not os.path.exists(os.path.join(scratch, "none")), "restoring a damaged backup created a directory")
     refused("cannot open", config, "restore", os.path.join(scratch, "nothing"), os.path.join(scratch, "none"))
     refused("cannot create", config, "backup", os.path.join(scratch, "nothing", "x"))
     refused("is not empty", config, "--node=a", "restore", path, scratch)
     refused("is not empty", config, "--node=a", "restore", path, cluster.data("a"))
     os.makedirs(os.path.join(scratch, "all", "c", "something"))
     refused("is not empty", config, "restore", path, os.path.join(scratch, "all"))
-    check(os.listdir(os.path.join(scratch, "all")) == ["c"], "a restore of all nodes that cannot be was begun")
+    check(os.listdir(os.path.join(scratch, "all")) == ["c"], "a refused restore created directories for some nodes")
     refused("unknown node 'z'", config, "--node=z", "restore", path, os.path.join(scratch, "none"), status=2)
     refused("unknown node 'z'", config, "--node=z", "status", status=2)
     refused("unknown node 'z'", config, "--node=z", "backup", os.path.join(scratch, "none"), status=2)
@@ -215,23 +215,23 @@ def wrong(cluster, path, scratch):
     refused("is reachable", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
 
 
-def one_that_was_forgotten(path):
-    """A node that begins with nothing takes no part in a cluster that was restored: it would vote as if nothing had been decided."""
+def node_not_restored(path):
+    """A restored cluster rejects a node that was not restored, because it would vote as if nothing had been decided."""
     with Restored("abc", path) as cluster:
         cluster.terminate("c")
         subprocess.run(["rm", "-r", cluster.data("c")], check=True)
         cluster.kill("a", "b")
         for name in "ab":
             subprocess.run(["rm", "-r", cluster.data(name)], check=True)
-            good("--config-file=" + cluster.config, "--node=" + name, "restore", path, cluster.data(name))
+            succeeds("--config-file=" + cluster.config, "--node=" + name, "restore", path, cluster.data(name))
         cluster.start("a", "b", "c")
         deadline = time.monotonic() + 20
         while "restored from backup" not in log_of(cluster, "a") or "restored from backup" not in log_of(cluster, "c"):
-            check(time.monotonic() < deadline, "nobody tells that c begins with nothing")
+            check(time.monotonic() < deadline, "nodes a and c do not log that c was not restored")
             time.sleep(0.05)
         client = cluster.client("c", timeout=20)
         try:
-            raise Failure("c, which begins with nothing, answers %r" % client("GET", "binary"))
+            raise Failure("node c was not restored, but returns %r" % client("GET", "binary"))
         except ReplyError:
             pass
         client.close()
@@ -239,7 +239,7 @@ def one_that_was_forgotten(path):
 
 
 def in_one_process(path, scratch):
-    """synod-dev has all nodes begin with the same, or none."""
+    """synod-dev refuses to start if only some of its nodes were restored."""
     file = os.path.join(scratch, "dev.conf")
     ports = free_ports(6)
     with open(file, "w") as f:
@@ -249,29 +249,28 @@ def in_one_process(path, scratch):
                     % (name, ports[i], ports[3 + i], json.dumps(ROLES)))
     data = os.path.join(scratch, "dev")
     start = [os.path.join(BIN, "synod-dev"), "--config-file=" + file, "--data-dir=" + data]
-    good("--config-file=" + file, "--node=a", "restore", path, os.path.join(data, "a"))
+    succeeds("--config-file=" + file, "--node=a", "restore", path, os.path.join(data, "a"))
     done = subprocess.run(start, capture_output=True, text=True, timeout=30)
     check(done.returncode == 2 and "all nodes must be restored from the same backup" in done.stderr, done.stderr)
     shutil.rmtree(data)
-    good("--config-file=" + file, "restore", path, data)
+    succeeds("--config-file=" + file, "restore", path, data)
     dev = subprocess.Popen(start, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-    while "Try:" not in dev.stdout.readline():
-        pass
+    check(any("Try:" in line for line in dev.stdout), "synod-dev does not start")
     client = Client(ports[5], timeout=20)
-    check(client("GET", "binary") == bytes(range(256)), "synod-dev does not begin with the backup")
+    check(client("GET", "binary") == bytes(range(256)), "synod-dev lacks the restored data")
     client.close()
     dev.terminate()
-    check(dev.wait(10) == 0, "synod-dev ends in order")
+    check(dev.wait(10) == 0, "synod-dev did not stop cleanly")
     dev.stdout.close()
 
 
-def of_a_user(path, scratch):
-    """Its role begins with nothing, and its state machine is called by its name."""
+def custom_role_and_state_machine(path, scratch):
+    """Restore accepts a cluster file with a custom role, but refuses one with a different state machine."""
     file = os.path.join(scratch, "own.conf")
     with open(file, "w") as f:
         f.write('cluster = "own"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica", "teller"]\n'
                 % free_ports(1)[0])
-    good("--config-file=" + file, "--node=a", "restore", path, os.path.join(scratch, "own"))
+    succeeds("--config-file=" + file, "--node=a", "restore", path, os.path.join(scratch, "own"))
     with open(file) as f:
         text = f.read()
     with open(file, "w") as f:
@@ -285,23 +284,23 @@ with Cluster(extra=EXTRA) as cluster:
     scratch = os.path.join(cluster.dir, "backups")
     os.mkdir(scratch)
     path = os.path.join(scratch, "first")
-    good("--config-file=" + cluster.config, "backup", path)  # Of a cluster that has next to nothing.
+    succeeds("--config-file=" + cluster.config, "backup", path)  # an almost empty cluster
     os.remove(path)
     fill(cluster)
     before, after, took = consistent_at_one_slot(cluster, path)
     print("a backup under load: %d bytes in %.2f s" % (os.path.getsize(path), took))
-    wrong(cluster, path, scratch)
-    # While a minority is away, the leader too.
+    bad_input(cluster, path, scratch)
+    # A backup needs only a majority, even if the leader's node is down.
     cluster.kill(cluster.leader())
-    good("--config-file=" + cluster.config, "backup", os.path.join(scratch, "second"))
+    succeeds("--config-file=" + cluster.config, "backup", os.path.join(scratch, "second"))
     cluster.kill(*list(cluster.processes)[:1])
     refused("no linearizable read", "--config-file=" + cluster.config, "backup", os.path.join(scratch, "third"))
-    check(not os.path.exists(os.path.join(scratch, "third")), "a backup without a majority")
+    check(not os.path.exists(os.path.join(scratch, "third")), "a backup was written without a majority")
     for names in (["one"], list("abc"), list("vwxyz")):
-        of_another_size(path, before, after, names)
+        restore_into(path, before, after, names)
         print("restored into %d nodes" % len(names))
-    grows_and_loses(path, before, after)
-    one_that_was_forgotten(path)
+    join_and_damage_after_restore(path, before, after)
+    node_not_restored(path)
     in_one_process(path, scratch)
-    of_a_user(path, scratch)
+    custom_role_and_state_machine(path, scratch)
 print("backup: ok")

@@ -296,7 +296,7 @@ def few_descriptors():
     with cluster_with_open_files(100, extra='[acceptor]\nsegment-size = "64KiB"\ncache-size = 0\n') as cluster:
         c = cluster.client("a")
         for i in range(160):
-            check(c("SET", "k%d" % i, "%d" % i * 10000) == "OK", "a write")
+            check(c("SET", "k%d" % i, "%d" % i * 10000) == "OK", "a write failed")
         c.close()
         segments = [n for n in os.listdir(os.path.join(cluster.data("a"), "acceptor")) if n.endswith(".log")]
         check(len(segments) > 50, "too few segments for this test: %d" % len(segments))

@@ -1,4 +1,4 @@
-"""synod-bench against real nodes, and against servers that stop, refuse, and talk nonsense."""
+"""Runs synod-bench against real nodes, and against fake servers that stall, return errors or violate the protocol."""
 
 import json
 import os
@@ -15,7 +15,7 @@ from cluster import BIN, Cluster, check, free_ports, wait_until
 
 def bench(*options, expect=0):
     done = subprocess.run([os.path.join(BIN, "synod-bench"), "--quiet", *options], capture_output=True, text=True, timeout=60)
-    check(done.returncode == expect, "synod-bench ended with %s: %s" % (done.returncode, done.stderr))
+    check(done.returncode == expect, "synod-bench exited with %s: %s" % (done.returncode, done.stderr))
     return done
 
 
@@ -24,7 +24,7 @@ def measured(*options, expect=0):
 
 
 class Server:
-    """Answers +OK to whatever ends with a value, through `on_command(number)`."""
+    """A fake server for SET commands. `answer(n)` returns the reply to the nth command, or None to close the connection."""
 
     def __init__(self, answer):
         self.socket = socket.create_server(("127.0.0.1", 0))
@@ -56,19 +56,19 @@ class Server:
             pass
 
 
-def counts_what_it_was_asked_for(cluster, keys_before):
-    found = measured("--target=127.0.0.1:%d" % cluster.resp["a"], "--requests=3000", "--warm-up=0", "--clients=7", "--pipeline=5",
+def sends_the_requested_commands(cluster, keys_before):
+    result = measured("--target=127.0.0.1:%d" % cluster.resp["a"], "--requests=3000", "--warm-up=0", "--clients=7", "--pipeline=5",
                      "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
-    check(found["answered"] == 3000, found)
-    check(found["writes"]["count"] + found["reads"]["count"] == 3000 and found["errors"] == {}, found)
-    check(0 < found["writes"]["p50"] <= found["writes"]["p99"] <= found["writes"]["max"], found)
+    check(result["answered"] == 3000, result)
+    check(result["writes"]["count"] + result["reads"]["count"] == 3000 and result["errors"] == {}, result)
+    check(0 < result["writes"]["p50"] <= result["writes"]["p99"] <= result["writes"]["max"], result)
     check(cluster.client("b")("DBSIZE") == keys_before + 100, "not every key was filled")
 
 
 def several_targets_share_the_connections(cluster):
     targets = ["--target=127.0.0.1:%d" % cluster.resp[name] for name in "abc"]
-    found = measured(*targets, "--clients=6", "--requests=300", "--warm-up=0", "--rate=300")
-    check(found["answered"] == 300 and found["errors"] == {}, found)
+    result = measured(*targets, "--clients=6", "--requests=300", "--warm-up=0", "--rate=300")
+    check(result["answered"] == 300 and result["errors"] == {}, result)
     for name in "abc":
         served = int(re.search(rb"total_commands_processed:(\d+)", cluster.client(name)("INFO", "stats")).group(1))
         check(served > 30, "node %s served %d commands" % (name, served))
@@ -83,142 +83,142 @@ def writes_tables_and_histograms(cluster):
         check(lines[0].split() == ["Value", "Percentile", "TotalCount", "1/(1-Percentile)"], lines[0])
         last = [line for line in lines if line and not line.startswith("#")][-1].split()
         check(last[1] == "1.000000000000" and last[2] == "200" and last[3] == "inf", last)
-        check(not os.path.exists(file + ".reads.hgrm"), "nothing was read")
+        check(not os.path.exists(file + ".reads.hgrm"), "a histogram of reads was written although there were none")
 
 
-def with_a_rate_a_pause_is_measured_by_all_that_were_due():
+def a_fixed_rate_avoids_coordinated_omission():
     def answer(number):
         if number == 100:
             time.sleep(1)
         return b"+OK\r\n"
 
-    found = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=1", "--rate=200", "--seconds=3", "--warm-up=0")
-    # 200 commands were due within the pause, and waited from when they were due: a third of all half the pause and more.
-    check(found["writes"]["count"] + found["not_sent"] > 500, found)
-    check(found["writes"]["p90"] > 500 and found["writes"]["count"] >= 599, found)
+    result = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=1", "--rate=200", "--seconds=3", "--warm-up=0")
+    # Latency counts from the scheduled send time. 200 of 600 commands fall into the pause; half of those wait over 500 ms.
+    check(result["writes"]["count"] + result["not_sent"] > 500, result)
+    check(result["writes"]["p90"] > 500 and result["writes"]["count"] >= 599, result)
     closed = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=1", "--requests=600", "--warm-up=0")
     check(closed["writes"]["p99"] < 500 < closed["writes"]["max"], closed)
 
 
 def errors_and_losses_are_counted():
-    found = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-BUSY try later\r\n" if n % 2 else b"+OK\r\n").port, "--clients=1",
+    result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-BUSY try later\r\n" if n % 2 else b"+OK\r\n").port, "--clients=1",
                      "--requests=100", "--warm-up=0")
-    check(found["errors"] == {"BUSY": 50} and found["writes"]["count"] == 50 and found["failed"]["count"] == 50, found)
-    found = measured("--target=127.0.0.1:%d" % Server(lambda n: None if n % 50 == 0 else b"+OK\r\n").port, "--clients=1",
+    check(result["errors"] == {"BUSY": 50} and result["writes"]["count"] == 50 and result["failed"]["count"] == 50, result)
+    result = measured("--target=127.0.0.1:%d" % Server(lambda n: None if n % 50 == 0 else b"+OK\r\n").port, "--clients=1",
                      "--seconds=2", "--warm-up=0")
-    check(found["lost_connections"] > 2 and found["errors"].get("(connection lost)", 0) > 2, found)
+    check(result["lost_connections"] > 2 and result["errors"].get("(connection lost)", 0) > 2, result)
 
 
-def what_is_not_answered_is_counted():
+def unanswered_commands_are_counted():
     never = threading.Event()
 
     def answer(number):
         if number > 500:
-            never.wait()  # for ever
+            never.wait()
         return b"+OK\r\n"
 
-    found = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=10", "--rate=500", "--seconds=2", "--warm-up=0")
-    check(found["errors"].get("(not answered)", 0) == 10 and found["writes"]["max"] > 9000, found)
-    check(found["answered"] + found["not_sent"] > 900, found)
-    # Half were answered; of the others, most of which were not sent, all waited until the end, half of them half a second and more.
-    check(found["writes"]["count"] >= 999 and found["writes"]["p90"] > 700 and not found["interrupted"], found)
+    result = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=10", "--rate=500", "--seconds=2", "--warm-up=0")
+    check(result["errors"].get("(not answered)", 0) == 10 and result["writes"]["max"] > 9000, result)
+    check(result["answered"] + result["not_sent"] > 900, result)
+    # Half of the commands were answered. The others, mostly unsent, count as waiting until the end of the run.
+    check(result["writes"]["count"] >= 999 and result["writes"]["p90"] > 700 and not result["interrupted"], result)
 
 
-def what_is_interrupted_says_so():
-    begun = threading.Event()
+def an_interruption_is_reported():
+    running = threading.Event()
 
     def answer(number):
-        if number > 10:  # Those before have been answered, and their answers were read.
-            begun.set()
+        if number > 10:  # synod-bench has read the earlier replies by now.
+            running.set()
         return b"+OK\r\n"
 
     busy = subprocess.Popen([os.path.join(BIN, "synod-bench"), "--target=127.0.0.1:%d" % Server(answer).port, "--seconds=60", "--json",
                              "--warm-up=0", "--clients=1"], stdout=subprocess.PIPE, text=True)
-    check(begun.wait(30), "it sends")
+    check(running.wait(30), "synod-bench sends no commands")
     busy.send_signal(signal.SIGINT)
-    found = json.loads(busy.communicate()[0])
-    check(busy.returncode == 0 and found["interrupted"] and found["seconds"] < 30 and found["answered"] > 0, found)
+    result = json.loads(busy.communicate()[0])
+    check(busy.returncode == 0 and result["interrupted"] and result["seconds"] < 30 and result["answered"] > 0, result)
 
 
-def what_servers_send_does_no_harm():
-    found = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-\xff\xfe\x1b[31m bad\r\n").port, "--requests=5", "--clients=1",
+def bad_replies_are_handled():
+    result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-\xff\xfe\x1b[31m bad\r\n").port, "--requests=5", "--clients=1",
                      "--warm-up=0", expect=1)
-    check(found["errors"] == {"???[31m": 5} and found["answered"] == 0, found)
+    check(result["errors"] == {"???[31m": 5} and result["answered"] == 0, result)
     closing = "--target=127.0.0.1:%d" % Server(lambda n: None).port
     error = bench(closing, "--fill", "--keys=5", expect=1).stderr
     check("lost with writes in flight" in error, error)
     error = bench("--target=127.0.0.1:%d" % Server(lambda n: b"-OOM no room\r\n").port, "--fill", "--keys=5", expect=1).stderr
     check("a key was not written: OOM no room" in error, error)
-    bench(closing, "--rate=2000", "--pipeline=50", "--seconds=1", expect=1)  # Writes to what is closed.
+    bench(closing, "--rate=2000", "--pipeline=50", "--seconds=1", expect=1)  # Writes to closed connections.
 
 
-def bad_options_and_servers_are_told():
-    def says(text, *options, status=2):
+def bad_options_and_servers_are_reported():
+    def fails_with(text, *options, status=2):
         error = bench(*options, expect=status).stderr
         check(text in error, error)
 
     port = free_ports(1)[0]
-    says("connection refused", "--target=127.0.0.1:%d" % port, status=1)
-    says("is not HOST:PORT", "--target=nowhere")
-    says("--value-bytes=9-3", "--value-bytes=9-3")
-    says("--distribution=normal", "--distribution=normal")
-    says("--distribution=zipfian:1.5", "--distribution=zipfian:1.5")
-    says("--clients", "--clients=0")
+    fails_with("connection refused", "--target=127.0.0.1:%d" % port, status=1)
+    fails_with("is not HOST:PORT", "--target=nowhere")
+    fails_with("--value-bytes=9-3", "--value-bytes=9-3")
+    fails_with("--distribution=normal", "--distribution=normal")
+    fails_with("--distribution=zipfian:1.5", "--distribution=zipfian:1.5")
+    fails_with("--clients", "--clients=0")
     for target in ("127.0.0.1:0", "127.0.0.1:72091", "[::1:6379", ":6379", "[]:6379"):
-        says("is not HOST:PORT", "--target=" + target)
-    says("must be finite numbers", "--rate=nan")
-    says("may be in flight", "--clients=100", "--pipeline=100", "--value-bytes=8000000")
-    says("cannot be combined with --target", "--in-process=client", "--target=127.0.0.1:1")
-    says("need --in-process", "--stages")
-    says("need --in-process", "--nodes=1")
-    says("--in-process", "--in-process=both")
-    says("1000 clients", "--in-process=client", "--clients=1001")
-    says("a replica accepts at most", "--in-process=client", "--clients=100", "--value-bytes=1000000")
-    says("is not a directory", "--histogram=/nowhere/file")
-    says("not the Redis protocol", "--target=127.0.0.1:%d" % Server(lambda n: b"HTTP/1.1 400 Bad Request\r\n").port, "--requests=5", status=1)
+        fails_with("is not HOST:PORT", "--target=" + target)
+    fails_with("must be finite numbers", "--rate=nan")
+    fails_with("may be in flight", "--clients=100", "--pipeline=100", "--value-bytes=8000000")
+    fails_with("cannot be combined with --target", "--in-process=client", "--target=127.0.0.1:1")
+    fails_with("need --in-process", "--stages")
+    fails_with("need --in-process", "--nodes=1")
+    fails_with("--in-process", "--in-process=both")
+    fails_with("1000 clients", "--in-process=client", "--clients=1001")
+    fails_with("a replica accepts at most", "--in-process=client", "--clients=100", "--value-bytes=1000000")
+    fails_with("is not a directory", "--histogram=/nowhere/file")
+    fails_with("not the Redis protocol", "--target=127.0.0.1:%d" % Server(lambda n: b"HTTP/1.1 400 Bad Request\r\n").port, "--requests=5", status=1)
 
 
-def measures_a_cluster_of_its_own():
-    begun = set(os.listdir(tempfile.gettempdir()))
+def measures_an_in_process_cluster():
+    existing = set(os.listdir(tempfile.gettempdir()))
     for through in ("client", "gateway"):
-        found = measured("--in-process=" + through, "--stages", "--requests=2000", "--warm-up=0", "--clients=5", "--pipeline=3",
+        result = measured("--in-process=" + through, "--stages", "--requests=2000", "--warm-up=0", "--clients=5", "--pipeline=3",
                          "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
-        check(found["answered"] == 2000 and found["errors"] == {}, found)
-        check(found["reads"]["count"] + found["writes"]["count"] == 2000, found)
-        stages = found["stages"]
+        check(result["answered"] == 2000 and result["errors"] == {}, result)
+        check(result["reads"]["count"] + result["writes"]["count"] == 2000, result)
+        stages = result["stages"]
         in_order = [through, "batch wait", "propose", "durable at node 1", "durable at node 2", "durable at node 3", "decide", "apply",
                     "reply"]
-        # On a busy machine another node's replica may take over: then not all commands are followed through all stages.
+        # On a busy machine another node's replica may take over. Some stages are then not recorded.
         check(list(stages) == [each for each in in_order if each in stages] and "decide" in stages, "stages: %s" % list(stages))
         decided = stages.get("batch wait", {"count": 0})["count"]
-        check(decided <= (found["writes"]["count"] if through == "client" else 2000), "commands are counted: %s" % found)
-        check(all(0 <= each["mean"] < found["writes"]["max"] for each in stages.values()), "no stage is longer than the whole: %s" % found)
+        check(decided <= (result["writes"]["count"] if through == "client" else 2000), "the stages count too many commands: %s" % result)
+        check(all(0 <= each["mean"] < result["writes"]["max"] for each in stages.values()), "a stage is longer than the total latency: %s" % result)
     alone = measured("--in-process=client", "--nodes=1", "--seconds=0.5", "--warm-up=0", "--rate=500", "--clients=2")
     check(0 < alone["answered"] <= 400 and "stages" not in alone, alone)
     with tempfile.TemporaryDirectory() as place:
         measured("--in-process=client", "--requests=10", "--warm-up=0", "--data-dir=" + os.path.join(place, "kept"))
-        check(sorted(os.listdir(os.path.join(place, "kept"))) == ["a", "b", "c"], "its data are kept where they were asked for")
+        check(sorted(os.listdir(os.path.join(place, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir")
     busy = subprocess.Popen([os.path.join(BIN, "synod-bench"), "--in-process=client", "--seconds=60", "--quiet"],
                             stdout=subprocess.PIPE)
-    fresh = lambda: [each for each in set(os.listdir(tempfile.gettempdir())) - begun if each.startswith("synod-bench")]
-    wait_until(fresh, "it has a temporary directory")
+    fresh = lambda: [each for each in set(os.listdir(tempfile.gettempdir())) - existing if each.startswith("synod-bench")]
+    wait_until(fresh, "synod-bench creates its temporary directory")
 
     busy.terminate()
-    wait_until(lambda: busy.poll() is not None, "it ends in order when it is told to, before there is load, too")
-    check(fresh() == [], "nothing temporary is left: %s" % fresh())
+    wait_until(lambda: busy.poll() is not None, "synod-bench exits after SIGTERM during startup")
+    check(fresh() == [], "temporary files are left: %s" % fresh())
 
 
 with Cluster() as cluster:
     cluster.wait_for_service()
     before = cluster.client("a")("DBSIZE")
-    counts_what_it_was_asked_for(cluster, before)
+    sends_the_requested_commands(cluster, before)
     several_targets_share_the_connections(cluster)
     writes_tables_and_histograms(cluster)
-with_a_rate_a_pause_is_measured_by_all_that_were_due()
+a_fixed_rate_avoids_coordinated_omission()
 errors_and_losses_are_counted()
-what_is_not_answered_is_counted()
-what_is_interrupted_says_so()
-what_servers_send_does_no_harm()
-measures_a_cluster_of_its_own()
-bad_options_and_servers_are_told()
-print("synod-bench: measures, counts, and tells what is wrong")
+unanswered_commands_are_counted()
+an_interruption_is_reported()
+bad_replies_are_handled()
+measures_an_in_process_cluster()
+bad_options_and_servers_are_reported()
+print("bench: synod-bench measures correctly and reports errors")

@@ -160,6 +160,17 @@ class Client:
             raise reply
         return reply
 
+    def retry(self, *args, limit=15):
+        """Sends an idempotent command, and repeats it if it times out. For clusters with a short request-timeout."""
+        deadline = time.monotonic() + limit
+        while True:
+            try:
+                return self(*args)
+            except ReplyError as problem:
+                if not str(problem).startswith(("UNKNOWN", "TRYAGAIN", "TIMEOUT")) or time.monotonic() > deadline:
+                    raise
+                time.sleep(0.02)
+
     def pipeline(self, commands):
         self.send(*commands)
         return [self.read() for _ in commands]

@@ -9,7 +9,7 @@ import signal
 import sys
 import time
 
-from cluster import Client, Cluster, Failure, Load, ReplyError, check
+from cluster import Cluster, Load, ReplyError, check
 
 ACCOUNTS = 8
 TOTAL = 1000 * ACCOUNTS

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Disks that fill up, to the brim, under load, and have room again; and one that fails.
+"""Disks fill up under load and are freed again, and one disk fails.
 
-While one of three disks is full nobody notices. While two are, writes are refused with an error that says so, reads go on at every
-node, nothing that was acknowledged is lost and nothing happens twice; nodes are killed and started again meanwhile. With room there,
-all goes on by itself. A node whose disk fails ends with the reason, and the others go on.
+One full disk of three does not affect clients. With two, writes are refused with DISKFULL and reads continue at every node. No
+acknowledged write is lost or performed twice, even if nodes restart meanwhile. Writes resume automatically when space is freed. A
+node whose disk fails logs the reason and exits, and the others continue.
 
-Each node has a small file system of its own, which takes the right to mount one: skipped where there is none."""
+Each node has its own small file system. Skipped without permission to mount."""
 
 import os
 import re
@@ -27,9 +27,9 @@ segment-size = "1MiB"
 disk-reserve = "%s"
 """
 REFUSED = re.compile(r"DISKFULL the command was not performed: the disks of too many nodes are full \(([a-c, ]+)\)")
-UNTOLD = ("UNKNOWN", "TRYAGAIN", "TIMEOUT", "DISKFULL")
+EXPECTED_ERRORS = ("UNKNOWN", "TRYAGAIN", "TIMEOUT", "DISKFULL")
 
-# By a thread, and by io_uring, where it is not forbidden: then it writes to a file that is not open.
+# A preloaded library that injects disk errors: fdatasync returns EIO, and io_uring requests get an invalid descriptor.
 FAILING_SYNC = r"""
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -38,7 +38,7 @@ FAILING_SYNC = r"""
 #include <stdlib.h>
 #include <unistd.h>
 #include <sys/syscall.h>
-static int fails(void) { return access(getenv("SYNC_FAILS_IF_THERE"), F_OK) == 0; }
+static int fails(void) { return access(getenv("SYNC_FAILS_IF_EXISTS"), F_OK) == 0; }
 int fdatasync(int file) {
   if (!fails())
     return syscall(SYS_fdatasync, file);
@@ -93,12 +93,9 @@ class SmallDisks(Cluster):
     def acceptor(self, name):
         return self.status()[name]["roles"]["acceptor"]
 
-    def told(self, name, text):
-        return open(self.log(name), errors="replace").read().count(text)
-
 
 def try_set(client, key, value):
-    """OK, or the error's text."""
+    """Returns "OK" or the text of the error."""
     try:
         return client("SET", key, value)
     except ReplyError as problem:
@@ -106,7 +103,7 @@ def try_set(client, key, value):
 
 
 def counter(cluster, name, load, counts):
-    """Counts up, whatever it is told; remembers what was acknowledged, and what may have happened beside."""
+    """Increments a counter despite errors, and counts the outcomes."""
     client = cluster.client(name, timeout=30)
     while not load.stopping.is_set():
         counts["tried"] += 1
@@ -115,7 +112,7 @@ def counter(cluster, name, load, counts):
             counts["acknowledged"] += 1
         except ReplyError as problem:
             text = str(problem)
-            check(text.startswith(UNTOLD), text)
+            check(text.startswith(EXPECTED_ERRORS), text)
             counts["unknown"] += text.startswith("UNKNOWN")
             counts["refused"] += text.startswith("DISKFULL")
             time.sleep(0.02)
@@ -123,18 +120,18 @@ def counter(cluster, name, load, counts):
 
 
 def reader(cluster, name, load, times):
-    """Reads go on, whatever is full."""
+    """Reads continuously and records the latencies. Reads must succeed however many disks are full."""
     client = cluster.client(name, timeout=30)
     while not load.stopping.is_set():
         begin = time.monotonic()
-        check(client("GET", "kept") == b"since the beginning", "a read has another reply")
+        check(client("GET", "kept") == b"since the beginning", "a read returned the wrong value")
         times.append(time.monotonic() - begin)
         time.sleep(0.005)
     client.close()
 
 
 def refused(cluster, name):
-    """A write there, with the names that its refusal tells; none: it was performed, or its outcome is another one."""
+    """Tries a write. Returns the nodes that the DISKFULL error names, or an empty list for any other reply."""
     client = cluster.client(name, timeout=30)
     found = REFUSED.match(try_set(client, "refused:" + name, "x"))
     client.close()
@@ -144,7 +141,7 @@ def refused(cluster, name):
 def reads_everywhere(cluster):
     for name in cluster.layout:
         client = cluster.client(name, timeout=30)
-        check(client("GET", "kept") == b"since the beginning", "node %s does not read" % name)
+        check(client("GET", "kept") == b"since the beginning", "node %s returned the wrong value" % name)
         client.close()
 
 
@@ -160,72 +157,72 @@ def full_and_free(cluster):
         load.run(counter, cluster, name, load, counts[name])
         load.run(reader, cluster, name, load, times)
 
-    # One is full: the cluster goes on, and so does that node's gateway.
+    # One full disk: writes continue, also through that node's gateway.
     cluster.fill(one, left=RESERVE // 2)
-    wait_until(lambda: cluster.acceptor(one)["full"] == "yes", "full at " + one)
+    wait_until(lambda: cluster.acceptor(one)["full"] == "yes", "a full disk is reported at " + one)
     wait_until(lambda: cluster.acceptor(one)["disk free bytes"] <= RESERVE // 2, "the free bytes are reported")
     before = {name: each["acknowledged"] for name, each in counts.items()}
     wait_until(lambda: all(each["acknowledged"] > before[name] + 50 for name, each in counts.items()), "writes at every node")
     accepts = lambda: {name: cluster.acceptor(name)["accepts"] for name in cluster.layout}
     first = accepts()
-    wait_until(lambda: accepts()[other] > first[other] + 100, "slots")
+    wait_until(lambda: accepts()[other] > first[other] + 100, "100 more slots are accepted")
     grown = {name: x - first[name] for name, x in accepts().items()}
-    check(grown[one] < grown[other] / 2, "a full acceptor is still sent what is new: %s" % grown)
+    check(grown[one] < grown[other] / 2, "the full acceptor still accepts new pvalues: %s" % grown)
 
-    # Two are: nothing new is taken, anywhere, and what is read is what was written.
+    # Two full disks: all nodes refuse writes, and reads stay correct.
     cluster.fill(other, left=RESERVE // 2)
     for name in cluster.layout:
         wait_until(lambda: refused(cluster, name) == sorted([one, other]), "a refusal at %s" % name)
-    # All of them, to the brim.
+    # All disks completely full.
     for name in cluster.layout:
         cluster.fill(name)
-    wait_until(lambda: all(cluster.acceptor(name)["full"] == "yes" for name in cluster.layout), "full everywhere")
+    wait_until(lambda: all(cluster.acceptor(name)["full"] == "yes" for name in cluster.layout), "all disks are reported as full")
     now = len(times)
     wait_until(lambda: len(times) > now + 100, "reads")
     load.stop()
     check(all(each["refused"] > 0 for each in counts.values()), "not every client was refused: %s" % counts)
     check(max(times) < 5, "a read took %.1f s" % max(times))
     for name in cluster.layout:
-        check(cluster.told(name, "the disk is full") == 1, "%s does not tell once that its disk is full" % name)
+        check(cluster.logged(name, "the disk is full") == 1, "node %s must log its full disk exactly once" % name)
 
-    # Started again, one after the other and all at once, with disks on which not a byte is left.
+    # Restart single nodes and then all nodes, without any free space.
     for names in ([leader], [one], list(cluster.layout), list(cluster.layout)):
         for name in names:
             cluster.kill(name)
         for name in names:
-            cluster.fill(name)  # What a start gives up somebody else takes.
+            cluster.fill(name)  # Also take the space that the previous start released.
         cluster.start(*names)
         wait_until(lambda: bool(cluster.leader()), "a leader")
         reads_everywhere(cluster)
     for name in cluster.layout:
         wait_until(lambda: refused(cluster, name), "a refusal at %s after a restart" % name)
 
-    # There is room.
+    # Free the disks.
     for name in cluster.layout:
-        check(cluster.told(name, "disk space is available again") == 0, "%s took its disk for one with room" % name)
+        check(cluster.logged(name, "disk space is available again") == 0, "node %s reported free space while its disk was full" % name)
         cluster.free(name)
     took = cluster.wait_for_service(limit=20)
     for name in cluster.layout:
-        wait_until(lambda: cluster.acceptor(name)["full"] == "no", "room at %s" % name)
-        check(cluster.told(name, "disk space is available again") == 1, "%s does not tell once that there is room" % name)
+        wait_until(lambda: cluster.acceptor(name)["full"] == "no", "free space is reported at %s" % name)
+        check(cluster.logged(name, "disk space is available again") == 1, "node %s must log the free space exactly once" % name)
     for name, each in counts.items():
         value = int(cluster.client(name)("GET", "counter:" + name))
         check(each["acknowledged"] <= value <= each["acknowledged"] + each["unknown"],
-              "counter of %s: %d, of %s" % (name, value, each))
+              "the counter of %s is %d, but the outcomes were %s" % (name, value, each))
     print("full disks: %d writes acknowledged, %d refused, %d of unknown outcome, the longest read took %.0f ms; back in %.1f s"
           % (sum(x["acknowledged"] for x in counts.values()), sum(x["refused"] for x in counts.values()),
              sum(x["unknown"] for x in counts.values()), 1000 * max(times), took))
 
 
 def without_reserve(cluster):
-    """Until not a segment can be made."""
+    """Without disk-reserve, writes are accepted until no new log segment can be created."""
     client = cluster.client("a", timeout=30)
     client("SET", "kept", "since the beginning")
     for name in cluster.layout:
         cluster.fill(name)
     written, reply = 0, "OK"
     while reply == "OK":
-        check(written < 10000, "there is no end to what a full disk takes")
+        check(written < 10000, "full disks never refuse writes")
         reply = try_set(client, "key:%d" % written, "x" * 10000)
         written += reply == "OK"
     wait_until(lambda: refused(cluster, "b"), "a refusal without a reserve")
@@ -236,15 +233,15 @@ def without_reserve(cluster):
     cluster.leader()
     reads_everywhere(cluster)
     client = cluster.client("c", timeout=30)
-    check(len(client("GET", "key:%d" % (written - 1))) == 10000, "what was acknowledged last is not there")
+    check(len(client("GET", "key:%d" % (written - 1))) == 10000, "the last acknowledged write is lost")
     for name in cluster.layout:
         cluster.free(name)
     took = cluster.wait_for_service(limit=30)
-    print("without a reserve: %d writes until none was taken; back in %.1f s" % (written, took))
+    print("without a reserve: %d writes before the first refusal; recovered in %.1f s" % (written, took))
 
 
 def failing(cluster, fails, why):
-    """One node's writes fail."""
+    """Disk writes fail at the leader's node. That node exits, and the others continue."""
     reads = cluster.client("b", timeout=30)
     reads("SET", "kept", "since the beginning")
     victim = cluster.leader()
@@ -252,14 +249,14 @@ def failing(cluster, fails, why):
     others = [name for name in cluster.layout if name != victim]
     took = cluster.wait_for_service(others, limit=20)
     process = cluster.processes.pop(victim)
-    check(process.wait(10) == 1, "its process has ended with %s" % process.returncode)
+    check(process.wait(10) == 1, "the node exited with status %s" % process.returncode)
     process.stdout.close()
-    said = open(cluster.log(victim)).read()  # Which file fails first is chance.
-    check((why in said or "Input/output error" in said) and "; exiting" in said, "it does not say why it has ended")
+    log_text = open(cluster.log(victim)).read()  # Any file may fail first.
+    check((why in log_text or "Input/output error" in log_text) and "; exiting" in log_text, "the node did not log why it exited")
     os.remove(fails[victim])
     cluster.start(victim)
     cluster.wait_for_service([victim], limit=20)
-    print("a disk that fails (%s): the others go on after %.1f s" % (why, took))
+    print("failing disk (%s): the other nodes serve after %.1f s" % (why, took))
 
 
 def main():
@@ -273,7 +270,7 @@ def main():
         without_reserve(cluster)
     compiler = shutil.which("cc")
     if not compiler:
-        print("a disk that fails: left out, there is no C compiler")
+        print("failing disk: skipped: no C compiler")
         return
     for environment, why in (({"NO_RING": "1"}, "Input/output error"), ({}, "Bad file descriptor")):
         cluster = Cluster()
@@ -281,11 +278,11 @@ def main():
         subprocess.run([compiler, "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=FAILING_SYNC, text=True, check=True)
         fails = {name: os.path.join(cluster.dir, "fails-" + name) for name in cluster.layout}
         for name in cluster.layout:
-            cluster.environment[name] = {"LD_PRELOAD": library, "SYNC_FAILS_IF_THERE": fails[name], **environment}
+            cluster.environment[name] = {"LD_PRELOAD": library, "SYNC_FAILS_IF_EXISTS": fails[name], **environment}
         with cluster:
             cluster.wait_for_service()
             if "io_uring cannot be used" in open(cluster.log("a")).read() and not environment:
-                print("a disk that fails under io_uring: left out, it cannot be used here")
+                print("failing disk: skipped: io_uring is not available")
                 return
             failing(cluster, fails, why)
 

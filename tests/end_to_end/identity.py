@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Who is who: nodes notice a data directory that is another one, or not whole, and a cluster file that says something else."""
+"""Nodes detect data directories that are wiped, replaced or incomplete, and cluster files that disagree."""
 
 import os
 import shutil
@@ -25,7 +25,7 @@ def log_of(cluster, name):
 
 
 def start_refused(cluster, name):
-    """Exit status and standard error of a node that does not start."""
+    """Runs a node that is expected to refuse to start. Returns its exit status and standard error."""
     done = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=" + name, "--data-dir=" + cluster.data(name)],
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=20)
     return done.returncode, done.stderr
@@ -33,18 +33,18 @@ def start_refused(cluster, name):
 
 def stop_all(cluster):
     for name in list(cluster.processes):
-        check(cluster.terminate(name) == 0, "node %s ends in order" % name)
+        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
 
 
 def write_keys(cluster, node, prefix, count):
     c = cluster.client(node)
     for i in range(count):
-        check(c("SET", "%s%d" % (prefix, i), i) == "OK", "a write")
+        check(c("SET", "%s%d" % (prefix, i), i) == "OK", "a write failed")
     c.close()
 
 
 def two_directories_emptied():
-    """A majority that has forgotten everything is not joined by the node that has not."""
+    """A node that still has its data rejects a majority of wiped nodes."""
     with Cluster() as cluster:
         cluster.wait_for_service()
         write_keys(cluster, "a", "old", 20)
@@ -57,60 +57,60 @@ def two_directories_emptied():
         cluster.start("c")
         for other in "ab":
             wait_until(lambda: "data directory of node '%s' was wiped or replaced" % other in cluster.refusal("c", other),
-                       "node c takes node %s, which has forgotten everything" % other)
-        check("Put its original data directory back" in log_of(cluster, "c"), "what to do is told")
+                       "node c accepts the wiped node %s" % other)
+        check("Put its original data directory back" in log_of(cluster, "c"), "the log does not explain the remedy")
         a = cluster.client("a")
-        check([a("GET", "new%d" % i) for i in range(20)] == [b"%d" % i for i in range(20)], "what a and b have acknowledged stays")
-        check(a("GET", "old0") is None, "what c holds does not come back at a majority that has acknowledged something else")
+        check([a("GET", "new%d" % i) for i in range(20)] == [b"%d" % i for i in range(20)], "writes acknowledged by a and b are lost")
+        check(a("GET", "old0") is None, "the old data of node c appeared at the wiped nodes")
 
 
-def is_other(cluster, at, of):
-    """Node `at` shows that node `of` has another data directory."""
+def reports_wiped(cluster, at, of):
+    """Returns whether node `at` reports that the data directory of node `of` was wiped or replaced."""
     return "data directory of node '%s' was wiped or replaced" % of in cluster.refusal(at, of)
 
 
 def one_directory_emptied():
-    """A node that lost its disk is not heard, whichever it is, and is again when its directory is back."""
+    """Any wiped node is rejected, and is accepted again when its directory is back."""
     with Cluster(extra='[gateway]\nrequest-timeout = "1s"\n') as cluster:
         cluster.wait_for_service()
         for lost, other, third in ("abc", "bca", "cab"):
-            # What only the two of them have accepted is not to be forgotten by one of them and the third.
+            # Only `lost` and `other` accept this write. A majority of the wiped node and `third` would lose it.
             cluster.kill(third)
             cluster.wait_for_service([lost, other])
-            check(cluster.client(other)("SET", "k" + lost, "acknowledged") == "OK", "a write")
+            check(cluster.client(other).retry("SET", "k" + lost, "acknowledged") == "OK", "a write failed")
             cluster.kill(lost)
             cluster.kill(other)
             os.rename(cluster.data(lost), cluster.data(lost) + ".kept")
             cluster.start(lost, third)
-            wait_until(lambda: is_other(cluster, third, lost), "node %s takes %s, which has forgotten everything" % (third, lost))
-            wait_until(lambda: cluster.refusal(lost, third) != "", "node %s is not told why" % lost)
+            wait_until(lambda: reports_wiped(cluster, third, lost), "node %s accepts the wiped node %s" % (third, lost))
+            wait_until(lambda: cluster.refusal(lost, third) != "", "node %s does not report why it is rejected" % lost)
             for at in (lost, third):
-                check(not cluster.status()[at]["connections"][third if at == lost else lost], "they are connected")
+                check(not cluster.status()[at]["connections"][third if at == lost else lost], "the wiped node is connected")
                 try:
                     cluster.client(at, timeout=20)("SET", "x", "lost")
-                    check(False, "a majority was made with a node that had lost its disk")
+                    check(False, "a wiped node was part of a majority")
                 except ReplyError as reply:
                     check("no majority" in str(reply), str(reply))
             cluster.start(other)
             cluster.wait_for_service([other, third])
-            wait_until(lambda: is_other(cluster, other, lost), "node %s takes %s" % (other, lost))
+            wait_until(lambda: reports_wiped(cluster, other, lost), "node %s accepts the wiped node %s" % (other, lost))
             cluster.kill(lost)
             shutil.rmtree(cluster.data(lost))
             os.rename(cluster.data(lost) + ".kept", cluster.data(lost))
             cluster.start(lost)
             cluster.wait_for_service()
-            check(cluster.client(lost)("GET", "k" + lost) == b"acknowledged", "with its directory back, %s has everything" % lost)
+            check(cluster.client(lost).retry("GET", "k" + lost) == b"acknowledged", "node %s lacks data although its directory is back" % lost)
 
 
-def mended_with_wrong_addresses():
-    """A node that was refused, and comes back as it should but for the others' addresses, is connected by those."""
+def repaired_with_wrong_addresses():
+    """A rejected node returns with its own directory but wrong peer addresses. The peers then connect to it."""
     with Cluster() as cluster:
         cluster.wait_for_service()
-        cluster.kill("a")  # Which is to connect to the others.
+        cluster.kill("a")  # Normally node a opens the connections.
         os.rename(cluster.data("a"), cluster.data("a") + ".kept")
         cluster.start("a")
         for other in "bc":
-            wait_until(lambda: is_other(cluster, other, "a"), "node %s takes a, which has forgotten everything" % other)
+            wait_until(lambda: reports_wiped(cluster, other, "a"), "node %s accepts the wiped node a" % other)
         cluster.kill("a")
         shutil.rmtree(cluster.data("a"))
         os.rename(cluster.data("a") + ".kept", cluster.data("a"))
@@ -120,33 +120,33 @@ def mended_with_wrong_addresses():
         cluster.write_config(wrong, cluster.layout)
         cluster.address = right
         cluster.launch("a", config=wrong)
-        check(cluster.processes["a"].stdout.readline().startswith("ready"), "node a starts")
+        check(cluster.processes["a"].stdout.readline().startswith("ready"), "node a does not start")
         for other in "bc":
             wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a").split("rejected node ")[-1],
                        "node %s does not connect with a" % other, 40)
-        wait_until(lambda: not any(cluster.refusal(at, of) for at, of in ("ab", "ac", "ba", "ca")), "no problem is told any more")
-        check(cluster.client("a", timeout=20)("SET", "k", "v") == "OK", "node a serves again")
+        wait_until(lambda: not any(cluster.refusal(at, of) for at, of in ("ab", "ac", "ba", "ca")), "status still reports the rejection")
+        check(cluster.client("a", timeout=20).retry("SET", "k", "v") == "OK", "node a does not serve")
 
 
-def nodes_tell_each_other():
-    """What one node knows of a data directory the others get to know at once, although they never met its node."""
+def incarnations_are_shared():
+    """Nodes share the incarnations that they know, so a node detects a wiped peer that it has never met."""
     with Cluster() as cluster:
         cluster.kill("c")
         shutil.rmtree(cluster.data("c"))
         for name in "ab":
             cluster.terminate(name)
             shutil.rmtree(cluster.data(name))
-        whole = cluster.config
-        with open(whole) as f:
+        original = cluster.config
+        with open(original) as f:
             text = f.read()
-        nobody = str(free_ports(1)[0])
+        unused_port = str(free_ports(1)[0])
 
-        def start(name, other):  # To which the other one is said to be where nobody is.
-            cluster.config = whole + "." + name
+        def start(name, other):  # Starts `name` with a wrong address for `other`.
+            cluster.config = original + "." + name
             with open(cluster.config, "w") as f:
-                f.write(text.replace(str(cluster.address[other]), nobody))
+                f.write(text.replace(str(cluster.address[other]), unused_port))
             cluster.start(name)
-            cluster.config = whole
+            cluster.config = original
 
         cluster.start("a")
         start("b", "c")
@@ -159,11 +159,11 @@ def nodes_tell_each_other():
         cluster.kill("a")
         cluster.terminate("b")
         cluster.start("b", "c")
-        wait_until(lambda: is_other(cluster, "b", "c"), "node b takes c, which only a had met before")
+        wait_until(lambda: reports_wiped(cluster, "b", "c"), "node b accepts the wiped node c, which only a had met before")
 
 
-def nothing_to_forget():
-    """A node that only serves clients may begin anew."""
+def wiped_gateway():
+    """A node that runs only a gateway may restart with an empty data directory."""
     with Cluster({**{n: ALL for n in "abc"}, "g": ["gateway"]}) as cluster:
         cluster.wait_for_service()
         cluster.kill("g")
@@ -173,7 +173,7 @@ def nothing_to_forget():
 
 
 def other_ids():
-    """Files that number nodes otherwise: either node tells."""
+    """If the cluster files assign different node ids, both nodes report it."""
     with Cluster({n: ALL for n in "ab"}) as cluster:
         for name in "ab":
             cluster.kill(name)
@@ -186,11 +186,11 @@ def other_ids():
                 f.write(text.replace('name = "a"', 'name = "a"\nid = %d' % ids[0]).replace('name = "b"', 'name = "b"\nid = %d' % ids[1]))
             cluster.start(name)
         for at, other in ("ab", "ba"):
-            wait_until(lambda: "the cluster files differ" in cluster.refusal(at, other), "node %s does not tell" % at)
+            wait_until(lambda: "the cluster files differ" in cluster.refusal(at, other), "node %s does not report the difference" % at)
 
 
-def reached_in_place_of_another():
-    """An address that leads to another node: what is right stays as it is."""
+def address_of_another_node():
+    """An address that leads to the wrong node is reported, and does not disturb the valid connection to that node."""
     with Cluster(secret="needed for a host name") as cluster:
         cluster.wait_for_service()
         cluster.kill("a")
@@ -200,15 +200,15 @@ def reached_in_place_of_another():
         with open(cluster.config, "w") as f:
             f.write(text.replace("127.0.0.1:%d" % cluster.address["b"], "127.1:%d" % cluster.address["c"]))  # A host name
         cluster.start("a")
-        wait_until(lambda: "it is node 'c'" in cluster.refusal("a", "b"), "node a does not tell whom it has reached")
+        wait_until(lambda: "it is node 'c'" in cluster.refusal("a", "b"), "node a does not report which node it has reached")
         cluster.wait_for_service(["a", "c"])
-        time.sleep(2)  # Some tries more; there is no event to wait for when nothing is to happen.
+        time.sleep(2)  # Allow more connection attempts. They must have no effect, so there is no event to wait for.
         status = cluster.status()
-        check(status["a"]["connections"]["c"] and status["c"]["connections"]["a"], "the two are connected, on both sides")
+        check(status["a"]["connections"]["c"] and status["c"]["connections"]["a"], "nodes a and c must stay connected")
 
 
 def other_members():
-    """Files that name other members make other clusters, even under one name."""
+    """Cluster files with different members define different clusters, even if the name is the same."""
     five = {n: ALL for n in "abcde"}
     cluster = Cluster(five)
     try:
@@ -222,12 +222,12 @@ def other_members():
         cluster.config = five_file
         cluster.start("c", "d", "e")
         cluster.wait_for_service(["a", "b", "c", "d", "e"])
-        # Each side is a majority of its own file; they do not know each other.
+        # Each group is a majority according to its own file. The groups must reject each other.
         for at, other in (("c", "a"), ("c", "b")):
             wait_until(lambda: "the cluster files differ" in cluster.refusal(at, other), "nodes %s and %s connect" % (at, other))
         for at in "ac":
-            text = log_of(cluster, at)
-            check("(not set)" in text and "node " in text, "both values are told at %s: %s" % (at, text[-500:]))
+            wait_until(lambda: all(part in log_of(cluster, at) for part in ("(not set)", "node ")),
+                       "node %s does not log the values that differ" % at)
     except BaseException:
         cluster.__exit__(*sys.exc_info())
         raise
@@ -235,19 +235,19 @@ def other_members():
 
 
 def parts_missing():
-    """A directory in which something is missing is refused, and what is missing is named."""
+    """A node refuses an incomplete data directory and names the missing part."""
     with Cluster(extra='[acceptor]\nsegment-size = "64KiB"\n') as cluster:
         cluster.wait_for_service()
         c = cluster.client("a")
         for i in range(30):
-            check(c("SET", "k%d" % i, "x" * 10000) == "OK", "a write")
+            check(c("SET", "k%d" % i, "x" * 10000) == "OK", "a write failed")
         c.close()
         stop_all(cluster)
         directory = cluster.data("b")
         kept = directory + ".kept"
         os.rename(directory, kept)
         segments = sorted(n for n in os.listdir(os.path.join(kept, "acceptor")) if n.endswith(".log"))
-        check(len(segments) > 3, "there are several segments: %s" % segments)
+        check(len(segments) > 3, "too few segments for this test: %s" % segments)
         for what in ("acceptor", "incarnation", "nodes", "acceptor/extent", "acceptor/" + segments[0], "acceptor/" + segments[-1],
                      "acceptor/" + segments[2]):
             shutil.copytree(kept, directory)
@@ -256,7 +256,7 @@ def parts_missing():
             status, text = start_refused(cluster, "b")
             check(status == 2 and what in text and "bring" in text, "without %s: exit status %d, %s" % (what, status, text))
             shutil.rmtree(directory)
-        shutil.copytree(kept, directory)  # A log on a file system of its own that was made anew.
+        shutil.copytree(kept, directory)  # Simulates a separate file system for the log that was reformatted.
         for name in os.listdir(os.path.join(directory, "acceptor")):
             os.remove(os.path.join(directory, "acceptor", name))
         os.mkdir(os.path.join(directory, "acceptor", "lost+found"))
@@ -270,11 +270,11 @@ def parts_missing():
         os.rename(kept, directory)
         cluster.start("a", "b", "c")
         cluster.wait_for_service()
-        check(cluster.client("b")("STRLEN", "k29") == 10000, "whole again, it serves")
+        check(cluster.client("b")("STRLEN", "k29") == 10000, "node b lacks data although its directory is complete")
 
 
 def in_one_process():
-    """synod-dev, whose nodes meet without a network."""
+    """synod-dev also detects a wiped directory, although its nodes use no network."""
     cluster = Cluster()
     try:
         directory = os.path.join(cluster.dir, "dev")
@@ -284,7 +284,7 @@ def in_one_process():
                 shutil.rmtree(os.path.join(directory, emptied))
             dev = subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
             if not emptied:
-                check("Synod" in dev.stdout.readline(), "synod-dev runs")
+                check("Synod" in dev.stdout.readline(), "synod-dev does not start")
                 cluster.wait_for_service()
                 dev.terminate()
             _, text = dev.communicate(timeout=20)
@@ -294,6 +294,7 @@ def in_one_process():
         cluster.__exit__(None, None, None)
 
 
-for test in (two_directories_emptied, one_directory_emptied, mended_with_wrong_addresses, nodes_tell_each_other, nothing_to_forget, other_ids, reached_in_place_of_another, other_members, parts_missing, in_one_process):
+for test in (two_directories_emptied, one_directory_emptied, repaired_with_wrong_addresses, incarnations_are_shared, wiped_gateway,
+             other_ids, address_of_another_node, other_members, parts_missing, in_one_process):
     test()
     print("%s: %s" % (test.__name__, test.__doc__.splitlines()[0]), flush=True)

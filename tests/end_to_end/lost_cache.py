@@ -51,7 +51,7 @@ def main():
             with open(not_synced, "wb") as f:
                 f.write(b"x" * 8192)
             for i in range(KEYS):
-                check(client("SET", "key:%d" % i, i) == "OK", "a write")
+                check(client("SET", "key:%d" % i, i) == "OK", "a write failed")
             cluster.signal("a", signal.SIGSTOP)
             shutil.copyfile(outer, after)  # Simulates the power failure.
             cluster.kill("a")

@@ -1,50 +1,49 @@
 #!/usr/bin/python3
-"""Members of a running cluster: added, removed, replaced one after another, moved to another address, while clients go on."""
+"""Adds, removes, replaces and moves members of a running cluster while clients keep writing."""
 
 import concurrent.futures
 import os
 import shutil
 import signal
 import subprocess
-import threading
 import time
 
-from cluster import BIN, Client, Cluster, Failure, Load, ReplyError, check, free_ports, wait_until
+from cluster import BIN, Client, Cluster, Load, ReplyError, check, free_ports, wait_until
 
-# Small enough for snapshots to be taken and slots to be collected while the test runs.
+# Small enough to cause snapshots and log truncation during the test.
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
 LONGEST_PAUSE = 3.0
 
 
 def ctl(cluster, *args, config=None, limit=90):
-    """Exit status, what was printed, and what was said on standard error."""
+    """Runs synod-ctl. Returns the exit status, standard output and standard error."""
     done = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + (config or cluster.config), *args],
                           capture_output=True, text=True, timeout=limit)
     return done.returncode, done.stdout, done.stderr
 
 
 def change(cluster, *args, **options):
-    status, out, said = ctl(cluster, *args, **options)
-    check(status == 0, "%s: %s%s" % (" ".join(args), out, said))
+    status, out, err = ctl(cluster, *args, **options)
+    check(status == 0, "%s: %s%s" % (" ".join(args), out, err))
     return out
 
 
 def change_when_connected(cluster, *args):
     """After a start a node refuses changes until it has connected to a majority."""
     def changed():
-        status, out, said = ctl(cluster, *args)
-        check(status == 0 or "are reachable" in said, "%s: %s%s" % (" ".join(args), out, said))
+        status, out, err = ctl(cluster, *args)
+        check(status == 0 or "are reachable" in err, "%s: %s%s" % (" ".join(args), out, err))
         return status == 0
     wait_until(changed, "%s: a majority is reached" % " ".join(args))
 
 
 def refused(cluster, why, *args, **options):
-    status, out, said = ctl(cluster, *args, **options)
-    check(status == 1 and why in said, "%s gave %d, %r: expected %r" % (" ".join(args), status, out + said, why))
+    status, out, err = ctl(cluster, *args, **options)
+    check(status == 1 and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), status, out + err, why))
 
 
 def file_for(cluster, name, others, port=None):
-    """A cluster file for a node that joins: it names itself, and some others."""
+    """Writes a cluster file with the joining node and `others`, and returns its path."""
     if name not in cluster.address:
         cluster.address[name], cluster.resp[name] = free_ports(2)
     path = os.path.join(cluster.dir, name + ".conf")
@@ -52,27 +51,27 @@ def file_for(cluster, name, others, port=None):
     return path
 
 
-def begin(cluster, name, config, *options):
-    """Starts a process of synod-node; gives what it says first."""
+def start_node(cluster, name, config, *options):
+    """Starts a node and returns the first line of its output."""
     cluster.launch(name, *options, config=config)
     return cluster.processes[name].stdout.readline()
 
 
 def join(cluster, name, others):
-    line = begin(cluster, name, file_for(cluster, name, others), "--join")
+    line = start_node(cluster, name, file_for(cluster, name, others), "--join")
     check(line.startswith("ready node=" + name), "%s does not join: %r" % (name, line))
 
 
-def leaves(cluster, name, limit=20):
-    """A node that was removed ends by itself, in order."""
+def wait_for_exit(cluster, name, limit=20):
+    """Waits until a removed node exits by itself with status 0."""
     process = cluster.processes.pop(name)
     status = process.wait(limit)
     process.stdout.close()
-    check(status == 0, "%s, which was removed, ended with status %d" % (name, status))
+    check(status == 0, "the removed node %s exited with status %d" % (name, status))
 
 
 class Writers:
-    """Clients of the nodes that are named at the moment, which count: what was acknowledged is there, once."""
+    """Clients that increment counters at the nodes currently in `names`. stop() checks that no increment is lost or repeated."""
 
     def __init__(self, cluster, names, count=3):
         self.cluster = cluster
@@ -111,18 +110,12 @@ class Writers:
         for me, count in self.acknowledged.items():
             have = int(client("GET", "counter:%d" % me))
             check(count <= have <= count + self.unknown[me],
-                  "client %d: %d were acknowledged, %d of unknown outcome, and %d are there" % (me, count, self.unknown[me], have))
+                  "client %d: %d increments acknowledged, %d of unknown outcome, but the counter is %d" % (me, count, self.unknown[me], have))
         client.close()
         return max(self.pauses.values())
 
 
-def members(cluster, at):
-    """The numbers of the configuration that the parts of a node know."""
-    roles = cluster.status()[at]["roles"]
-    return {roles["replica"]["configuration"], roles["leader"]["configuration"]}
-
-
-def grown_and_back(cluster):
+def grow_and_shrink(cluster):
     writers = Writers(cluster, "abc")
     join(cluster, "d", "a")
     change(cluster, "add-node", "d")
@@ -131,23 +124,23 @@ def grown_and_back(cluster):
     client = Client(cluster.resp["e"], timeout=10)
     client("SET", "five", "nodes")
     client.close()
-    # Five acceptors bear two that are gone.
+    # Five acceptors tolerate two failures.
     writers.names = ["c", "d", "e"]
     cluster.kill("a")
     cluster.kill("b")
     time_to_write = cluster.wait_for_service(["c", "d", "e"])
     cluster.start("a", "b")
     writers.names = ["a", "b", "c"]
-    # Two at almost the same time, at two nodes: both are made, and both commands say so.
+    # Two concurrent changes at different nodes must both succeed.
     with concurrent.futures.ThreadPoolExecutor() as pool:
         first = pool.submit(change_when_connected, cluster, "remove-node", "d", "--node=c")
         time.sleep(0.1)
         change_when_connected(cluster, "remove-node", "e", "--node=a")
         first.result()
-    leaves(cluster, "d")
-    leaves(cluster, "e")
+    wait_for_exit(cluster, "d")
+    wait_for_exit(cluster, "e")
     pause = writers.stop("b")
-    return "without two of five writes went on after %.1f s; longest pause with two killed %.1f s" % (time_to_write, pause)
+    return "with two of five nodes killed, writes resumed after %.1f s; longest pause %.1f s" % (time_to_write, pause)
 
 
 def replaced_one_after_another(cluster):
@@ -162,23 +155,23 @@ def replaced_one_after_another(cluster):
         change(cluster, "replace-node", old, new, config=file_for(cluster, new, [other]))
         names = [each for each in names if each != old] + [new]
         writers.names = names
-        leaves(cluster, old)
+        wait_for_exit(cluster, old)
     pause = writers.stop("z")
     check(pause < LONGEST_PAUSE, "a client waited %.1f s while nodes were replaced" % pause)
-    # What they hold they hold by themselves.
+    # The new nodes must be able to restart without any original node.
     for each in "xyz":
         cluster.terminate(each)
     for each in "xyz":
         cluster.processes.pop(each, None)
-        begin_again(cluster, each)
+        restart_joined(cluster, each)
     cluster.wait_for_service(["x", "y", "z"])
     return "longest pause %.2f s" % pause
 
 
-def begin_again(cluster, name):
-    """A member that was stopped; its file still names one other node, and says nothing of the rest."""
+def restart_joined(cluster, name):
+    """Restarts a node with the cluster file that it joined with, which lists only one other node."""
     path = os.path.join(cluster.dir, name + ".conf")
-    line = begin(cluster, name, path)
+    line = start_node(cluster, name, path)
     check(line.startswith("ready node=" + name), "%s does not start again: %r" % (name, line))
 
 
@@ -189,14 +182,14 @@ def refusals(cluster):
     refused(cluster, "node 'a' is already a member", "add-node", "a")
     refused(cluster, "unknown node 'q'; members are: ", "remove-node", "q")
     refused(cluster, "is already at 127.0.0.1:%d" % cluster.address["b"], "set-address", "b", "127.0.0.1:%d" % cluster.address["b"])
-    cluster.signal("b", signal.SIGSTOP)  # It stays connected, but would answer nothing.
+    cluster.signal("b", signal.SIGSTOP)  # The node stays connected but does not answer.
     refused(cluster, "no majority would be left: 1 of 2 acceptors are reachable, but 2 are needed", "remove-node", "c", "--node=a")
     cluster.signal("b", signal.SIGCONT)
     client("SET", "k", "u")
     join(cluster, "d", "a")
     cluster.kill("c")
     cluster.kill("d")
-    change(cluster, "remove-node", "c", "--node=a")  # It is gone for good, and two of two are reached.
+    change(cluster, "remove-node", "c", "--node=a")  # Allowed, because both remaining nodes are reachable.
     client("SET", "k", "w")
     cluster.kill("b")
     for change_of_b in ("set-address", "b", "127.0.0.1:1"), ("remove-node", "b"):
@@ -204,10 +197,10 @@ def refusals(cluster):
                 "--node=a")
     cluster.start("b")
     cluster.wait_for_service(["a", "b"])
-    # Who was removed while it was away hears of it, and does not start any more then.
-    line = begin(cluster, "c", cluster.config)
+    # A node that was removed while it was down learns of its removal, exits, and refuses later starts.
+    line = start_node(cluster, "c", cluster.config)
     check(line.startswith("ready"), "c does not start: %r" % line)
-    leaves(cluster, "c")
+    wait_for_exit(cluster, "c")
     again = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=c", "--data-dir=" + cluster.data("c")],
                            capture_output=True, text=True, timeout=20)
     check(again.returncode == 2 and "was removed from the cluster and has left" in again.stderr, "c: %r" % again.stderr)
@@ -220,25 +213,25 @@ def refusals(cluster):
 
 
 def a_lost_disk(cluster):
-    """A node that comes with an empty directory is told what to do, and does that."""
+    """A wiped node logs how to replace it, and that procedure works."""
     client = Client(cluster.resp["a"])
     client("SET", "k", "v")
     cluster.terminate("c")
     shutil.rmtree(cluster.data("c"))
-    begin(cluster, "c", cluster.config)
+    start_node(cluster, "c", cluster.config)
     deadline = time.monotonic() + 10
     while "synod-ctl replace-node c NAME" not in open(cluster.log("c")).read():
-        check(time.monotonic() < deadline, "c is not told how to come back")
+        check(time.monotonic() < deadline, "node c does not log how to replace it")
         time.sleep(0.05)
     cluster.kill("c")
     join(cluster, "c2", "a")
     change(cluster, "replace-node", "c", "c2")
-    check(Client(cluster.resp["c2"])("GET", "k") == b"v", "c2 has not got the value")
+    check(Client(cluster.resp["c2"])("GET", "k") == b"v", "node c2 lacks the value")
     client.close()
 
 
 def moved(cluster):
-    """Another address, and another leader."""
+    """move-leader and set-address work."""
     client = Client(cluster.resp["a"])
     cluster.leader()
     for each in "cab":
@@ -252,16 +245,16 @@ def moved(cluster):
     with open(elsewhere, "w") as f:
         f.write(text.replace("127.0.0.1:%d" % cluster.address["c"], "127.0.0.1:%d" % port))
     change(cluster, "set-address", "c", "127.0.0.1:%d" % port)
-    line = begin(cluster, "c", elsewhere)
+    line = start_node(cluster, "c", elsewhere)
     check(line.startswith("ready"), "c does not start at its new address: %r" % line)
     cluster.wait_for_service(["c"])
     cluster.kill("a")
-    cluster.wait_for_service(["b", "c"])  # So these two reach each other.
+    cluster.wait_for_service(["b", "c"])  # Proves that b and c are connected.
     client.close()
 
 
-def in_place_of_another(cluster):
-    """A new node at the address of one that was lost: status names it as it names itself, whatever an old cluster file says."""
+def reused_address(cluster):
+    """A new node reuses the address of a lost one. Status shows the new name, even with an old cluster file."""
     cluster.kill("b")
     cluster.address["d"], cluster.resp["d"] = cluster.address["b"], cluster.resp["b"]
     join(cluster, "d", "a")
@@ -272,7 +265,7 @@ def in_place_of_another(cluster):
 
 
 def all_moved(cluster):
-    """Every node has another address by now, and all are started with the old cluster file."""
+    """All nodes change their addresses, and then restart with the old cluster file."""
     old = dict(cluster.address)
     for each in "abc":
         port = free_ports(1)[0]
@@ -287,12 +280,12 @@ def all_moved(cluster):
     cluster.write_config(cluster.config, cluster.layout)
     cluster.start(*"abc")
     time_to_write = cluster.wait_for_service()
-    check("other nodes first try" in open(cluster.log("a")).read(), "a does not tell that it is looked for elsewhere")
+    check("other nodes first try" in open(cluster.log("a")).read(), "node a does not log that its address differs")
     return "writes after %.1f s" % time_to_write
 
 
 if __name__ == "__main__":
-    for scenario in (refusals, a_lost_disk, moved, in_place_of_another, all_moved, grown_and_back, replaced_one_after_another):
+    for scenario in (refusals, a_lost_disk, moved, reused_address, all_moved, grow_and_shrink, replaced_one_after_another):
         with Cluster(extra=EXTRA) as cluster:
             cluster.wait_for_service()
             print("%s: %s" % (scenario.__name__, scenario(cluster) or scenario.__doc__ or "done"), flush=True)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A node that comes with an older copy of its data directory ends, and says why."""
+"""A node that starts with an older copy of its data directory logs the reason and exits."""
 
 import os
 import shutil
@@ -7,7 +7,7 @@ import signal
 import subprocess
 import time
 
-from cluster import Cluster, check, free_ports
+from cluster import Cluster, check, free_ports, wait_until
 
 EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 
@@ -15,11 +15,11 @@ EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 def write(cluster, node, count=20):
     client = cluster.client(node)
     for i in range(count):
-        check(client("SET", "key:%d" % i, time.monotonic_ns()) == "OK", "a write")
+        check(client.retry("SET", "key:%d" % i, time.monotonic_ns()) == "OK", "a write failed")
     client.close()
 
 
-def ends_as_a_copy(process, log):
+def check_exits_as_old_copy(process, log):
     check(process.wait(30) == 2, "exit status %s" % process.returncode)
     process.stdout.close()
     with open(log) as f:
@@ -27,16 +27,16 @@ def ends_as_a_copy(process, log):
     check("is an older copy" in text and "synod-ctl replace-node c NAME" in text, text)
 
 
-def put_back(cluster, copy):
-    """The copy takes the place of node c's directory; it starts with one other node."""
+def roll_back(cluster, copy):
+    """Starts node c from the copy, together with node a, and expects c to exit. Then restores its current directory."""
     for name in list(cluster.processes):
-        check(cluster.terminate(name) == 0, "node %s ends in order" % name)
+        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
     later = cluster.data("c") + ".later"
     os.rename(cluster.data("c"), later)
     os.rename(copy, cluster.data("c"))
     cluster.launch("c")
     cluster.launch("a")
-    ends_as_a_copy(cluster.processes.pop("c"), cluster.log("c"))
+    check_exits_as_old_copy(cluster.processes.pop("c"), cluster.log("c"))
     shutil.rmtree(cluster.data("c"))
     os.rename(later, cluster.data("c"))
     cluster.start("b", "c")
@@ -52,16 +52,16 @@ def copy_between_starts(cluster):
     return copy
 
 
-def from_before_a_start():
+def copy_of_stopped_node():
     with Cluster(extra=EXTRA) as cluster:
         cluster.wait_for_service()
         copy = copy_between_starts(cluster)
         write(cluster, "a")
-        put_back(cluster, copy)
+        roll_back(cluster, copy)
 
 
-def from_within_a_start():
-    """A virtual machine that is rolled back."""
+def copy_of_running_node():
+    """The copy is taken while the node runs, like a snapshot of a virtual machine."""
     with Cluster(extra=EXTRA) as cluster:
         cluster.wait_for_service()
         copy = os.path.join(cluster.dir, "copy")
@@ -69,32 +69,31 @@ def from_within_a_start():
         shutil.copytree(cluster.data("c"), copy)
         cluster.signal("c", signal.SIGCONT)
         write(cluster, "c")
-        known = cluster.status()["c"]["roles"]["acceptor"]["durable record"]
-        time.sleep(3)  # Others write down every second how far its log is; nothing tells that they have.
-        check(known > 20, "c has accepted %d records" % known)
-        put_back(cluster, copy)
+        wait_until(lambda: cluster.status()["c"]["roles"]["acceptor"]["durable record"] > 20, "node c has logged the writes")
+        time.sleep(3)  # The other nodes record c's log position every second. No event shows that they have done so.
+        roll_back(cluster, copy)
 
 
 def on_another_host():
-    """The node runs, and so does a copy of its directory: the copy ends, and the node goes on."""
+    """A second process starts from a copy of a running node's directory. The copy exits and the original continues."""
     with Cluster(extra=EXTRA) as cluster:
         cluster.wait_for_service()
         copy = copy_between_starts(cluster)
-        there = os.path.join(cluster.dir, "there.conf")
-        here = dict(cluster.address), dict(cluster.resp)
+        copy_config = os.path.join(cluster.dir, "there.conf")
+        original_ports = dict(cluster.address), dict(cluster.resp)
         cluster.address["c"], cluster.resp["c"] = free_ports(2)
-        cluster.write_config(there, cluster.layout)
-        cluster.address, cluster.resp = here
+        cluster.write_config(copy_config, cluster.layout)
+        cluster.address, cluster.resp = original_ports
         log = os.path.join(cluster.dir, "copy.log")
-        with open(log, "w") as told:
-            second = subprocess.Popen([cluster.program, "--config-file=" + there, "--node=c", "--data-dir=" + copy],
-                                      stdout=subprocess.PIPE, stderr=told)
-        ends_as_a_copy(second, log)
-        check(cluster.processes["c"].poll() is None, "the node itself has ended")
+        with open(log, "w") as log_file:
+            second = subprocess.Popen([cluster.program, "--config-file=" + copy_config, "--node=c", "--data-dir=" + copy],
+                                      stdout=subprocess.PIPE, stderr=log_file)
+        check_exits_as_old_copy(second, log)
+        check(cluster.processes["c"].poll() is None, "the original node has exited")
         cluster.kill("b")
         cluster.wait_for_service(["a", "c"])
 
 
-for test in (from_before_a_start, from_within_a_start, on_another_host):
+for test in (copy_of_stopped_node, copy_of_running_node, on_another_host):
     test()
     print("old_copies: " + test.__name__, flush=True)

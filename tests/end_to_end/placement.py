@@ -8,7 +8,7 @@ import os
 import subprocess
 import time
 
-from cluster import BIN, Client, Cluster, Load, ReplyError, check, wait_until
+from cluster import BIN, Cluster, Load, ReplyError, check, wait_until
 
 APART = {"x": ["acceptor"], "y": ["acceptor"], "z": ["acceptor"], "p": ["replica", "leader", "gateway"],
          "q": ["replica", "leader", "gateway"]}
@@ -102,7 +102,7 @@ def no_majority():
     with Cluster(extra="[gateway]\nrequest-timeout = \"700ms\"\n") as cluster:
         cluster.wait_for_service()
         c = cluster.client("a")
-        wait_until(lambda: c.pipeline([["SET", "k", "v"]]) == ["OK"], "a write succeeds within the short request-timeout")
+        c.retry("SET", "k", "v")
         cluster.kill("b")
         cluster.kill("c")
         try:
@@ -118,13 +118,7 @@ def no_majority():
         check(c("PING") == "PONG", "PING must work without a majority")
         cluster.start("b")
         cluster.wait_for_service("a")
-        replies = []
-
-        def read_succeeds():
-            replies[:] = c.pipeline([["GET", "k"]])
-            return not isinstance(replies[0], ReplyError)
-        wait_until(read_succeeds, "a read succeeds within the short request-timeout")
-        check(replies[0] in (b"v", b"w"), "expected the old value or the unacknowledged one: %r" % replies)
+        check(c.retry("GET", "k") in (b"v", b"w"), "expected the old value or the unacknowledged one")
     print("placement: no majority, no acknowledgement")
 
 

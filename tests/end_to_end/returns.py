@@ -9,7 +9,7 @@ import sys
 import time
 
 from cluster import Client, Cluster, ReplyError, check
-from members import EXTRA, begin, begin_again, change, file_for, join, leaves
+from members import EXTRA, start_node, restart_joined, change, file_for, join, wait_for_exit
 
 LIMIT = 20.0
 
@@ -42,11 +42,11 @@ def replaced_while_one_was_away(cluster, writes):
     cluster.kill("c")
     join(cluster, "d", "b")
     change(cluster, "replace-node", "a", "d", "--node=b", config=file_for(cluster, "d", "b"))
-    leaves(cluster, "a")
+    wait_for_exit(cluster, "a")
     write(cluster, "b", writes)
     cluster.kill("b", "d")
     cluster.start("c")
-    begin_again(cluster, "d")
+    restart_joined(cluster, "d")
     return "cd"
 
 
@@ -57,10 +57,10 @@ def removed_while_one_was_away(cluster, writes):
     change(cluster, "add-node", "d", "--node=b")
     write(cluster, "b", writes)
     change(cluster, "remove-node", "a", "--node=b")
-    leaves(cluster, "a")
+    wait_for_exit(cluster, "a")
     write(cluster, "b", writes)
     cluster.kill("b", "d")
-    begin_again(cluster, "d")
+    restart_joined(cluster, "d")
     cluster.start("c")
     return "cd"
 
@@ -70,14 +70,14 @@ def all_replaced_but_one(cluster, writes):
     cluster.kill("c")
     join(cluster, "d", "b")
     change(cluster, "replace-node", "a", "d", "--node=b", config=file_for(cluster, "d", "b"))
-    leaves(cluster, "a")
+    wait_for_exit(cluster, "a")
     join(cluster, "e", "d")
     change(cluster, "replace-node", "b", "e", "--node=d", config=file_for(cluster, "e", "d"))
-    leaves(cluster, "b")
+    wait_for_exit(cluster, "b")
     write(cluster, "e", writes)
     cluster.kill("d", "e")
-    begin(cluster, "c", cluster.config)
-    begin_again(cluster, "e")
+    start_node(cluster, "c", cluster.config)
+    restart_joined(cluster, "e")
     return "ce"
 
 

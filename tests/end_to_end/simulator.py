@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""synod-sim as a user starts it: what it prints, how it ends, and that a seed says everything."""
+"""Tests the command line of synod-sim: its output, its exit status, and that a seed determines a run."""
 
 import filecmp
 import os
@@ -21,7 +21,7 @@ def passing_runs():
     numbers = [line for line in out.splitlines() if "operations of clients" in line or "starts of nodes" in line]
     code, again, _ = run("--seed=11", "--runs=6", "--virtual-seconds=20", "--jobs=1")
     for line in numbers:
-        check(line in again, "another number of jobs gives other runs: %s" % line)
+        check(line in again, "the results depend on --jobs: %s" % line)
     first, second = run("--virtual-seconds=2")[1], run("--virtual-seconds=2")[1]
     seed = re.search(r"seeds (\d+) to", first).group(1)
     check(seed not in second, "two random seeds are the same: %s" % seed)
@@ -32,7 +32,7 @@ def traces(directory):
     for path, seed in zip(paths, (21, 21, 22)):
         code, out, err = run("--seed=%d" % seed, "--trace=" + path)
         check(code == 0 and not out and "no invariant is broken" in err, "a traced run: %d %s %s" % (code, out, err))
-    check(filecmp.cmp(paths[0], paths[1], shallow=False), "the same seed gives two traces")
+    check(filecmp.cmp(paths[0], paths[1], shallow=False), "the same seed gives different traces")
     check(not filecmp.cmp(paths[0], paths[2], shallow=False), "two seeds give the same trace")
     code, out, _ = run("--seed=21", "--trace=-")
     check(code == 0 and out == open(paths[0]).read(), "a trace on standard output")
@@ -43,29 +43,29 @@ def traces(directory):
 
 
 def failing_runs(directory):
-    """With a wrong role: the seed, the invariant, what led to it; and the seed says it all."""
+    """With a faulty role, the report shows the seed, the invariant and the last events. The seed reproduces the failure."""
 
-    def wrong(*args):
+    def run_mutant(*args):
         return run("--run", "forgets-ballot", *args, program="find-mutants")
 
-    code, out, err = wrong("--seed=1", "--runs=50")
-    check(code == 1, "a wrong role: %d %s %s" % (code, out, err))
+    code, out, err = run_mutant("--seed=1", "--runs=50")
+    check(code == 1, "a faulty role must fail: %d %s %s" % (code, out, err))
     found = re.search(r"seed (\d+) breaks (\w+); making it smaller", out)
-    check(found and found.group(2) == "A1", "what broke: %s" % out)
+    check(found and found.group(2) == "A1", "expected a violation of A1: %s" % out)
     check(all(text in out for text in ("The last events:", "STARTS (start ", "BROKEN: A1: acceptor", "had promised ballot")),
-          "what led to it: %s" % out)
+          "the report lacks the last events: %s" % out)
     commands = dict(re.findall(r"^(To repeat it|As it was found): +synod-sim (.*)$", out, re.M))
     small, original = commands["To repeat it"].split(), commands["As it was found"].split()
-    check(small[0] == original[0] == "--seed=" + found.group(1), "the seed stays: %s" % out)
-    check("--faults=all" in original and "--faults=all" not in small, "faults are left out: %s" % small)
+    check(small[0] == original[0] == "--seed=" + found.group(1), "shrinking changed the seed: %s" % out)
+    check("--faults=all" in original and "--faults=all" not in small, "shrinking removed no faults: %s" % small)
     for options in (small, original):
         kept = [os.path.join(directory, name) for name in ("first", "second")]
         for path in kept:
-            code, _, err = wrong(*options, "--trace=" + path)
-            check(code == 1 and "breaks A1" in err, "a kept seed: %d %s" % (code, err))
-        check(filecmp.cmp(*kept, shallow=False) and "BROKEN: A1" in open(kept[0]).read(), "a kept seed fails in another way")
+            code, _, err = run_mutant(*options, "--trace=" + path)
+            check(code == 1 and "breaks A1" in err, "the seed does not reproduce the failure: %d %s" % (code, err))
+        check(filecmp.cmp(*kept, shallow=False) and "BROKEN: A1" in open(kept[0]).read(), "the same seed fails in different ways")
         code, _, err = run(*options)
-        check(code == 0, "the right roles pass that seed: %s" % err)
+        check(code == 0, "the correct roles must pass with this seed: %s" % err)
 
 
 def bad_options():
@@ -80,7 +80,7 @@ def bad_options():
     code, out, _ = run("--version")
     check(code == 0 and out[0].isdigit(), "--version: %s" % out)
     code, out, _ = run("--seed=18446744073709551615", "--virtual-seconds=1")
-    check(code == 0 and "18446744073709551615" in out, "the last seed there is: %s" % out)
+    check(code == 0 and "18446744073709551615" in out, "the largest seed: %s" % out)
 
 
 with tempfile.TemporaryDirectory() as scratch:
@@ -88,4 +88,4 @@ with tempfile.TemporaryDirectory() as scratch:
     traces(scratch)
     failing_runs(scratch)
     bad_options()
-print("simulator: seeds say everything")
+print("simulator: runs are reproducible from their seeds")

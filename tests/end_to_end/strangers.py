@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Who connects to a node's port and is no node of the cluster: turned away, at a bounded cost, while the cluster serves."""
+"""Unauthenticated connections to a node's port are rejected at a bounded cost, while the cluster keeps serving."""
 
 import contextlib
 import functools
@@ -26,7 +26,7 @@ def connect(port):
 
 
 def read(s, count):
-    """So many bytes; fewer: the node has closed."""
+    """Reads `count` bytes, or fewer if the node closes the connection."""
     got = b""
     try:
         while len(got) < count:
@@ -40,7 +40,7 @@ def read(s, count):
 
 
 def is_closed(s):
-    """Skips an alert or a part of the handshake."""
+    """Returns whether the node closes the connection. Skips a TLS alert or a partial handshake before that."""
     return len(read(s, 4096)) < 4096
 
 
@@ -59,7 +59,7 @@ def talk(port, data=b"", **options):
 
 
 def relay(listener, port):
-    """Forwards one connection to a port until one side closes it. Returns the pieces that the connecting side has sent."""
+    """Forwards one connection to a port until one side closes it. Returns the chunks that the connecting side has sent."""
     sent = []
     with listener.accept()[0] as client, connect(port) as server, contextlib.suppress(ConnectionError):
         while True:
@@ -97,7 +97,7 @@ def wait_until(condition, text, limit=15.0):
 
 
 def serving(cluster):
-    """Commands at every node, each answered, until the load is stopped."""
+    """Starts a load on every node. All of its commands must succeed."""
     load = Load()
 
     def client(name):
@@ -111,23 +111,23 @@ def serving(cluster):
     return load
 
 
-def bytes_that_end_a_node(cluster):
+def frame_without_handshake(cluster):
     for port in cluster.address.values():
         with connect(port) as s:
             s.sendall(b"\x01" + bytes(39))
-            check(is_closed(s), "what is no greeting is not listened to")
-    wait_until(lambda: all("it is not a process of Synod" in open(cluster.log(name)).read() for name in "abc"), "it is logged")
+            check(is_closed(s), "a connection without a handshake stays open")
+    wait_until(lambda: all("it is not a process of Synod" in open(cluster.log(name)).read() for name in "abc"), "the refusal is not logged")
 
 
 def random_bytes(cluster):
     rng = random.Random(3)
-    sound = recorded_handshake(cluster)[0]
+    valid = recorded_handshake(cluster)[0]
     for i in range(400):
         with connect(cluster.address["a"]) as s:
             data = bytearray(rng.randbytes(rng.randint(1, 20000)))
-            if i % 2:  # Something that begins as it should.
-                data[:len(sound)] = sound
-                data[rng.randrange(len(sound))] ^= 1 << rng.randrange(8)
+            if i % 2:  # Start with a valid handshake in which one bit is flipped.
+                data[:len(valid)] = valid
+                data[rng.randrange(len(valid))] ^= 1 << rng.randrange(8)
             try:
                 s.sendall(data)
             except ConnectionError:
@@ -135,9 +135,9 @@ def random_bytes(cluster):
 
 
 def silent_connections(cluster):
-    """A thousand connections that send nothing; a node that is started meanwhile gets through."""
+    """A thousand connections that send nothing use a bounded number of descriptors."""
     held = [connect(cluster.address["a"]) for _ in range(1000)]
-    check(is_closed(held[0]), "the oldest has to go")
+    check(is_closed(held[0]), "the oldest connection must be closed")
     used = len(os.listdir("/proc/%d/fd" % cluster.processes["a"].pid))
     check(used < 300, "%d descriptors are in use" % used)
     for s in held:
@@ -152,7 +152,7 @@ def half_handshakes(cluster):
 
 
 def replayed_handshake(cluster):
-    """Uses node c, whose log is not yet limited for this name."""
+    """Uses node c, because node a already rate-limits log lines about this peer name."""
     with connect(cluster.address["c"]) as s:
         s.sendall(b"".join(recorded_handshake(cluster)))
         check(is_closed(s), "a replayed handshake is accepted")
@@ -178,26 +178,26 @@ def strangers():
         cluster.wait_for_service()
         before = {name: cluster.resident_bytes(name) for name in "abc"}
         load = serving(cluster)
-        for part in (bytes_that_end_a_node, random_bytes, silent_connections, half_handshakes, replayed_handshake, random_frames,
+        for part in (frame_without_handshake, random_bytes, silent_connections, half_handshakes, replayed_handshake, random_frames,
                      other_version):
             part(cluster)
-            check(not load.problems, "served during %s: %s" % (part.__name__, load.problems))
+            check(not load.problems, "a client failed during %s: %s" % (part.__name__, load.problems))
         load.stop()
         for name in "abc":
             grown = cluster.resident_bytes(name) - before[name]
             check(grown < 100 << 20, "strangers cost node %s %d MiB" % (name, grown >> 20))
         log = open(cluster.log("a")).read()
-        check(log.count(" is refused: ") < 100, "the log is not flooded")
+        check(log.count(" is refused: ") < 100, "refusals flood the log")
 
 
-def crowded_door():
-    """A node that is started while strangers crowd at the other one's door."""
+def flooded_port():
+    """A restarted node can connect to a peer whose port is flooded with connections."""
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.kill("b")
         load = Load()
 
-        def crowd():
+        def flood():
             held = []
             while not load.stopping.is_set():
                 held.append(connect(cluster.address["c"]))
@@ -206,9 +206,9 @@ def crowded_door():
                 time.sleep(0.001)
             for s in held:
                 s.close()
-        load.run(crowd)
+        load.run(flood)
         cluster.start("b")
-        wait_until(lambda: status_of(cluster, "c").get("connections", {}).get("b"), "node b does not get through")
+        wait_until(lambda: status_of(cluster, "c").get("connections", {}).get("b"), "node b cannot connect")
         load.stop()
 
 
@@ -233,7 +233,7 @@ def impostors():
 
 
 def wrong_secret():
-    """A node with another secret is refused by both sides, which say so; so is synod-ctl."""
+    """A node or synod-ctl with a different secret is refused, and both sides report the reason."""
     cluster = Cluster()
     secrets = {}
     for which in ("right", "wrong"):
@@ -249,13 +249,13 @@ def wrong_secret():
         cluster.config = secrets["wrong"]
         cluster.start("b")
         own = status_of(cluster, "b")
-        check(own["reached"], "synod-ctl with the same secret reaches it")
-        wait_until(lambda: text in cluster.refusal("b", "c"), "node b does not tell why it reaches nobody")
-        check(text in status_of(cluster, "a")["problem"], "synod-ctl is told why: %s" % status_of(cluster, "a"))
+        check(own["reached"], "synod-ctl cannot reach node b with the same secret")
+        wait_until(lambda: text in cluster.refusal("b", "c"), "node b does not report the wrong secret")
+        check(text in status_of(cluster, "a")["problem"], "synod-ctl does not report the wrong secret: %s" % status_of(cluster, "a"))
         cluster.config = secrets["right"]
         # b connects to c, and a to b.
-        wait_until(lambda: text in cluster.refusal("c", "b"), "node c does not tell who was refused")
-        wait_until(lambda: text in cluster.refusal("a", "b"), "node a does not tell why")
+        wait_until(lambda: text in cluster.refusal("c", "b"), "node c does not report the wrong secret")
+        wait_until(lambda: text in cluster.refusal("a", "b"), "node a does not report the wrong secret")
         for name in "abc":
             check(text in open(cluster.log(name)).read(), "node %s does not log why" % name)
         cluster.config = plain
@@ -264,9 +264,9 @@ def wrong_secret():
         cluster.kill("b")
         cluster.start("b")
         cluster.wait_for_service()
-        wait_until(lambda: not status_of(cluster, "a").get("problems") and not status_of(cluster, "c").get("problems"), "it is forgotten")
+        wait_until(lambda: not status_of(cluster, "a").get("problems") and not status_of(cluster, "c").get("problems"), "status still reports a problem")
 
 
-for test in (strangers, crowded_door, impostors, wrong_secret):
+for test in (strangers, flooded_port, impostors, wrong_secret):
     test()
     print("%s: %s" % (test.__name__, (test.__doc__ or __doc__).splitlines()[0]), flush=True)

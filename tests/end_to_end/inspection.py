@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""synod-ctl looks at a cluster: its status as tables, and what became of a slot, as far as nodes remember."""
+"""Tests `synod-ctl status`, `explain` and the progress output of `verify`."""
 
 import json
 import os
@@ -21,16 +21,16 @@ def ctl(cluster, *args):
 
 def explain(cluster, slot):
     status, text = ctl(cluster, "--json", "explain", str(slot))
-    check(status == 0, "explain ends with %d" % status)
+    check(status == 0, "explain exited with %d" % status)
     return json.loads(text)
 
 
-def role(told, node, name):
-    return next(x for x in told["nodes"] if x["node"] == node)["roles"][name]
+def role(report, node, name):
+    return next(x for x in report["nodes"] if x["node"] == node)["roles"][name]
 
 
 def slot_of(cluster, command):
-    """The slot in which this was decided: of the last ones, the one that names it."""
+    """Returns the most recent slot that contains this command."""
     last = max(x["roles"]["replica"]["slot_out"] for x in cluster.status().values()) - 1
     for slot in range(last, max(0, last - 20), -1):
         if command in (explain(cluster, slot)["chosen"] or {}).get("commands", ""):
@@ -41,35 +41,37 @@ def slot_of(cluster, command):
 def tables(cluster):
     leader = cluster.leader()
     status, text = ctl(cluster, "status")
-    check(status == 0, "status ends with %d" % status)
+    check(status == 0, "status exited with %d" % status)
     check("Node %s leads: state active" % leader in text, text)
     for title in ("node ", "leader ", "replica ", "acceptor ", "gateway "):
-        check(len(re.findall("^" + title, text, re.M)) == 1, "a table of each role:\n" + text)
-    check(len(re.findall("^[abc] ", text, re.M)) == 15, "a line of each node in each of five tables:\n" + text)
+        check(len(re.findall("^" + title, text, re.M)) == 1, "expected one table per role:\n" + text)
+    check(len(re.findall("^[abc] ", text, re.M)) == 15, "expected one row per node in each of five tables:\n" + text)
     check("PROBLEM" not in text, text)
     wait_until(lambda: "synod_majority:yes\r\nsynod_leader:%s\r\nsynod_slots_behind:0\r\n" % leader
                in cluster.client("c")("INFO", "replication").decode(), "INFO names the leader")
-    all_told = cluster.status()
-    check(all(x["resident bytes"] > 1 << 20 and x["uptime ms"] > 0 for x in all_told.values()), "memory and uptime: %s" % all_told)
+    statuses = cluster.status()
+    check(all(x["resident bytes"] > 1 << 20 and x["uptime ms"] > 0 for x in statuses.values()), "memory and uptime: %s" % statuses)
     return text
 
 
-def remembered(cluster):
+def explain_recent_slot(cluster):
     c = cluster.client("b")
     before = time.time() * 1000
     c("SETRANGE", "k", 0, "value")
     after = time.time() * 1000
     slot = slot_of(cluster, "SETRANGE")
-    told = explain(cluster, slot)
     leader = cluster.leader()
-    chosen = told["chosen"]
-    check(chosen["proposer"] == leader, "the replica beside the leader proposes: %s" % chosen)
-    accepted = [x for x in told["nodes"] if x["roles"]["acceptor"].get("ballot") == chosen["ballot"]]
-    check(len(accepted) >= 2, "a majority has accepted it: %s" % told)
-    check("durable at ms" in role(told, leader, "acceptor"), "when it was durable: %s" % told)
-    own = role(told, leader, "leader")
-    when = [before - 2, own["proposed at ms"], own["decided at ms"], role(told, leader, "replica")["performed at ms"] + 1, after + 1000]
-    check(when == sorted(when), "one thing behind the other: %s" % when)
+    # The reply at node b can precede these events at the leader's node.
+    wait_until(lambda: "durable at ms" in role(explain(cluster, slot), leader, "acceptor"), "the vote is durable")
+    wait_until(lambda: "performed at ms" in role(explain(cluster, slot), leader, "replica"), "the slot is performed")
+    report = explain(cluster, slot)
+    chosen = report["chosen"]
+    check(chosen["proposer"] == leader, "the proposer must be the leader's local replica: %s" % chosen)
+    accepted = [x for x in report["nodes"] if x["roles"]["acceptor"].get("ballot") == chosen["ballot"]]
+    check(len(accepted) >= 2, "a majority must have accepted the value: %s" % report)
+    own = role(report, leader, "leader")
+    when = [before - 2, own["proposed at ms"], own["decided at ms"], role(report, leader, "replica")["performed at ms"] + 1, after + 1000]
+    check(when == sorted(when), "the times are out of order: %s" % when)
     text = ctl(cluster, "explain", str(slot))[1]
     for part in ("Slot %d: chosen under ballot %s, proposed by node %s" % (slot, chosen["ballot"], leader), "SETRANGE",
                  "starts a commander", "vote is durable", "performs the commands"):
@@ -77,33 +79,33 @@ def remembered(cluster):
     return slot, text
 
 
-def forgotten(cluster, slot):
-    """Behind a restart the acceptors' logs tell ballot and commands; when it collects, nobody does."""
+def explain_old_slot(cluster, slot):
+    """After a restart, `explain` reads the ballot and the commands from the acceptors' logs, until the slot is truncated."""
     before = explain(cluster, slot)["chosen"]["ballot"]
     for _ in range(10):
         for name in "abc":
             cluster.terminate(name)
         cluster.start(*"abc")
         cluster.wait_for_service()
-        told = explain(cluster, slot)
-        acceptors = [role(told, name, "acceptor") for name in "abc"]
-        check(any("SETRANGE" in x.get("commands", "") for x in acceptors), "the log tells it: %s" % told)
-        if told["chosen"]["ballot"] == before:
+        report = explain(cluster, slot)
+        acceptors = [role(report, name, "acceptor") for name in "abc"]
+        check(any("SETRANGE" in x.get("commands", "") for x in acceptors), "no acceptor's log has the command: %s" % report)
+        if report["chosen"]["ballot"] == before:
             break
-        before = told["chosen"]["ballot"]  # It was proposed once more, for a replica that reached too few acceptors yet.
-    check(all("accepted at ms" not in x for x in acceptors), "but not when: %s" % told)
-    check("in its log; it keeps times only" in ctl(cluster, "explain", str(slot))[1], "which is said")
+        before = report["chosen"]["ballot"]  # The slot was proposed again for a replica that reached too few acceptors.
+    check(all("accepted at ms" not in x for x in acceptors), "times must be unknown after a restart: %s" % report)
+    check("in its log; it keeps times only" in ctl(cluster, "explain", str(slot))[1], "explain must mention the missing times")
     c = cluster.client("a")
     deadline = time.monotonic() + 60
     while any(role(explain(cluster, slot), name, "acceptor")["state"] != "collected" for name in "abc"):
-        check(time.monotonic() < deadline, "the slot is not collected: %s" % explain(cluster, slot))
+        check(time.monotonic() < deadline, "the slot is not truncated: %s" % explain(cluster, slot))
         c.pipeline([["SET", "key:%d" % k, "x" * 1000] for k in range(500)])
-    check("has truncated the slot" in ctl(cluster, "explain", str(slot))[1], "which is said")
+    check("has truncated the slot" in ctl(cluster, "explain", str(slot))[1], "explain must mention the truncation")
     status, text = ctl(cluster, "explain", "1000000000")
     check(status == 0 and "no queried node has a record" in text and "has not performed the slot" in text, text)
 
 
-def a_node_is_away(cluster):
+def a_node_is_down(cluster):
     cluster.terminate("c")
     status, text = ctl(cluster, "status")
     check(status == 1 and "PROBLEM: node c at" in text, text)
@@ -112,7 +114,7 @@ def a_node_is_away(cluster):
 
 
 def verify_on_a_terminal(directory):
-    """What it reads is on standard error, when that is a terminal, and nowhere else."""
+    """`verify` shows its progress on standard error, and only if that is a terminal."""
     args = [os.path.join(BIN, "synod-ctl"), "verify", directory]
     ours, theirs = pty.openpty()
     done = subprocess.run(args, stdout=subprocess.PIPE, stderr=theirs, text=True, timeout=60)
@@ -130,12 +132,12 @@ def main():
     with Cluster(extra=EXTRA) as cluster:
         cluster.wait_for_service()
         status_text = tables(cluster)
-        slot, explained = remembered(cluster)
+        slot, explained = explain_recent_slot(cluster)
         print(status_text + "\n" + explained, flush=True)
-        forgotten(cluster, slot)
-        a_node_is_away(cluster)
+        explain_old_slot(cluster, slot)
+        a_node_is_down(cluster)
         verify_on_a_terminal(cluster.data("c"))
-    print("look: synod-ctl tells what there is, and what is not known")
+    print("inspection: status, explain and verify print what the nodes know")
 
 
 main()
