@@ -5,7 +5,7 @@
 
 namespace synod {
 
-/// Nodes exchange the handles of their directories like those of roles, under this name. It is never in a cluster file.
+/// Nodes exchange the handles of their directories like those of roles, under this name. Cluster files never contain it.
 constexpr const char* actor_directory_name = "actor directory";
 
 /// Spawns the directory of the node `own`. It keeps the named and the spawned actors of that node, and forwards requests for

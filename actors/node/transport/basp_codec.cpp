@@ -34,7 +34,7 @@ void append_word(std::vector<char>& out, uint64_t value) {
   store_word(&out[out.size() - word_bytes], value);
 }
 
-/// A schema alone, or between an atom and a mark.
+/// The layout of a frequent message: a Cap'n Proto message alone, or between an atom and an ack offset.
 struct shape {
   bool is_marked;
   const std::type_info* type;

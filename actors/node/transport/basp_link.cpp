@@ -107,7 +107,8 @@ caf::error basp_link::write(std::vector<char>& buffer, const caf::abstract_actor
     problem = caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
   }
   if (!problem && buffer.size() - start > max_frame_bytes)
-    problem = caf::make_error(caf::sec::invalid_argument, "it is larger than " + std::to_string(max_frame_bytes >> 20) + " MiB");
+    problem =
+      caf::make_error(caf::sec::invalid_argument, "the message is larger than " + std::to_string(max_frame_bytes >> 20) + " MiB");
   if (problem)
     buffer.resize(start);
   return problem;

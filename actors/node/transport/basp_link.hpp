@@ -46,6 +46,7 @@ public:
   /// Returns an error if no further message of a user's role can be sent now.
   caf::error check_capacity() const;
 
+  /// Returns whether the link was opened within `handshake_timeout`.
   bool is_new() const { return heartbeats_ * heartbeat <= handshake_timeout; }
   recent_blocks& received() { return received_; }
   void forget_request(caf::actor_id sender, caf::message_id response) { requests_.erase({sender, response.integer_value()}); }
@@ -56,7 +57,7 @@ public:
   const int64_t handle;
   const bool connects; ///< this process has opened the connection
   caf::node_id node;   ///< of the other process; none before CAF's handshake
-  size_t proxies = 0;  ///< that exist because the other process has named their actors
+  size_t proxies = 0;  ///< number of live proxies that frames of this link have created
   /// Actors of the other process that third processes monitor through this one, each with the monitoring process.
   std::set<std::pair<caf::node_id, caf::actor_id>> relayed_monitors;
 

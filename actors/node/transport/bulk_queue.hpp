@@ -1,4 +1,4 @@
-// Frames that yield to Paxos on a link.
+// The low-priority send queue of a link.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
@@ -26,7 +26,7 @@ public:
   size_t size() const { return bytes_.size() - sent_; }
   bool is_full() const { return size() >= max_bytes; }
 
-  /// All further messages of such a sender must be queued too, because CAF promises their order.
+  /// Records that `sender` has a queued frame. Its further messages must be queued too, because CAF guarantees their order.
   void note_sender(caf::actor_id sender) { senders_.insert(sender); }
   bool has_sender(caf::actor_id sender) const { return senders_.contains(sender) || earlier_senders_.contains(sender); }
 

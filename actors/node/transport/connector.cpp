@@ -21,15 +21,15 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 
-/// Something can be read, or the other end is gone.
+/// Waits until the socket is readable or closed. Returns false on timeout.
 bool is_readable(int socket, clock::time_point until) {
   auto limit = std::chrono::ceil<std::chrono::milliseconds>(until - clock::now()).count();
   pollfd wait{socket, POLLIN, 0};
   return ::poll(&wait, 1, static_cast<int>(std::max<int64_t>(0, limit))) == 1;
 }
 
-/// Of a process that stands still, for example: the kernel takes connections for it.
-const std::string silent = "it is connected with, and does not answer";
+/// Typical of a suspended process, because its kernel still accepts connections.
+const std::string silent = "the peer accepted the connection but did not complete the handshake";
 
 /// Runs the handshake until it is complete or refused, or until the other side stops answering.
 void run_handshake(int socket, link_handshake& handshake) {
@@ -53,7 +53,7 @@ public:
   const char* name() const override { return "connector"; }
 
   behavior_type make_behavior() override {
-    // Nobody else would catch it either: the process ends with the reason, and is not left without a connector.
+    // An exception terminates the process. By default only this actor would stop, and the node could never reconnect.
     set_exception_handler(
       [](caf::scheduled_actor*, std::exception_ptr& thrown) -> caf::error { std::rethrow_exception(thrown); });
     return {[this](caf::connect_atom, const std::string& host, uint16_t port) -> caf::result<caf::strong_actor_ptr> {
@@ -91,8 +91,8 @@ private:
   void drop() { remote_link::close_of(std::exchange(other_, nullptr)); }
 
   link_handshake::options options_;
-  endpoint where_;              // the link leads
-  caf::strong_actor_ptr other_; // its end's node actor
+  endpoint where_;              // the address of the current link
+  caf::strong_actor_ptr other_; // the node actor at that address
 };
 
 } // namespace

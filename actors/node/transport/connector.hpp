@@ -1,4 +1,4 @@
-// Connections to other nodes that do not wait for each other.
+// Opens outgoing connections to other nodes.
 #pragma once
 
 #include "synod/actors/node/transport/cluster_keys.hpp"
@@ -10,14 +10,15 @@
 
 namespace synod {
 
-/// How long a connection may take to come up, and then the other end to take this one, and to show its node actor.
+/// Timeouts for the three steps of connecting: TCP, the TLS handshake, and receiving the handle of the other node actor.
 constexpr std::chrono::milliseconds connect_limit{1000};
 constexpr std::chrono::milliseconds handshake_limit{3000};
 constexpr std::chrono::milliseconds first_word_limit{3000};
 
-/// For one peer, in a thread of its own; answers with the other end's node actor. Each connection shows first that it comes from
-/// this cluster, and so does the other end; if not, the error is caf::sec::invalid_argument, and says why. A connection stays
-/// open when its connector ends.
+/// Connects to one peer and replies with the peer's node actor. Each connector has its own thread, so a slow peer delays no
+/// other. A repeated request reuses an open link to the same address. The link stays open when the connector stops.
+///
+/// Errors: caf::sec::invalid_argument with the reason if the handshake is refused, otherwise caf::sec::cannot_connect_to_node.
 using connector_actor =
   caf::typed_actor<caf::replies_to<caf::connect_atom, std::string, uint16_t>::with<caf::strong_actor_ptr>>; // host, port
 

@@ -52,7 +52,8 @@ bool apply_link_message(const caf::message& content, caf::abstract_actor* receiv
 
 class link_broker::proxy : public caf::forwarding_actor_proxy {
 public:
-  /// `direct`: leads to the actor's process; null: it is reached by way of another one.
+  /// `direct` is the link to the actor's process, or null if a third process relays. The proxy counts towards the limit of
+  /// `named`.
   proxy(caf::actor_config& config, link_broker& broker, link_ptr direct, link_ptr named)
     : forwarding_actor_proxy{config, caf::actor_cast<caf::actor>(caf::strong_actor_ptr{broker.ctrl()})},
       loop_{broker.loop_},
@@ -123,7 +124,7 @@ void link_broker::open(peer_connection with, caf::strong_actor_ptr shown, remote
   auto x = std::make_shared<link>(*this, std::move(with), ++last_handle_, std::move(then));
   if (getf(is_terminated_flag) || links_.size() >= max_links) {
     if (links_.size() >= max_links)
-      loop_.warn("another process is not connected: there are too many connections");
+      loop_.warn("closed a new link to another process, because too many links are open: limit=" + std::to_string(max_links));
     return x->connected(nullptr);
   }
   links_.emplace(x->handle, x);
@@ -132,7 +133,7 @@ void link_broker::open(peer_connection with, caf::strong_actor_ptr shown, remote
     return;
   if (x->connects) {
     instance.write_client_handshake(&loop_.unit(), x->control_output());
-  } else { // CAF finds the actor to show by a port.
+  } else { // CAF looks up the published actor by port.
     constexpr uint16_t any_port = 1;
     if (shown)
       system().registry().put(shown->id(), shown);
@@ -164,7 +165,7 @@ void link_broker::on_link_end(link& x, const std::string& why) {
   for (auto& [watcher, actor] : std::exchange(x.relayed_monitors, {}))
     if (auto route = link_to(watcher))
       route->send_down(x.node, actor);
-  std::vector<caf::node_id> lost; // that were reached by way of it
+  std::vector<caf::node_id> lost; // processes that were reachable only through this link
   for (auto& [node, hops] : instance.tbl().indirect_)
     if (!instance.tbl().lookup(node))
       lost.push_back(node);
@@ -174,7 +175,7 @@ void link_broker::on_link_end(link& x, const std::string& why) {
   }
 }
 
-/// CAF calls this when a process is not reached any more.
+/// CAF calls this when a process becomes unreachable.
 void link_broker::purge_state(const caf::node_id& node) {
   for (auto& each : proxies().get_all(node))
     if (each)
@@ -205,7 +206,7 @@ void link_broker::flush(caf::io::connection_handle handle) {
 caf::strong_actor_ptr link_broker::make_proxy(caf::node_id node, caf::actor_id id) {
   if (!node || id == caf::invalid_actor_id || (reading_ && reading_->proxies >= max_proxies))
     return nullptr;
-  if (reading_ && reading_->node != node) // A process that names an actor of a third one leads to that one.
+  if (reading_ && reading_->node != node) // The sender of a handle can relay messages to the process of that actor.
     instance.tbl().add_indirect(reading_->node, node);
   caf::actor_config config;
   auto named_by = reading_ ? std::static_pointer_cast<link>(reading_->shared_from_this()) : nullptr;
@@ -265,7 +266,7 @@ bool link_broker::on_frame(link& from, header& frame, std::string_view payload) 
   loop_.unit().proxy_registry_ptr(nullptr);
   reading_ = nullptr;
   if (good && from.proxies >= max_proxies)
-    from.end("it names too many actors");
+    from.end("the peer sent too many actor handles");
   return good;
 }
 
@@ -285,7 +286,7 @@ bool link_broker::on_handshake(link& from, header& frame, std::string_view paylo
       return true;
     }
     if (earlier)
-      earlier->end("it has connected once more");
+      earlier->end("the peer opened a new connection");
   }
   if (!forward(from, frame, payload))
     return false;
@@ -293,7 +294,7 @@ bool link_broker::on_handshake(link& from, header& frame, std::string_view paylo
   return true;
 }
 
-/// The other process has accepted this one's connection, and shows an actor.
+/// Called when the other process has accepted the connection and sent the id of its published actor.
 void link_broker::finalize_handshake(const caf::node_id& node, caf::actor_id shown, std::set<std::string>&) {
   if (shown == caf::invalid_actor_id)
     reading_->connected(nullptr);
@@ -310,8 +311,8 @@ bool link_broker::forward(link& from, header& frame, std::string_view payload) {
   return !requires_shutdown(state) || !from.is_open();
 }
 
-/// Another process wants to learn when an actor ends. If the actor belongs to a third process, this one reports that process's
-/// loss.
+/// Handles a request to monitor an actor. If the actor belongs to a third process, this process relays the request, and sends a
+/// down message if it loses the link to the third process.
 bool link_broker::on_monitor(link& from, header& frame, std::string_view payload) {
   caf::node_id source, to;
   if (bounded_reader{&loop_.unit(), payload}(source, to) || !source || !to)
@@ -343,7 +344,7 @@ bool link_broker::on_down(link& from, header& frame, std::string_view payload) {
 
 bool link_broker::on_message(link& from, header& frame, std::string_view payload) {
   bounded_reader source{&loop_.unit(), payload};
-  caf::node_id sender_node, to; // New ones: copies share what is read into them.
+  caf::node_id sender_node, to; // Not copies of `from.node`: reading into a copy would change the shared original.
   auto is_routed = frame.operation == message_type::routed_message;
   if (!is_routed)
     sender_node = from.node;
@@ -393,7 +394,7 @@ void link_broker::deliver(link& from, const header& frame, caf::strong_actor_ptr
     receiver->enqueue(caf::make_mailbox_element(std::move(sender), number, std::move(stages), std::move(content)), &loop_.unit());
 }
 
-// -- for nodes ------------------------------------------------------------------------
+// -- remote_link.hpp ------------------------------------------------------------------
 
 namespace {
 

@@ -39,7 +39,7 @@ public:
 
   static link_broker& of(caf::actor_system& system);
 
-  /// `shown`: for the other process, which has connected. `then`: if this process has connected.
+  /// Starts a link. An incoming link sends the handle `shown` to the other process. An outgoing link calls `then`.
   void open(peer_connection with, caf::strong_actor_ptr shown, remote_link::when_connected then);
 
   /// Handles a frame of `from`. Returns false if it is malformed.
@@ -82,7 +82,7 @@ private:
   int64_t last_handle_ = 0;
   absl::flat_hash_map<int64_t, link_ptr> links_;
   link* reading_ = nullptr;                  // the connection whose frame is being read
-  caf::error unreachable_;                   // why proxies end
+  caf::error unreachable_;                   // the exit reason for the proxies of the closing link
   std::map<std::string, log_throttle> lost_; // limits the log, for each reason
   buffer_type no_buffer_;                    // for connections that have ended
 };

@@ -32,11 +32,11 @@ void link_middleman::init(caf::actor_system_config& config) {
 }
 
 void link_middleman::start() {
-  link_broker::of(system()); // CAF uses this one instead of its own.
+  link_broker::of(system()); // CAF then finds this broker and does not create its own.
   middleman::start();
 }
 
-/// CAF ends the broker from the thread of the multiplexer. That is the loop's thread for the broker, and this one for the rest.
+/// CAF stops brokers in the multiplexer's thread. The link broker must stop in the loop; this thread then does the rest.
 void link_middleman::stop() {
   auto& loop = loop_scheduler::of(system());
   std::promise<void> ended;

@@ -54,7 +54,7 @@ void link_socket::read_early_bytes() {
   if (with_.tls)
     return decrypt();
   auto early = std::exchange(with_.early_bytes, {});
-  make_room(); // More than a handshake may bring
+  make_room(); // The buffer is larger than `link_handshake::max_bytes`.
   std::memcpy(in_.get(), early.data(), early.size());
   in_end_ = early.size();
   read_frames();
@@ -88,7 +88,7 @@ void link_socket::on_closed() {
 
 void link_socket::end_if_overfull() {
   if (out_.size() + queued_bytes() + uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&stream_)) > max_unsent_bytes)
-    end("it does not receive what is sent");
+    end("the peer reads too slowly, and the send buffer is full");
 }
 
 void link_socket::on_turn_end() {
@@ -151,8 +151,8 @@ void link_socket::on_timer() {
   if (++silent_heartbeats_ * heartbeat > max_silence)
     return end("nothing was received for " + std::to_string(max_silence.count()) + " s");
   if (is_cut()) {
-    drop_unsent(descriptor()); // Otherwise a process that was suspended reads requests that nobody waits for.
-    return end("nothing that was sent has arrived for " + std::to_string(max_unacknowledged.count()) + " s");
+    drop_unsent(descriptor()); // Otherwise a suspended process would later read requests that have already failed.
+    return end("the peer's host acknowledged no bytes for " + std::to_string(max_unacknowledged.count()) + " s");
   }
   on_heartbeat(!std::exchange(has_written_, false) && !is_writing_);
   flush(); // The loop may be about to wait.
@@ -196,7 +196,7 @@ void link_socket::make_room() {
   in_end_ = waiting;
 }
 
-/// Returns no room if enough was received in this turn.
+/// Returns the buffer for the next read. The buffer is empty if this turn's read budget is used up.
 uv_buf_t link_socket::room() {
   if (turn_left_ == 0 || ended_)
     return {nullptr, 0};
@@ -210,7 +210,7 @@ void link_socket::on_read(ssize_t size) {
   if (ended_ || size == 0 || size == UV_ENOBUFS)
     return;
   if (size < 0)
-    return end(size == UV_EOF ? std::string{"it has closed the connection"} : uv_strerror(static_cast<int>(size)));
+    return end(size == UV_EOF ? std::string{"the peer closed the connection"} : uv_strerror(static_cast<int>(size)));
   silent_heartbeats_ = 0;
   turn_left_ -= static_cast<size_t>(size);
   if (with_.tls) {
@@ -226,7 +226,7 @@ void link_socket::decrypt() {
     make_room();
     auto size = with_.tls->read(in_.get() + in_end_, in_size_ - in_end_);
     if (!size)
-      return end(with_.tls->failure().empty() ? "it has closed the connection" : "TLS has failed: " + with_.tls->failure());
+      return end(with_.tls->failure().empty() ? "the peer closed the connection" : "TLS has failed: " + with_.tls->failure());
     if (*size == 0)
       return;
     in_end_ += *size;
@@ -238,7 +238,7 @@ void link_socket::read_frames() {
   while (!ended_ && in_begin_ < in_end_) {
     auto used = read({in_.get() + in_begin_, in_end_ - in_begin_});
     if (!used)
-      return end("it has sent a malformed frame");
+      return end("the peer sent a malformed frame");
     if (*used == 0)
       return;
     in_begin_ += *used;

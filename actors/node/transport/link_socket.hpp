@@ -25,7 +25,7 @@ namespace synod {
 /// The connection ends with a reason if
 /// - more than `max_unsent_bytes` wait to be sent,
 /// - the other host acknowledges none of the sent bytes for `max_unacknowledged`: it is lost, the network is cut, or its process
-///   reads nothing. A slow network is no reason,
+///   reads nothing. A slow network does not close the connection,
 /// - its secret is deleted from the secret file,
 /// - nothing is received for `max_silence`. Each side sends a heartbeat if it has nothing else to send.
 ///
@@ -48,16 +48,16 @@ public:
   bool is_open() const { return !ended_; }
   /// Returns an upper limit for the time since the last byte was received.
   std::chrono::milliseconds silence() const { return (silent_heartbeats_ + 1) * heartbeat; }
-  /// Closes the connection. `why`: for the log; empty if this process has no more use for it.
+  /// Closes the connection. `why` is the reason for the log, or empty for an intended close.
   void end(const std::string& why);
 
 protected:
   link_socket(loop_scheduler& loop, peer_connection with) : loop_{loop}, with_{std::move(with)} {}
 
   void begin();
-  /// Reads what has arrived with the handshake. To be called after the first output.
+  /// Reads the bytes that arrived with the handshake. Call it after writing the first output.
   void read_early_bytes();
-  /// Bytes are appended here. To be followed by `note_output`.
+  /// Returns the buffer for outgoing bytes. Call `note_output` after appending.
   std::vector<char>& output() { return out_; }
   void note_output(bool urgent) { is_urgent_ |= urgent; }
   /// Applies `max_unsent_bytes` now instead of at the end of the turn.
@@ -92,7 +92,7 @@ private:
   void read_frames();
 
   loop_scheduler& loop_;
-  peer_connection with_; // its socket until libuv owns it
+  peer_connection with_; // owns the socket until libuv does
   uv_tcp_t stream_;
   uv_timer_t timer_;
   uv_write_t writing_;
@@ -101,10 +101,10 @@ private:
 
   // sending
   std::vector<char> out_;       // plain text
-  std::vector<char> in_flight_; // that the socket did not accept at once
-  bool is_writing_ = false;     // in_flight_
-  bool is_urgent_ = false;      // something in out_
-  bool limits_unsent_ = false;  // in the kernel
+  std::vector<char> in_flight_; // bytes that the socket did not accept at once
+  bool is_writing_ = false;     // libuv is writing `in_flight_`
+  bool is_urgent_ = false;      // `out_` must be sent in this turn
+  bool limits_unsent_ = false;  // `limit_unsent` was applied to the socket
   int delayed_turns_ = 0;
   bool has_written_ = false; // since the last heartbeat
   uint64_t acknowledged_ = 0;

@@ -4,9 +4,9 @@
 
 namespace synod {
 
-// -- asked for ----------------------------------------------------------------
+// -- setting and cancelling timeouts ------------------------------------------
 
-/// At once, or as soon as the loop gets to it.
+/// Runs `what` now if called in the loop's thread, and otherwise queues it for the loop.
 template <class Do>
 void loop_clock::in_loop(Do what) {
   if (in_loop_()) {
@@ -32,7 +32,7 @@ void loop_clock::set_multi_timeout(time_point when, caf::abstract_actor* whose, 
   in_loop([=, this, kept = caf::strong_actor_ptr{whose->ctrl()}] { base::set_multi_timeout(when, kept->get(), type, id); });
 }
 
-// An actor that cancels may be ending: its id is enough, and outlives it.
+// Cancellations capture only the id, because the actor may be destroyed before they run.
 void loop_clock::cancel_ordinary_timeout(caf::abstract_actor* whose, caf::atom_value type) {
   in_loop([this, which = ordinary_timeout_cancellation{whose->id(), type}] { handle(which); });
 }
@@ -61,7 +61,7 @@ void loop_clock::cancel_all() {
   in_loop([this] { base::cancel_all(); });
 }
 
-// -- due ----------------------------------------------------------------------
+// -- expiry -------------------------------------------------------------------
 
 void loop_clock::advance() {
   std::vector<loop_task> taken;
@@ -78,7 +78,7 @@ void loop_clock::advance() {
   wake_when_due();
 }
 
-/// At an earlier deadline only: one that was cancelled wakes the loop in vain.
+/// Only moves the timer to an earlier time. A cancelled deadline therefore causes one harmless wake-up.
 void loop_clock::wake_when_due() {
   if (schedule_.empty() || schedule_.begin()->first >= wakes_at_)
     return;
@@ -87,8 +87,8 @@ void loop_clock::wake_when_due() {
 }
 
 void loop_clock::stop() {
-  std::vector<loop_task>
-    dropped; // Without the lock: what they hold may be the last of an actor, which cancels its timeouts then.
+  // Destroyed outside the lock: a task may hold the last reference to an actor, which then cancels its timeouts.
+  std::vector<loop_task> dropped;
   {
     std::lock_guard guard{mutex_};
     dropped.swap(asked_);

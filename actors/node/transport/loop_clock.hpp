@@ -10,21 +10,21 @@
 
 namespace synod {
 
-/// May hold what cannot be copied.
+/// A function for the loop to run. May capture move-only values.
 using loop_task = caf::detail::unique_function<void()>;
 
-/// Belongs to the loop's thread, which keeps the schedule without a lock and without waking anybody; CAF's own clock is told in a
-/// thread of its own whenever an actor ends, a commander for example. What other threads ask for is handed to the loop.
+/// An actor clock whose schedule belongs to the loop's thread and needs no lock there. Calls from other threads are queued for
+/// the loop. CAF's own clock would wake a separate thread whenever an actor stops, for example for each commander.
 class loop_clock : public caf::detail::simple_actor_clock {
 public:
-  /// `in_loop`: whether this is the loop's thread. To have it call `advance`: `wake`, soon, from any thread; `wake_at`, then, in
-  /// place of what was said before.
+  /// `in_loop` returns whether the caller is in the loop's thread. `wake` makes the loop call `advance` soon, from any thread.
+  /// `wake_at` makes the loop call `advance` at the given time, and replaces the previous time.
   loop_clock(std::function<bool()> in_loop, std::function<void()> wake, std::function<void(time_point)> wake_at)
     : in_loop_{std::move(in_loop)}, wake_{std::move(wake)}, wake_at_{std::move(wake_at)} {}
 
-  /// The loop has ended.
+  /// Drops all timeouts and delayed messages. Call it after the loop has stopped.
   void stop();
-  /// In the loop: takes what other threads have asked for, and sends what is due.
+  /// Runs the calls queued by other threads, and sends the messages that are due. Call it in the loop's thread.
   void advance();
 
   void set_ordinary_timeout(time_point when, caf::abstract_actor* whose, caf::atom_value type, uint64_t id) override;
@@ -48,7 +48,7 @@ private:
   std::function<void()> wake_;
   std::function<void(time_point)> wake_at_;
 
-  // of the loop's thread
+  // used only by the loop's thread
   time_point wakes_at_ = time_point::max();
 
   std::mutex mutex_;

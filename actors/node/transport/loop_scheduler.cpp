@@ -20,11 +20,11 @@ thread_local const loop_scheduler* loop_of_this_thread = nullptr;
 
 void require(int failure) {
   if (failure != 0)
-    throw std::runtime_error{std::string{"sockets cannot be waited for: "} + uv_strerror(failure)};
+    throw std::runtime_error{std::string{"cannot create the event loop: "} + uv_strerror(failure)};
 }
 
-/// The first loop of a process makes a pipe for signals, behind a descriptor of its own, and aborts when it gets none: so that is
-/// tried before.
+/// The first libuv loop of a process opens one descriptor and then a signal pipe, and aborts if the pipe fails. Returns 0 if
+/// three descriptors are available, or a libuv error code.
 int problem_of_first_loop() {
   int loop = ::eventfd(0, EFD_CLOEXEC), pipe[2] = {-1, -1};
   auto failure = loop < 0 || ::pipe2(pipe, O_CLOEXEC) != 0 ? uv_translate_sys_error(errno) : 0;
@@ -34,7 +34,7 @@ int problem_of_first_loop() {
   return failure;
 }
 
-/// How often an event descriptor, or a timer, was ready.
+/// Resets the counter of an eventfd or a timerfd.
 void forget_times(int descriptor) {
   uint64_t times = 0;
   static_cast<void>(::read(descriptor, &times, sizeof times));
@@ -42,12 +42,12 @@ void forget_times(int descriptor) {
 
 } // namespace
 
-/// What actors that are resumed here see of it.
+/// CAF's execution context for the actors in the loop.
 class loop_scheduler::resuming : public caf::execution_unit {
 public:
   explicit resuming(loop_scheduler& of) : execution_unit{&of.system()}, ready_{of.ready_} {}
 
-  /// From an actor that is being resumed: another one has a message.
+  /// Called when the running actor sends a message to an idle actor.
   void exec_later(caf::resumable* actor) override { ready_.push_back(actor); }
 
 private:
@@ -60,7 +60,7 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
     unit_{std::make_unique<resuming>(*this)} {
   require(problem_of_first_loop());
   require(uv_loop_init(&loop_));
-  // Not a uv_async_t: its loop spins until the thread that woke it, and waits for this very processor, has gone on.
+  // With a uv_async_t, the loop spins until the waking thread continues. That thread may be waiting for the same processor.
   arrival_at_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   wait_for(arrival_, arrival_at_, [](uv_poll_t* x, int, int) {
     auto& self = *static_cast<loop_scheduler*>(x->data);
@@ -70,12 +70,12 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
   alarm_at_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
   wait_for(alarm_, alarm_at_, [](uv_poll_t* x, int, int) {
     auto& self = *static_cast<loop_scheduler*>(x->data);
-    forget_times(self.alarm_at_); // Which may have been set anew meanwhile.
+    forget_times(self.alarm_at_); // Reads nothing if the timer was set again in the meantime.
     self.clock_.advance();
   });
 }
 
-/// In the loop's thread: where a ring ends the kernel interrupts whoever made it, whatever that thread waits for then.
+/// Must run in the loop's thread, because closing an io_uring interrupts a blocking call of the thread that created it.
 void loop_scheduler::make_ring() {
   ring_ = std::make_unique<disk_ring>();
   if (ring_->problem().empty())
@@ -92,7 +92,7 @@ void loop_scheduler::wait_for(uv_poll_t& handle, int descriptor, uv_poll_cb then
 loop_scheduler::~loop_scheduler() {
   uv_close(reinterpret_cast<uv_handle_t*>(&arrival_), nullptr);
   uv_close(reinterpret_cast<uv_handle_t*>(&alarm_), nullptr);
-  uv_run(&loop_, UV_RUN_DEFAULT); // Lets them close.
+  uv_run(&loop_, UV_RUN_DEFAULT); // Completes the closes.
   uv_loop_close(&loop_);
   ::close(arrival_at_);
   ::close(alarm_at_);
@@ -106,14 +106,15 @@ void loop_scheduler::start() {
   abstract_coordinator::start();
 }
 
-/// What is left will not be resumed. Detached actors may be about to end yet, and have others told of it.
+/// Releases the remaining actors without resuming them. Detached actors that are stopping may still send down messages.
 void loop_scheduler::stop() {
   stop_actors();
   post(loop_task{[this] { ended_ = true; }});
   thread_.join();
   clock_.stop();
   auto left = std::exchange(ready_, {});
-  std::vector<loop_task> dropped; // Without the lock: what they hold may be the last of an actor, whose end others are told.
+  // Destroyed outside the lock: a task may hold the last reference to an actor, whose down messages need the lock.
+  std::vector<loop_task> dropped;
   {
     std::lock_guard guard{mutex_};
     left.insert(left.end(), arrived_.begin(), arrived_.end());
@@ -127,7 +128,7 @@ void loop_scheduler::stop() {
 
 void loop_scheduler::run() {
   loop_of_this_thread = this;
-  sigset_t broken_pipe; // That the other end is gone the write says, too.
+  sigset_t broken_pipe; // A write to a closed socket then returns EPIPE.
   sigemptyset(&broken_pipe);
   sigaddset(&broken_pipe, SIGPIPE);
   pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
@@ -151,16 +152,16 @@ void loop_scheduler::end() {
   uv_unref(reinterpret_cast<uv_handle_t*>(&alarm_));
   if (ring_->problem().empty())
     uv_unref(reinterpret_cast<uv_handle_t*>(&written_));
-  do { // Lets the residents' handles close; one may enter yet.
+  do { // Waits until the handles of all handlers are closed. New handlers may still be added here.
     for (auto& each : std::vector{handlers_})
       each->on_loop_end();
     uv_run(&loop_, UV_RUN_ONCE);
   } while (uv_loop_alive(&loop_) != 0);
-  uv_poll_stop(&arrival_); // Nobody enters any more.
-  ring_->finish();         // Disks wait for it.
+  uv_poll_stop(&arrival_); // From here on no handler can be added.
+  ring_->finish();         // The disks wait for their writes in flight.
   if (ring_->problem().empty()) {
     uv_close(reinterpret_cast<uv_handle_t*>(&written_), nullptr);
-    uv_run(&loop_, UV_RUN_DEFAULT); // Lets it close.
+    uv_run(&loop_, UV_RUN_DEFAULT); // Completes the close.
   }
   ring_.reset();
 }
@@ -177,7 +178,7 @@ void loop_scheduler::leave(const loop_handler& x) {
   std::erase_if(handlers_, [&](auto& each) { return each.get() == &x; });
 }
 
-/// Each that is ready has a turn.
+/// Resumes each ready actor once.
 void loop_scheduler::resume_actors() {
   is_behind_ = false;
   running_.swap(ready_);
@@ -210,7 +211,7 @@ void loop_scheduler::post(loop_task what) {
   from_outside([&] { posted_.push_back(std::move(what)); });
 }
 
-/// Wakes the loop, unless it knows already.
+/// Runs `add` under the lock, and wakes the loop unless a wake-up is pending.
 template <class Add>
 void loop_scheduler::from_outside(Add add) {
   {
@@ -239,9 +240,9 @@ void loop_scheduler::take_arrived() {
 
 // -- time -----------------------------------------------------------------------
 
-/// In place of what it was told before. By what is left until then, which every clock means alike.
+/// Replaces the previous deadline. Uses a relative time, because the actor clock and the timerfd may have different epochs.
 void loop_scheduler::wake_at(caf::actor_clock::time_point when) {
-  auto left = std::max<caf::actor_clock::duration_type>(when - clock_.now(), std::chrono::nanoseconds{1}); // 0 would be never.
+  auto left = std::max<caf::actor_clock::duration_type>(when - clock_.now(), std::chrono::nanoseconds{1}); // 0 would disarm it.
   auto seconds = std::chrono::floor<std::chrono::seconds>(left);
   itimerspec at{};
   at.it_value.tv_sec = seconds.count();

@@ -1,4 +1,4 @@
-// One thread for a process's actors and sockets.
+// The event loop that runs all actors and sockets of a process in one thread.
 #pragma once
 
 #include "synod/actors/node/storage/disk_ring.hpp"
@@ -19,28 +19,28 @@
 
 namespace synod {
 
-/// Has sockets in the loop, which keeps it until it leaves. All of it in the loop's thread.
+/// An owner of sockets in the loop. The loop keeps a handler alive until it is removed, and calls it in the loop's thread.
 class loop_handler {
 public:
   virtual ~loop_handler() = default;
-  /// What happened at the sockets was told; actors have their turn now.
+  /// Called after the socket callbacks, before the actors run.
   virtual void on_polled() {}
-  /// Each actor that had messages has had its turn.
+  /// Called after each turn, in which every ready actor ran once.
   virtual void on_turn_end() {}
-  /// Closes all handles here: the loop ends then. May be called more than once.
+  /// Must close all libuv handles of the handler, so that the loop can stop. May be called more than once.
   virtual void on_loop_end() = 0;
 };
 
-/// A libuv loop, in a thread of its own, that resumes actors between two looks at its sockets. So a message takes no change of
-/// threads on its way from another host's socket through the roles of this one to the next socket: each would be a wake-up, and
-/// these are what a lone command costs.
+/// CAF's scheduler, replaced by one thread that alternates between polling sockets (libuv) and running actors. A message passes
+/// from a socket through the roles to the next socket without a thread switch. Thread wake-ups would otherwise dominate the
+/// cost of a single command.
 ///
-/// Actors are resumed in the order in which they came to have messages. After each has had a turn the sockets have one: what was
-/// sent leaves before those that came meanwhile are resumed, and a busy role does not keep other hosts waiting. Where these are
-/// one or two, as on the way of a lone command, that look at the sockets is left out, a few times.
+/// In one turn, each ready actor runs once, in the order in which the actors became ready. Output is sent and sockets are polled
+/// between turns, so a busy role does not delay other hosts. While at most `few` actors are ready, as for a single command, up to
+/// `max_turns` turns run without polling.
 ///
-/// Loaded as CAF's scheduler. An actor that waits, or computes for long, is to be spawned detached. What an actor or a resident
-/// throws and does not catch ends the process. Throws std::runtime_error where there are no descriptors for it.
+/// An actor that blocks or computes for long must be spawned detached. An exception that escapes from an actor or a handler
+/// terminates the process. The constructor throws std::runtime_error if the process has too few descriptors.
 class loop_scheduler : public caf::scheduler::abstract_coordinator {
 public:
   explicit loop_scheduler(caf::actor_system& system);
@@ -49,30 +49,30 @@ public:
   static caf::actor_system::module* make(caf::actor_system& system, caf::detail::type_list<>) {
     return new loop_scheduler(system);
   }
-  /// Of a system that has one.
+  /// Returns the scheduler of `system`, which must be a `loop_scheduler`.
   static loop_scheduler& of(caf::actor_system& system) { return dynamic_cast<loop_scheduler&>(system.scheduler()); }
 
   // From any thread:
   void enqueue(caf::resumable* actor) override;
   loop_clock& clock() noexcept override { return clock_; }
-  /// Whether this is the loop's thread.
+  /// Returns whether the caller is in the loop's thread.
   bool in_loop() const;
-  /// In the loop, soon; dropped once that has ended.
+  /// Runs `what` in the loop soon. The task is dropped if the loop has stopped.
   void post(loop_task what);
 
   // In the loop:
   uv_loop_t& loop() { return loop_; }
   disk_ring& ring() { return *ring_; }
   caf::execution_unit& unit();
-  /// There are actors with messages.
+  /// Returns whether any actor is ready to run.
   bool is_busy() const { return !ready_.empty(); }
-  /// Some had more messages than they could take in their last turn.
+  /// Returns whether an actor had more messages than it could handle in the last turn.
   bool is_behind() const { return is_behind_; }
-  /// Both of these not in `on_polled` and `on_turn_end`.
+  /// Handlers must not be added or removed during `on_polled` or `on_turn_end`.
   void enter(std::shared_ptr<loop_handler> x) { handlers_.push_back(std::move(x)); }
-  /// Its handles are closed; in the last one's callback.
+  /// Call this from the close callback of the handler's last libuv handle.
   void leave(const loop_handler& x);
-  /// What nobody else hears goes to `tell`; to nobody before that is said.
+  /// Sets the receiver of the transport's warnings. Earlier warnings are dropped.
   void on_warning(std::function<void(const std::string& what)> tell) { tell_ = std::move(tell); }
   void warn(const std::string& what) const {
     if (tell_)
@@ -80,8 +80,8 @@ public:
   }
 
 private:
-  static constexpr size_t few = 2;    // actors
-  static constexpr int max_turns = 4; // between two looks at the sockets
+  static constexpr size_t few = 2;
+  static constexpr int max_turns = 4; // between two polls
 
   class resuming;
 
@@ -91,7 +91,7 @@ private:
   void run();
   void end();
   void resume_actors();
-  /// The next turn takes less than a look at the sockets.
+  /// Returns whether the next turn probably costs less than a poll.
   bool is_short() const { return !ready_.empty() && ready_.size() <= few && !is_behind_; }
   void take_arrived();
   void wake_at(caf::actor_clock::time_point when);
@@ -103,13 +103,13 @@ private:
   std::unique_ptr<resuming> unit_;
   uv_loop_t loop_;
   uv_poll_t arrival_;
-  int arrival_at_; // a descriptor
+  int arrival_at_; // an eventfd that other threads signal
   uv_poll_t alarm_;
-  int alarm_at_;      // a descriptor
-  uv_poll_t written_; // if the ring takes anything
+  int alarm_at_;      // a timerfd for the clock
+  uv_poll_t written_; // used only if io_uring is available
   std::thread thread_;
 
-  // of the loop's thread
+  // used only by the loop's thread
   std::unique_ptr<disk_ring> ring_;
   std::vector<caf::resumable*> ready_;
   std::vector<caf::resumable*> running_;
@@ -122,7 +122,7 @@ private:
   std::mutex mutex_;
   std::vector<caf::resumable*> arrived_;
   std::vector<loop_task> posted_;
-  bool told_ = false; // the loop, that something has arrived
+  bool told_ = false; // the eventfd was signalled
 };
 
 } // namespace synod

@@ -37,14 +37,14 @@ std::string peer_listener::open(const endpoint& where) {
   port_ = listening.port;
   wake_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   if (wake_ < 0)
-    return std::string{"cannot make an event: "} + std::strerror(errno);
+    return std::string{"cannot create an eventfd: "} + std::strerror(errno);
   thread_ = std::thread{[this] { run(); }};
   return {};
 }
 
 void peer_listener::close() {
   if (thread_.joinable()) {
-    static_cast<void>(::eventfd_write(wake_, 1)); // Its counter is 0: it takes 1.
+    static_cast<void>(::eventfd_write(wake_, 1)); // Cannot fail, because the counter is 0.
     thread_.join();
   }
   for (auto& each : waiting_)
@@ -84,7 +84,7 @@ int peer_listener::milliseconds_to_wait() const {
 }
 
 void peer_listener::accept_all() {
-  for (size_t i = 0; i < options_.max_waiting; ++i) { // Then the others have a turn.
+  for (size_t i = 0; i < options_.max_waiting; ++i) { // Limited, so that pending handshakes make progress.
     auto came = accept_at(listener_);
     if (came.out_of_descriptors)
       return do_without_descriptors();
@@ -99,7 +99,7 @@ void peer_listener::accept_all() {
 }
 
 void peer_listener::do_without_descriptors() {
-  if (auto line = told_.line("a connection of another node cannot be taken: too many open files (ulimit -n)", clock::now()))
+  if (auto line = told_.line("cannot accept a connection from another node: too many open files; raise ulimit -n", clock::now()))
     options_.log->warn("{}", *line);
   if (waiting_.empty())
     accepts_ = false;
@@ -124,7 +124,7 @@ void peer_listener::drop_late() {
   }
 }
 
-/// False: it waits no longer.
+/// Returns false if the handshake is complete or has failed.
 bool peer_listener::go_on(waiting& x) {
   std::array<char, 4096> piece;
   auto size = ::recv(x.socket, piece.data(), piece.size(), 0);
@@ -143,11 +143,11 @@ bool peer_listener::go_on(waiting& x) {
   if (!x.handshake->is_complete())
     return true;
   options_.refused->let_in(x.handshake->other_node());
-  options_.let_in(x.handshake->finish(x.socket));
+  options_.on_accepted(x.handshake->finish(x.socket));
   return false;
 }
 
-/// A few bytes, for which a new connection has room.
+/// Treats a partial write as a failure, because a handshake fits into the send buffer of a new socket.
 bool peer_listener::send(waiting& x) {
   auto bytes = x.handshake->take_output();
   return bytes.empty() || ::send(x.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());

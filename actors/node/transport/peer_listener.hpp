@@ -1,4 +1,4 @@
-// Where other nodes connect.
+// Accepts incoming connections from other nodes and tools.
 #pragma once
 
 #include "synod/actors/node/transport/link_handshake.hpp"
@@ -24,8 +24,8 @@ namespace synod {
 /// Accepts connections from other processes and runs their handshakes (link_handshake.hpp). Uses its own thread, so that
 /// strangers cannot delay the roles.
 ///
-/// Bounds: `max_waiting` incomplete handshakes, each for `wait_limit`. One more connection closes the oldest one from the host
-/// that has the most.
+/// Bounds: `max_waiting` incomplete handshakes, each for `wait_limit`. A further connection evicts the oldest handshake of the
+/// host that has the most.
 class peer_listener {
 public:
   /// Returns how many handshakes may be incomplete if the node may have this many open files.
@@ -33,11 +33,11 @@ public:
 
   struct options {
     std::shared_ptr<const cluster_keys> keys;
-    std::string name;    ///< this node's
+    std::string name;    ///< the name of this node
     std::string process; ///< the random id of this process
     std::shared_ptr<rejected_peers> refused;
     std::shared_ptr<spdlog::logger> log;
-    std::function<void(peer_connection)> let_in; ///< called in the door's thread
+    std::function<void(peer_connection)> on_accepted; ///< called in the listener's thread after a successful handshake
     size_t max_waiting = room(UINT64_MAX);
     std::chrono::milliseconds wait_limit{3000};
   };
@@ -82,8 +82,8 @@ private:
   uint16_t port_ = 0;
   std::thread thread_;
   waiting_list waiting_;
-  bool accepts_ = true; // false: for a moment, as the process has no descriptors left
-  log_throttle told_;   // of that
+  bool accepts_ = true; // false during a pause after running out of descriptors
+  log_throttle told_;
 };
 
 } // namespace synod

@@ -7,11 +7,11 @@ namespace synod {
 std::optional<std::string> rejected_peers::refused(const std::string& from, const std::string& name, const std::string& why,
                                                    time_point now) {
   std::lock_guard guard{mutex_};
-  auto known = config_->find(name) != nullptr; // Nobody else's words get into the log.
-  auto text = fmt::format("a connection from {}{} is refused: {}", from, known ? " that says it is node " + name : "", why);
+  auto known = config_->find(name) != nullptr; // An unknown name is untrusted text and must not reach the log.
+  auto text = fmt::format("a connection from {}{} is refused: {}", from, known ? " that claims to be node " + name : "", why);
   if (known)
     nodes_[name] = {text, now};
-  return told_[known ? name : std::string{}].line(text, now);
+  return throttles_[known ? name : std::string{}].line(text, now);
 }
 
 void rejected_peers::let_in(const std::string& name) {

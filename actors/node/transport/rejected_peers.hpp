@@ -1,4 +1,4 @@
-// Whom a node did not let in.
+// Records refused incoming connections.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -13,11 +13,10 @@
 
 namespace synod {
 
-/// What is told of connections that were refused: in the log, a line every `log_throttle::interval` at most for each node that
-/// they say to be, and for all others together; and to whoever asks for a node, for as long as it goes on. Used by several
-/// threads.
+/// Remembers why handshakes were refused, for the node's status, and limits the log lines about them. Each node of the cluster
+/// file gets at most one line per `log_throttle::interval`; all other peers share one such limit. Safe to use from any thread.
 ///
-/// Bound: one entry for each node of the cluster file, and one. A name is what a stranger claims: it is told, not believed.
+/// Names are unverified claims of the peers. Bound: one entry per node of the cluster file, plus one.
 class rejected_peers {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -26,11 +25,12 @@ public:
 
   explicit rejected_peers(std::shared_ptr<const cluster> config) : config_{std::move(config)} {}
 
-  /// `from` was refused, which calls itself `name`, or nothing. Gives the line for the log, if there is to be one now.
+  /// Records a refusal of the address `from`, which claimed `name` (may be empty). Returns the log line, or `nullopt` if
+  /// throttled.
   std::optional<std::string> refused(const std::string& from, const std::string& name, const std::string& why, time_point now);
-  /// A node was let in.
+  /// Forgets the refusal of a node after its successful handshake.
   void let_in(const std::string& name);
-  /// Why that node was refused lately; empty: it was not.
+  /// Returns the last refusal of the node within `remembered_for`, or an empty string if there is none.
   std::string why(const std::string& name, time_point now) const;
 
 private:
@@ -42,7 +42,7 @@ private:
   std::shared_ptr<const cluster> config_;
   mutable std::mutex mutex_;
   std::map<std::string, refusal> nodes_;
-  std::map<std::string, log_throttle> told_; // by name; empty: all who are no nodes
+  std::map<std::string, log_throttle> throttles_; // by node name; unknown peers share the empty name
 };
 
 } // namespace synod

@@ -18,15 +18,15 @@ using when_connected = std::function<void(const caf::strong_actor_ptr& other)>;
 
 /// Takes a connection that the other process has opened, and gives that process a handle to `shown`. From any thread.
 void accept(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr shown);
-/// Takes a connection that this process has opened. Calls `then` once, in the loop, with the actor that the other process shows,
-/// or with null if the connection has ended before. `then` is destroyed without a call if the loop has ended. From any thread.
+/// Takes a connection that this process has opened. Calls `then` once, in the loop, with the other process's published actor,
+/// or with null if the connection closes first. `then` is destroyed without a call if the loop has stopped. From any thread.
 void connect(caf::actor_system& system, peer_connection with, when_connected then);
 
 /// Closes the connection over which `actor` is reached, if it is an actor of another process. From any thread.
 void close_of(const caf::strong_actor_ptr& actor);
-/// Returns whether `actor` is an actor of another process that is no longer reached. From any thread.
+/// Returns whether `actor` is a remote actor that has stopped or become unreachable. From any thread.
 bool is_gone(const caf::strong_actor_ptr& actor);
-/// Returns an upper limit for the time since the process of `actor` was heard from: 0 for an actor of this process. In the loop.
+/// Returns an upper limit for the time since the last byte from the process of `actor`, or 0 without a direct link. In the loop.
 std::chrono::milliseconds silence_of(const caf::strong_actor_ptr& actor);
 
 } // namespace synod::remote_link

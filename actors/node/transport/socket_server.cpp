@@ -19,17 +19,17 @@ namespace {
 
 constexpr int client_backlog = 511;
 constexpr std::chrono::milliseconds accept_pause{100};
-constexpr unsigned keepalive_seconds = 300;            // Of silence, before the kernel asks whether the client is there.
-constexpr size_t kept_client_buffer_bytes = 64u << 10; // of a client's buffer, when all in it was sent
+constexpr unsigned keepalive_seconds = 300;            // idle time before the first TCP keepalive probe
+constexpr size_t kept_client_buffer_bytes = 64u << 10; // a larger reply buffer is released after sending
 
-/// A write that the socket did not take at once.
+/// A write that the socket did not accept completely.
 struct late_write {
   uv_write_t request;
   std::string bytes;
-  size_t taken; // of them, at once
+  size_t taken; // bytes that the socket accepted at once
 };
 
-/// Of any size; `uv_buf_init` takes 32 bits of it.
+/// Unlike `uv_buf_init`, does not truncate the size to 32 bits.
 uv_buf_t buffer_of(char* bytes, size_t size) {
   uv_buf_t buffer;
   buffer.base = bytes;
@@ -68,7 +68,7 @@ void socket_server::begin() {
   loop_ = &loop_scheduler::of(system_);
   loop_->enter(shared_from_this());
   if (auto failure = uv_poll_init(&loop_->loop(), &listener_, listening_at_); failure != 0)
-    throw std::system_error{-failure, std::generic_category(), "clients cannot be waited for"};
+    throw std::system_error{-failure, std::generic_category(), "cannot poll the listening socket for clients"};
   ++open_handles_;
   uv_timer_init(&loop_->loop(), &pause_);
   ++open_handles_;
@@ -123,14 +123,14 @@ void socket_server::stop() {
   ::close(std::exchange(listening_at_, -1));
 }
 
-/// The last one was: nothing here is the loop's any more.
+/// The loop releases this server after its last handle has closed.
 void socket_server::on_closed() {
   if (--open_handles_ == 0)
     loop_->leave(*this);
 }
 
-/// libuv would go on with one error for ever, in the thread of all roles: so each is accepted here. Where there is no descriptor
-/// for another one, it waits until a client has gone, or for a pause.
+/// Calls accept4 directly, because libuv would retry a persistent error forever and block all roles. After an error such as
+/// EMFILE, accepting pauses until a client disconnects or `accept_pause` has passed.
 void socket_server::accept_all() {
   accepts_ = true;
   uv_poll_start(&listener_, UV_READABLE, [](uv_poll_t* poll, int, int) {
@@ -148,7 +148,7 @@ void socket_server::accept_all() {
 }
 
 void socket_server::accept_later(int why) {
-  auto text = std::string{"no client can connect for now: "} + uv_strerror(uv_translate_sys_error(why));
+  auto text = std::string{"cannot accept clients, retrying: "} + uv_strerror(uv_translate_sys_error(why));
   if (auto line = told_.line(std::move(text), std::chrono::steady_clock::now()))
     log_->warn("{}", *line);
   accepts_ = false;
@@ -202,7 +202,8 @@ void socket_server::start_reading(accepted_socket& x) {
     });
 }
 
-/// The kernel tells of ready sockets in the same order again and again: those that found no room before have it first.
+/// Returns the buffer for a read, or an empty buffer to defer it. The kernel reports ready sockets in a stable order, so the turn
+/// after a deferral serves only deferred clients. Otherwise the last clients would starve.
 uv_buf_t socket_server::room(accepted_socket& x) {
   if (turn_left_ == 0 || (for_those_ && !x.waits) || x.read_in == turn_) {
     some_wait_ |= x.waits = x.read_in != turn_;
@@ -222,7 +223,7 @@ void socket_server::on_read(accepted_socket& x, ssize_t size, const uv_buf_t& ro
       events_->on_bytes(x.id, {room.base, static_cast<size_t>(size)});
   } else if (size == UV_EOF) {
     end(x);
-  } else if (size < 0 && size != UV_ENOBUFS) { // That: there was no room in this turn.
+  } else if (size < 0 && size != UV_ENOBUFS) { // UV_ENOBUFS means that the read was deferred.
     close(x.id);
   }
 }
@@ -258,7 +259,7 @@ void socket_server::decrypt(accepted_socket& x, std::string_view bytes) {
     end(x);
 }
 
-/// The client has closed its side, or all of it: its gateway has to say which.
+/// Handles the end of a client's input. The client may still read replies, so the gateway decides when to close.
 void socket_server::end(accepted_socket& x) {
   x.ended = true;
   uv_read_stop(reinterpret_cast<uv_stream_t*>(&x.socket));
@@ -333,7 +334,7 @@ size_t socket_server::unsent_bytes(uint64_t id) const {
   auto found = accepted_.find(id);
   if (found == accepted_.end() || found->second->unsent == 0)
     return 0;
-  // Until the end of a write is told, something is left of it.
+  // Reports at least one byte until the write callback has run, because `on_sent` is still to come.
   return std::max<size_t>(1, uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&found->second->socket)));
 }
 

@@ -23,13 +23,13 @@ class logger;
 
 namespace synod {
 
-/// A listening socket and those of its clients, in the loop of the actors (loop_scheduler.hpp). So a command passes from socket
-/// to roles without a change of threads.
+/// The listening socket and the client sockets of a gateway. Runs in the loop of the actors (loop_scheduler.hpp), so a command
+/// passes from its socket to the roles without a thread switch.
 ///
-/// Bounds: a turn reads `turn_bytes`, at most `read_bytes` of each client, and accepts `turn_clients`; it leaves the rest to the
-/// next one, in which those that have found no room come first. So clients keep nobody waiting for long, nor each other.
-/// A step of a TLS handshake counts as `handshake_cost_bytes`, because its signature may take a millisecond.
-/// A client that does not complete its handshake within `handshake_timeout` is disconnected.
+/// Bounds: one turn reads `turn_bytes` in total and `read_bytes` per client, and accepts `turn_clients` connections. Clients
+/// whose read was deferred come first in the next turn. So clients cannot starve the roles or each other. A step of a TLS
+/// handshake counts as `handshake_cost_bytes`, because its signature may take a millisecond. A client that does not complete its
+/// handshake within `handshake_timeout` is disconnected.
 class socket_server : public sockets, public loop_handler, public std::enable_shared_from_this<socket_server> {
 public:
   static constexpr size_t turn_bytes = 256u << 10;
@@ -48,7 +48,7 @@ public:
   }
   ~socket_server() override;
 
-  /// Binds and listens; returns what is wrong, or nothing. Called first, and once.
+  /// Binds and listens. Returns an error text, or an empty string. Call it once, before `start`.
   std::string listen(const std::string& host, uint16_t port);
   uint16_t port() const override { return port_; }
   void events(socket_events* events) override { events_ = events; }
@@ -61,17 +61,16 @@ public:
   void end_turn_soon() override { turn_ends_soon_ = true; }
 
 private:
-  /// One client's.
   struct accepted_socket {
     uv_tcp_t socket;
     socket_server* owner;
     uint64_t id;
     bool reading = false;
-    bool ended = false; // nothing more comes
+    bool ended = false; // the client has closed its sending side
     bool closing = false;
     size_t unsent = 0;
-    uint64_t read_in = 0;              // the last turn in which it was
-    bool waits = false;                // it has found no room since
+    uint64_t read_in = 0;
+    bool waits = false;                // a read was deferred to a later turn
     std::unique_ptr<tls_stream> tls{}; // null: plain text, or no byte has arrived
   };
 
@@ -101,13 +100,13 @@ private:
   bool uses_tls_;
   log_throttle tls_failures_;
   std::map<uint64_t, std::chrono::steady_clock::time_point> handshake_deadlines_; // by client, so the earliest one is first
-  loop_scheduler* loop_ = nullptr;                                                // when it serves
+  loop_scheduler* loop_ = nullptr;                                                // null until the server has started
   uv_poll_t listener_;
-  uv_timer_t pause_;      // before it accepts again
-  int open_handles_ = 0;  // of these two and the clients'
-  int listening_at_ = -1; // a descriptor
-  bool accepts_ = false;  // not while there are no descriptors
-  log_throttle told_;     // of that
+  uv_timer_t pause_;     // resumes accepting after an error
+  int open_handles_ = 0; // the listener, the timer and the client sockets
+  int listening_at_ = -1;
+  bool accepts_ = false; // false during the pause after an error
+  log_throttle told_;
   bool stopping_ = false;
   bool turn_ends_soon_ = false;
   uint16_t port_ = 0;
@@ -116,9 +115,9 @@ private:
   uint64_t next_id_ = 1;
   std::vector<char> buffer_;
   uint64_t turn_ = 1;
-  size_t turn_left_ = turn_bytes; // that this turn may read
-  bool some_wait_ = false;        // found no room in this turn
-  bool for_those_ = false;        // that found none in the last one, this one is
+  size_t turn_left_ = turn_bytes; // bytes that this turn may still read
+  bool some_wait_ = false;        // this turn has deferred a read
+  bool for_those_ = false;        // the previous turn has deferred a read
 };
 
 } // namespace synod

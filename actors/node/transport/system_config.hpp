@@ -10,8 +10,8 @@
 
 namespace synod {
 
-/// One thread for actors, links and clients (loop_scheduler.hpp, README, how fast), in which none is resumed for more than
-/// `messages_per_turn`.
+/// Configures CAF to run actors, links and client sockets in one thread (loop_scheduler.hpp). An actor handles at most
+/// `messages_per_turn` messages before the next actor runs.
 class system_config : public caf::actor_system_config {
 public:
   static constexpr size_t messages_per_turn = 256;
@@ -22,7 +22,7 @@ public:
     known.add_messages_to(*this);
     set("scheduler.max-throughput", messages_per_turn);
     set("middleman.workers", size_t{0});                   // Messages are read in the loop.
-    set("middleman.heartbeat-interval", caf::timespan{0}); // link_socket.hpp
+    set("middleman.heartbeat-interval", caf::timespan{0}); // Links send their own heartbeats.
     set("logger.console", caf::atom("none"));
   }
 };

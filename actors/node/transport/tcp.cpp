@@ -19,7 +19,7 @@ namespace {
 
 using address_list = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
 
-/// Of TCP; null: none, and why not.
+/// Resolves `where`. Returns its TCP addresses, or null and an error text.
 std::pair<address_list, std::string> addresses_of(const endpoint& where, int flags) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -33,7 +33,6 @@ int new_socket(const addrinfo& address) {
   return ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 }
 
-/// What is written leaves at once.
 void tune(int socket) {
   int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -51,7 +50,7 @@ bool connects(int socket, const addrinfo& address, std::chrono::milliseconds lim
          && ::getsockopt(socket, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0;
 }
 
-/// A socket that does not listen yet.
+/// Returns a bound socket that is not listening, or the error.
 listening_socket bind_to(const endpoint& where) {
   auto [all, problem] = addresses_of(where, AI_PASSIVE);
   for (auto* each = all.get(); each; each = each->ai_next) {
@@ -115,7 +114,7 @@ listening_socket listen_at(const endpoint& where, int backlog) {
 }
 
 std::string listening_problem(const endpoint& where) {
-  auto bound = bind_to(where); // Not where somebody listens.
+  auto bound = bind_to(where); // Fails if another socket listens there, despite SO_REUSEADDR.
   if (bound.socket >= 0)
     ::close(bound.socket);
   return bound.problem;

@@ -1,4 +1,4 @@
-// TCP sockets between nodes: how they listen, accept and connect. None of them blocks, or is inherited.
+// Functions for TCP sockets. All created sockets are non-blocking and close-on-exec.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -11,43 +11,43 @@
 
 namespace synod {
 
-/// The host as an IP address, and the port.
+/// Returns the numeric IP address and the port.
 endpoint endpoint_of(const sockaddr_storage& address);
 
-/// One way to write an IP address, and localhost, which is 127.0.0.1; any other name as it is.
+/// Returns the canonical form of an IP address, and 127.0.0.1 for localhost. Returns other host names unchanged.
 std::string plain_host(const std::string& host);
 
-/// True for 0.0.0.0 and ::, and the former as IPv6: a host listens there at all its addresses, and nobody reaches it by it.
+/// Returns whether `host` is a wildcard address (0.0.0.0, ::, ::ffff:0.0.0.0), which other hosts cannot connect to.
 bool is_any_address(const std::string& host);
 
 struct listening_socket {
   int socket = -1;
-  uint16_t port = 0;   ///< that it has got
-  std::string problem; ///< why there is none
+  uint16_t port = 0;   ///< the bound port
+  std::string problem; ///< the error if `socket` is -1
 };
 
 listening_socket listen_at(const endpoint& where, int backlog);
 
-/// Why nobody could listen there now; empty: one could. It is not kept, and whoever listens has to look again.
+/// Returns why `where` cannot be bound now, or an empty string. Does not reserve the address, so `listen_at` may still fail.
 std::string listening_problem(const endpoint& where);
 
 struct accepted_connection {
-  int socket = -1; ///< -1: there is none now
+  int socket = -1; ///< -1 if no connection was accepted
   endpoint from{};
   bool out_of_descriptors = false;
 };
 
 accepted_connection accept_at(int listener);
 
-/// What the other end's kernel has acknowledged of what was sent.
+/// The sent bytes that the peer's kernel has acknowledged.
 struct acknowledged {
   uint64_t bytes = 0;
-  bool all = true; ///< nothing is on its way, or waits to be sent
+  bool all = true; ///< no bytes are in flight or unsent
 };
 
 acknowledged acknowledged_on(int socket);
 
-/// When it is closed the kernel drops what has not arrived yet, and goes on with nothing.
+/// Makes a later close reset the connection and discard undelivered bytes.
 void drop_unsent(int socket);
 
 /// Makes the socket refuse further bytes while the kernel holds `bytes` that it has not started to send.
@@ -56,7 +56,7 @@ void limit_unsent(int socket, int bytes);
 /// Acknowledges the received bytes now, instead of with the next reply.
 void acknowledge_now(int socket);
 
-/// A connected socket, or -1; waits for each of the host's addresses no longer than `limit`.
+/// Returns a connected socket, or -1 on failure. Blocks for at most `limit` per address of the host, after name resolution.
 int connect_to(const endpoint& where, std::chrono::milliseconds limit);
 
 } // namespace synod

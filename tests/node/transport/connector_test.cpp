@@ -33,7 +33,7 @@ struct place {
   caf::actor_system system{settings};
 };
 
-/// A process with a door, and an actor behind it that tells its own number.
+/// A process with a peer listener. Its published actor replies with `number`.
 struct host : place {
   explicit host(uint64_t number) {
     REQUIRE(at_listener.open({"127.0.0.1", 0}).empty());
@@ -78,7 +78,7 @@ struct fixture : place {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a connector connects once as long as the link lasts, and again when it has ended") {
+TEST_CASE_FIXTURE(fixture, "a connector reuses an open link and reconnects after the link closes") {
   host other{7};
   auto first = connect(other.at_listener.port());
   REQUIRE(first);
@@ -95,7 +95,7 @@ TEST_CASE_FIXTURE(fixture, "a connector connects once as long as the link lasts,
   CHECK(other.let_in == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a connector that is given another address leaves the first one") {
+TEST_CASE_FIXTURE(fixture, "a connector closes its link when it is given another address") {
   host one{1}, other{2};
   auto first = connect(one.at_listener.port());
   REQUIRE(first);
@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(fixture, "a connector that is given another address leaves the
   CHECK(down);
 }
 
-TEST_CASE_FIXTURE(fixture, "where nobody is, or somebody of another cluster, there is no connection, and it is said which") {
+TEST_CASE_FIXTURE(fixture, "connecting to a closed port fails with cannot_connect_to_node") {
   uint16_t port;
   {
     host gone{1};

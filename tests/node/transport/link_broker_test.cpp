@@ -1,4 +1,4 @@
-// What the bytes of another process can do.
+// Tests a link against a peer that sends arbitrary bytes.
 #include "synod/actors/node/transport/link_broker.hpp"
 
 #include "synod/actors/node/transport/link_socket.hpp"
@@ -17,7 +17,7 @@ namespace {
 using namespace synod::test;
 using namespace caf::io::basp;
 
-/// A process that has connected with the test, which writes and reads bytes.
+/// A process with one link. The test reads and writes raw bytes at the other end.
 struct bare_peer {
   explicit bare_peer(socket_pair sockets = local_sockets()) : socket{sockets.second} {
     ::fcntl(socket, F_SETFL, ::fcntl(socket, F_GETFL) & ~O_NONBLOCK);
@@ -37,7 +37,7 @@ struct bare_peer {
     add({message_type::server_handshake, 0, 0, version, 0, 0}, node, std::vector<std::string>{"generic-caf-app"}, shown,
         std::set<std::string>{});
   }
-  /// Sends what was added, from another thread, because the process may not take all of it.
+  /// Sends the added frames from another thread, because the process may stop reading.
   void send() {
     sender = std::jthread{[to = socket, all = std::exchange(bytes, {})] {
       for (size_t at = 0; at < all.size();) {
@@ -48,7 +48,7 @@ struct bare_peer {
       }
     }};
   }
-  /// The actor that the test shows.
+  /// Completes CAF's handshake. Returns the proxy of the test's published actor.
   caf::actor accept() {
     add_handshake(node, 5);
     send();
@@ -56,7 +56,7 @@ struct bare_peer {
     REQUIRE(found);
     return caf::actor_cast<caf::actor>(found);
   }
-  /// Returns the next frame that is no heartbeat.
+  /// Returns the next frame that is not a heartbeat.
   std::pair<header, std::string> receive() {
     for (;;) {
       header frame;
@@ -103,7 +103,7 @@ std::string end_after_sending(bare_peer& subject, const caf::actor& shown) {
 
 } // namespace
 
-TEST_CASE("a connection that ends or shows nobody before the handshake is reported") {
+TEST_CASE("connecting fails if the peer closes, publishes no actor or stays silent") {
   bare_peer silent;
   ::shutdown(silent.socket, SHUT_RDWR);
   CHECK(silent.connected->get_future().get() == nullptr);
@@ -139,19 +139,19 @@ TEST_CASE("malformed frames end the connection") {
     bare_peer subject;
     auto shown = subject.accept();
     add(subject);
-    CHECK(end_after_sending(subject, shown) == "it has sent a malformed frame");
+    CHECK(end_after_sending(subject, shown) == "the peer sent a malformed frame");
   };
   ends([](auto& x) { x.bytes.assign(header_size, '\xff'); });
   ends([](auto& x) { x.add({message_type::heartbeat, 0, 0, 1, 0, 0}); });
-  ends([](auto& x) { x.add_handshake(x.node, 5); }); // Once more.
+  ends([](auto& x) { x.add_handshake(x.node, 5); }); // A second handshake.
   ends([](auto& x) { x.add({message_type::down_message, 0, 0, 0, 5, 0}, std::string{"no node"}); });
   ends([](auto& x) {
     x.add(message_from(5), std::string{});
-    std::memset(x.bytes.data() + 4, '\x7f', 4); // Its length
+    std::memset(x.bytes.data() + 4, '\x7f', 4); // The payload length.
   });
 }
 
-TEST_CASE("sizes and depths that a message announces are not believed") {
+TEST_CASE("a message with an excessive size or depth is dropped, and the link stays open") {
   bare_peer subject;
   auto shown = subject.accept();
   std::promise<uint64_t> received;
@@ -163,7 +163,7 @@ TEST_CASE("sizes and depths that a message announces are not believed") {
   for (int i = 0; i < 100; ++i) // Above the limit, but not too deep for this test's own stack.
     deep = caf::make_message(caf::error{1, caf::atom("deep"), deep});
   subject.add(message_from(5, receiver.id()), stages, deep);
-  subject.add(message_from(5, receiver.id()), uint8_t{0xff}, uint32_t{0xffffffff}); // As many stages
+  subject.add(message_from(5, receiver.id()), uint8_t{0xff}, uint32_t{0xffffffff}); // A huge number of stages.
   subject.add(message_from(5, receiver.id()), stages, caf::make_message(uint64_t{7}));
   subject.send();
   auto result = received.get_future();
@@ -172,15 +172,15 @@ TEST_CASE("sizes and depths that a message announces are not believed") {
   end(receiver);
 }
 
-TEST_CASE("a process that names ever more actors is disconnected") {
+TEST_CASE("a peer that sends too many actor handles is disconnected") {
   bare_peer subject;
   auto shown = subject.accept();
   for (caf::actor_id sender = 1; sender <= link_broker::max_proxies + 1; ++sender)
     subject.add(message_from(sender + 10), uint8_t{0});
-  CHECK(end_after_sending(subject, shown) == "it names too many actors");
+  CHECK(end_after_sending(subject, shown) == "the peer sent too many actor handles");
 }
 
-TEST_CASE("a process that receives nothing is disconnected, and what it is sent is not kept") {
+TEST_CASE("a peer that reads nothing is disconnected when the send buffer is full") {
   bare_peer subject;
   auto shown = subject.accept();
   caf::scoped_actor self{subject.process.system};
@@ -188,7 +188,7 @@ TEST_CASE("a process that receives nothing is disconnected, and what it is sent 
   auto large = hello_with(16u << 20);
   for (size_t sent = 0; sent <= link_socket::max_unsent_bytes + (32u << 20); sent += large.size_bytes())
     self->send(shown, large);
-  CHECK(reason_of_end(self) == "it does not receive what is sent");
+  CHECK(reason_of_end(self) == "the peer reads too slowly, and the send buffer is full");
 }
 
 TEST_CASE("a host that acknowledges nothing is disconnected") {
@@ -196,8 +196,8 @@ TEST_CASE("a host that acknowledges nothing is disconnected") {
   auto shown = subject.accept();
   caf::scoped_actor self{subject.process.system};
   self->monitor(shown);
-  self->send(shown, std::string(64u << 20, 'x')); // More than the kernels keep.
-  CHECK(reason_of_end(self) == "nothing that was sent has arrived for 3 s");
+  self->send(shown, std::string(64u << 20, 'x')); // More than the socket buffers hold.
+  CHECK(reason_of_end(self) == "the peer's host acknowledged no bytes for 3 s");
 }
 
 TEST_CASE("a process that pauses receives everything, in order") {

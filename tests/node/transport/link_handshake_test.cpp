@@ -44,7 +44,7 @@ struct fixture {
   link_handshake::options of_connecting{keys, "b", "one", "a"}, of_accepting{keys, "a", "other"};
   std::optional<link_handshake> connecting, accepting;
   std::string recorded; // what the connecting side has sent
-  std::string follows;  // the last bytes of the accepting side
+  std::string follows;  // appended to the last handshake bytes of the accepting side
 };
 
 /// Moves the output of `from` to `to`. Returns what `to` then reads, or "failure".

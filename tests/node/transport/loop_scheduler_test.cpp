@@ -39,7 +39,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "all actors run in one thread, the one of the sockets") {
+TEST_CASE_FIXTURE(fixture, "all actors run in the loop's thread") {
   std::promise<std::set<std::thread::id>> all;
   auto last = spawn([&](caf::event_based_actor*) -> caf::behavior {
     auto seen = std::make_shared<std::set<std::thread::id>>();
@@ -62,7 +62,7 @@ TEST_CASE_FIXTURE(fixture, "all actors run in one thread, the one of the sockets
   CHECK(seen.get() == std::set<std::thread::id>{loop_thread()});
 }
 
-TEST_CASE_FIXTURE(fixture, "messages from many threads all come, each thread's in their order") {
+TEST_CASE_FIXTURE(fixture, "all messages from many threads arrive, in the order of each thread") {
   constexpr int threads = 4, messages = 5000;
   std::promise<bool> done;
   auto counts = spawn([&](caf::event_based_actor*) -> caf::behavior {
@@ -88,7 +88,7 @@ TEST_CASE_FIXTURE(fixture, "messages from many threads all come, each thread's i
   CHECK(all.get());
 }
 
-TEST_CASE_FIXTURE(fixture, "an actor that keeps itself busy leaves the others their turns") {
+TEST_CASE_FIXTURE(fixture, "a busy actor does not starve other actors") {
   std::promise<void> turn;
   auto busy = spawn([](caf::event_based_actor* self) -> caf::behavior {
     self->send(self, 0);
@@ -100,7 +100,7 @@ TEST_CASE_FIXTURE(fixture, "an actor that keeps itself busy leaves the others th
   caf::anon_send_exit(busy, caf::exit_reason::user_shutdown);
 }
 
-TEST_CASE_FIXTURE(fixture, "delayed messages and timeouts come, not before their time, asked for in the loop or outside") {
+TEST_CASE_FIXTURE(fixture, "delayed messages from inside and outside the loop arrive in order and never early") {
   using clock = std::chrono::steady_clock;
   caf::scoped_actor outside{system};
   auto began = clock::now();
@@ -147,7 +147,7 @@ TEST_CASE_FIXTURE(fixture, "a request that is not answered times out") {
   caf::anon_send_exit(silent, caf::exit_reason::user_shutdown);
 }
 
-TEST_CASE("a system ends with messages that were not taken, and timeouts that were not reached") {
+TEST_CASE("an actor system shuts down with unhandled messages and pending timeouts") {
   for (int i = 0; i < 20; ++i) {
     fixture one;
     auto kept = one.spawn([](caf::event_based_actor* self) -> caf::behavior {

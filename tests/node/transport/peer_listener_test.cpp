@@ -18,7 +18,7 @@ namespace synod::peer_listener_test {
 
 namespace {
 
-/// A client's socket; all that it waits for comes, so it waits without a limit that matters.
+/// A blocking client of the listener. Its timeouts are reached only if a test fails.
 class visitor {
 public:
   explicit visitor(uint16_t port) : socket_{connect_to({"127.0.0.1", port}, std::chrono::seconds{10})} { REQUIRE(socket_ >= 0); }
@@ -29,7 +29,7 @@ public:
   void say(const std::string& bytes) {
     REQUIRE(::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size()));
   }
-  /// What comes, up to so many bytes; less: the door has closed.
+  /// Returns the next `count` bytes, or fewer if the listener closes the connection.
   std::string hear(size_t count) {
     std::string all;
     char piece[4096];
@@ -65,10 +65,10 @@ struct fixture {
     peer_listener::options options;
     options.keys = keys;
     options.name = "a";
-    options.process = "door";
+    options.process = "listener";
     options.refused = refused;
     options.log = log;
-    options.let_in = [this](peer_connection with) {
+    options.on_accepted = [this](peer_connection with) {
       std::lock_guard guard{mutex};
       let_in.push_back(with.socket);
       changed.notify_all();
@@ -107,13 +107,13 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "who knows the key is let in") {
+TEST_CASE_FIXTURE(fixture, "a peer with the cluster's key is accepted") {
   visitor one{subject->port()};
   CHECK(one.is_taken(keys));
   ::close(next_let_in());
 }
 
-TEST_CASE_FIXTURE(fixture, "who does not know it is sent away, and others are let in meanwhile") {
+TEST_CASE_FIXTURE(fixture, "peers without the key are disconnected and do not block other peers") {
   visitor slow{subject->port()};
   slow.say("\x16\3");
   visitor stranger{subject->port()}, wrong{subject->port()}, right{subject->port()};
@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(fixture, "who does not know it is sent away, and others are le
   ::close(next_let_in());
 }
 
-TEST_CASE_FIXTURE(fixture, "so many wait and no more: the oldest goes") {
+TEST_CASE_FIXTURE(fixture, "a connection beyond the limit evicts the oldest pending handshake") {
   std::vector<std::unique_ptr<visitor>> waiting;
   for (size_t i = 0; i < peer_listener::room(1 << 20); ++i)
     waiting.push_back(std::make_unique<visitor>(subject->port()));
@@ -136,22 +136,22 @@ TEST_CASE_FIXTURE(fixture, "so many wait and no more: the oldest goes") {
   ::close(next_let_in());
 }
 
-TEST_CASE_FIXTURE(fixture, "who says nothing is sent away after a while") {
-  peer_listener impatient{{keys, "b", "door", refused, log, nullptr, peer_listener::room(0), std::chrono::milliseconds{20}}};
+TEST_CASE_FIXTURE(fixture, "a silent peer is disconnected after the handshake timeout") {
+  peer_listener impatient{{keys, "b", "listener", refused, log, nullptr, peer_listener::room(0), std::chrono::milliseconds{20}}};
   REQUIRE(impatient.open({"127.0.0.1", 0}) == "");
   visitor silent{impatient.port()};
   CHECK(silent.is_sent_away());
 }
 
-TEST_CASE_FIXTURE(fixture, "a door that is closed ends what waits") {
+TEST_CASE_FIXTURE(fixture, "closing the listener closes pending handshakes") {
   visitor waiting{subject->port()};
   waiting.say("\x16\3");
   subject->close();
   CHECK(waiting.is_sent_away());
 }
 
-TEST_CASE_FIXTURE(fixture, "a port that is taken is told") {
-  peer_listener second{{keys, "b", "door", refused, log, nullptr}};
+TEST_CASE_FIXTURE(fixture, "opening a port that is in use returns an error") {
+  peer_listener second{{keys, "b", "listener", refused, log, nullptr}};
   CHECK(second.open({"127.0.0.1", subject->port()}) == "Address already in use");
 }
 

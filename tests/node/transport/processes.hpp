@@ -34,7 +34,7 @@ typename Inspector::result_type inspect(Inspector& f, job& x) {
   return f(caf::meta::type_name("job"), x.name, x.parts, x.limit, x.reply_to);
 }
 
-/// That no other process knows.
+/// A type that is not registered, and so cannot be sent to another process.
 struct secret {
   int32_t x = 0;
 };
@@ -73,7 +73,7 @@ inline socket_pair local_sockets() {
   return {both[0], both[1]};
 }
 
-/// As between hosts.
+/// Returns both ends of a TCP connection over loopback.
 inline socket_pair tcp_sockets() {
   auto listening = listen_at({"127.0.0.1", 0}, 1);
   auto one = connect_to({"127.0.0.1", listening.port}, 10s);
@@ -85,7 +85,7 @@ inline socket_pair tcp_sockets() {
   return {one, other};
 }
 
-/// Connects `from` with `to`, which shows `shown`. Returns that actor as `from` sees it.
+/// Connects `from` to `to`, which publishes `shown`. Returns the proxy of that actor in `from`.
 inline caf::actor connect(test_process& from, test_process& to, const caf::actor& shown) {
   auto [one, other] = local_sockets();
   auto connected = std::make_shared<std::promise<caf::strong_actor_ptr>>();

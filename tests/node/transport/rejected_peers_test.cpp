@@ -20,28 +20,29 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a refusal is told, with the node that it says to be") {
-  CHECK(subject->refused("10.0.0.5:99", "b", "no", now) == "a connection from 10.0.0.5:99 that says it is node b is refused: no");
-  CHECK(subject->why("b", now) == "a connection from 10.0.0.5:99 that says it is node b is refused: no");
+TEST_CASE_FIXTURE(fixture, "a refusal is reported with the node name that the peer claims") {
+  CHECK(subject->refused("10.0.0.5:99", "b", "no", now)
+        == "a connection from 10.0.0.5:99 that claims to be node b is refused: no");
+  CHECK(subject->why("b", now) == "a connection from 10.0.0.5:99 that claims to be node b is refused: no");
   CHECK(subject->why("a", now).empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a name that is no node's is not repeated") {
+TEST_CASE_FIXTURE(fixture, "an unknown node name is neither logged nor stored") {
   CHECK(subject->refused("10.0.0.5:99", "your bank", "no", now) == "a connection from 10.0.0.5:99 is refused: no");
   CHECK(subject->why("your bank", now).empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "the log is not flooded, and says how many it did not tell") {
+TEST_CASE_FIXTURE(fixture, "refusals are throttled, and the next line counts the suppressed ones") {
   CHECK(subject->refused("x", "", "no", now));
   for (int i = 0; i < 1000; ++i)
     CHECK(!subject->refused("x", "", "no", now + std::chrono::seconds{4}));
   auto told = subject->refused("y", "", "never", now + log_throttle::interval);
   CHECK(told == "a connection from y is refused: never (1000 similar messages were suppressed)");
   CHECK(!subject->refused("y", "", "never", now + log_throttle::interval));
-  CHECK(subject->refused("y", "b", "never", now + log_throttle::interval)); // Strangers do not keep that from being told.
+  CHECK(subject->refused("y", "b", "never", now + log_throttle::interval)); // Each node has its own throttle.
 }
 
-TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when its node is let in, and after a while") {
+TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when its node is accepted, or when it expires") {
   subject->refused("x", "a", "no", now);
   subject->refused("x", "b", "no", now);
   subject->let_in("a");

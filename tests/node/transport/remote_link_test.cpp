@@ -8,7 +8,7 @@ namespace {
 
 using namespace synod::test;
 
-/// Two processes. The left one has connected with the right one, which shows `served`.
+/// Two processes. `left` has connected to `right`, which publishes `served`.
 struct fixture {
   ~fixture() { end(served); }
 
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(fixture, "when a connection ends, its actors end with the reas
   response.receive([](uint64_t) { FAIL("answered"); },
                    [](const caf::error& why) { CHECK(why == caf::sec::request_receiver_down); });
   auto reason = reason_of_end(self); // If something was in flight, the system reports more.
-  CHECK((reason == "it has closed the connection" || reason == "connection reset by peer" || reason == "broken pipe"));
+  CHECK((reason == "the peer closed the connection" || reason == "connection reset by peer" || reason == "broken pipe"));
   for (auto& each : {silent, closes})
     end(each);
 }
@@ -93,7 +93,7 @@ TEST_CASE_FIXTURE(fixture, "two processes have one connection, and connecting ag
   auto found_second = connect(left, right, second);
   CHECK(ask<uint64_t>(self, found_second, uint64_t{2}).first == 2);
   CHECK(ask<uint64_t>(self, found, uint64_t{1}).first == 1);
-  remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found)); // Both actors are reached by it.
+  remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found)); // Both actors share this link.
   self->monitor(found_second);
   reason_of_end(self);
   CHECK(remote_link::is_gone(caf::actor_cast<caf::strong_actor_ptr>(found)));
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "a typed handle in a message can be used, and its act
   end(names);
 }
 
-TEST_CASE_FIXTURE(fixture, "a handle that another process has sent leads to a third one, until the way is lost") {
+TEST_CASE_FIXTURE(fixture, "an actor of a third process is reachable through a relay until either link closes") {
   test_process third;
   auto of_third = third.echo();
   auto found_third = connect(left, third, of_third);
@@ -199,7 +199,7 @@ TEST_CASE("CAF's ports are refused") {
   end(actor);
 }
 
-TEST_CASE("a process ends with connections that are open, that open, and that nobody has closed") {
+TEST_CASE("a process shuts down while its links are open or opening") {
   for (int i = 0; i < 20; ++i) {
     auto [one, other] = local_sockets();
     test_process left, right;

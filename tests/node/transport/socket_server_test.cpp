@@ -20,7 +20,7 @@ using namespace synod::test;
 
 namespace {
 
-/// The process may open so many files more, as long as this lives.
+/// Limits the process to `count` further descriptors while this object exists.
 class few_descriptors {
 public:
   explicit few_descriptors(rlim_t count) {
@@ -39,7 +39,7 @@ private:
   rlimit before_{};
 };
 
-/// Writes down in which order turns end and actors have theirs.
+/// Records which actors run before the server's turn ends.
 class order_of_turns : public socket_events {
 public:
   bool on_connect(uint64_t, std::string, std::string, std::string&) override { return false; }
@@ -52,7 +52,7 @@ public:
       told_.set_value(order_);
   }
 
-  /// An actor has its turn; what it sends waits for the others.
+  /// Records that an actor runs. The first actor requests the end of the turn.
   void on_actor(int which, sockets& at) {
     if (order_.empty()) {
       ended_ = false;
@@ -70,8 +70,8 @@ private:
 
 } // namespace
 
-TEST_CASE("what a user's messages bring to send leaves when the actors that they woke have had their turns") {
-  order_of_turns seen; // The loop tells it of turns until the system has ended.
+TEST_CASE("end_turn_soon ends the turn after all ready actors have run") {
+  order_of_turns seen; // Must outlive the system, whose loop calls it.
   system_config settings;
   caf::actor_system system{settings};
   auto subject = socket_server::make(system, spdlog::default_logger());
@@ -93,7 +93,7 @@ TEST_CASE("what a user's messages bring to send leaves when the actors that they
     caf::anon_send_exit(each, caf::exit_reason::user_shutdown);
 }
 
-TEST_CASE("a socket server for which there are no descriptors says so") {
+TEST_CASE("listen returns an error if the process has no free descriptor") {
   actor_world in;
   bool listened = false;
   for (rlim_t count = 0; count < 20 && !listened; ++count) {

@@ -19,7 +19,7 @@ void wait_for(int socket, short event) {
 
 } // namespace
 
-TEST_CASE("what the other end has not taken is not acknowledged") {
+TEST_CASE("only bytes that reached the peer's kernel count as acknowledged") {
   auto listening = listen_at({"127.0.0.1", 0}, 5);
   REQUIRE(listening.socket >= 0);
   auto connected = connect_to({"127.0.0.1", listening.port}, std::chrono::seconds{10});
@@ -27,22 +27,22 @@ TEST_CASE("what the other end has not taken is not acknowledged") {
   wait_for(listening.socket, POLLIN);
   auto accepted = accept_at(listening.socket);
   REQUIRE(accepted.socket >= 0);
-  auto begin = acknowledged_on(connected); // Its first number counts.
+  auto begin = acknowledged_on(connected); // The SYN counts as one byte.
   CHECK(begin.all);
   REQUIRE(::write(connected, "hello", 5) == 5);
   wait_for(accepted.socket, POLLIN);
-  while (!acknowledged_on(connected).all) // It may come a moment behind the bytes.
+  while (!acknowledged_on(connected).all) // The ACK may arrive after the peer can read the bytes.
     std::this_thread::yield();
   CHECK(acknowledged_on(connected).bytes == begin.bytes + 5);
   std::string much(1u << 20, 'x');
-  while (::write(connected, much.data(), much.size()) > 0) // Until nothing more is taken.
+  while (::write(connected, much.data(), much.size()) > 0) // Fills the socket buffers.
     ;
   CHECK(!acknowledged_on(connected).all);
   for (auto each : {listening.socket, connected, accepted.socket})
     ::close(each);
 }
 
-TEST_CASE("where somebody listens nobody else can, and that is found without listening") {
+TEST_CASE("listening_problem detects an address that is in use or not local") {
   auto listening = listen_at({"127.0.0.1", 0}, 5);
   REQUIRE(listening.socket >= 0);
   endpoint where{"127.0.0.1", listening.port};
@@ -52,7 +52,7 @@ TEST_CASE("where somebody listens nobody else can, and that is found without lis
   CHECK(listening_problem({"192.0.2.1", 0}) == "Cannot assign requested address");
 }
 
-TEST_CASE("an address is the same however it is written") {
+TEST_CASE("all spellings of an address have the same canonical form") {
   for (auto* same : {"127.0.0.1", "localhost", "::ffff:127.0.0.1", "::ffff:7f00:1"})
     CHECK(plain_host(same) == "127.0.0.1");
   CHECK(plain_host("0:0:0::1") == plain_host("::1"));
