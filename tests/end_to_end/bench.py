@@ -195,9 +195,9 @@ def measures_an_in_process_cluster():
         check(all(0 <= each["mean"] < result["writes"]["max"] for each in stages.values()), "a stage is longer than the total latency: %s" % result)
     alone = measured("--in-process=client", "--nodes=1", "--seconds=0.5", "--warm-up=0", "--rate=500", "--clients=2")
     check(0 < alone["answered"] <= 400 and "stages" not in alone, alone)
-    with tempfile.TemporaryDirectory() as place:
-        measured("--in-process=client", "--requests=10", "--warm-up=0", "--data-dir=" + os.path.join(place, "kept"))
-        check(sorted(os.listdir(os.path.join(place, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir")
+    with tempfile.TemporaryDirectory() as directory:
+        measured("--in-process=client", "--requests=10", "--warm-up=0", "--data-dir=" + os.path.join(directory, "kept"))
+        check(sorted(os.listdir(os.path.join(directory, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir")
     busy = subprocess.Popen([os.path.join(BIN, "synod-bench"), "--in-process=client", "--seconds=60", "--quiet"],
                             stdout=subprocess.PIPE)
     fresh = lambda: [each for each in set(os.listdir(tempfile.gettempdir())) - existing if each.startswith("synod-bench")]

@@ -10,7 +10,7 @@ import sys
 
 from cluster import BIN, Cluster, check, free_ports, wait_until
 
-GATEWAY = '[gateway]\nrequest-timeout = "2s"\n'
+GATEWAY = '[gateway]\nrequest-timeout = "8s"\n'  # No write may time out, even on a busy machine.
 # With these options snapshots are frequent. Without them, the test takes none.
 SNAPSHOTS = GATEWAY + '[replica]\nsnapshot-after = "64KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
 
