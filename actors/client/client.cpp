@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds client_tick_interval{50};
 constexpr std::chrono::milliseconds max_replica_timeout{5000};
-constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // A request has its session in addition.
+constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // Leaves space for the request's other fields.
 constexpr auto category = caf::atom("synod");
 
 client_fault fault_of(session_failure x) {
@@ -31,15 +31,15 @@ client_fault fault_of(session_failure x) {
 std::string text_of(session_failure what, std::string_view why) {
   switch (what) {
     case session_failure::too_many_sessions:
-      return "there are as many sessions as there may be";
+      return "cannot open a session: the replicas have reached the maximum number of sessions";
     case session_failure::session_lost:
-      return "the session has ended: the operations were performed once, or will never be";
+      return "the session was lost: the operations may have been performed, but will not be performed later";
     default:
-      return why.empty() ? "the client has ended" : std::string{why};
+      return why.empty() ? "the client has stopped" : std::string{why};
   }
 }
 
-/// A session is its client's to end.
+/// Returns whether the operations are well-formed and contain no `close` or `keep_alive`, which only the session may send.
 bool is_allowed(schema::Operations::Reader operations) {
   if (!is_sound(operations))
     return false;
@@ -65,7 +65,7 @@ client::client(caf::actor_config& config, environment_ptr environment, options x
 
 client::behavior_type client::make_behavior() {
   install_child_error_handlers(*this, environment_);
-  set_exit_handler([this](caf::exit_msg& x) { quit(x.reason); }); // Also when that ends as it should.
+  set_exit_handler([this](caf::exit_msg& x) { quit(x.reason); }); // Also if the linked actor exits normally.
   delayed_send(this, client_tick_interval, tick_atom_v);
   return {
     [this](const peer& x) { on_peer(x); },
@@ -94,7 +94,7 @@ client::answer_promise client::on_asked(const operations& x, bool is_query) {
   auto promise = make_response_promise<message<schema::Replies>>();
   auto why = refusal_of(x, is_query ? session_.read_bytes() : session_.outstanding_bytes());
   if (!why.empty()) {
-    promise.deliver(client_error(client_fault::not_performed, why));
+    refuse(promise, client_fault::not_performed, why);
     return promise;
   }
   if (x->getCount() == 0) {
@@ -112,25 +112,30 @@ client::answer_promise client::on_asked(const operations& x, bool is_query) {
   if (is_query ? session_.read_alone(whose, now, pack) : session_.submit(whose, now, pack))
     asked_.emplace(whose.connection, asked{promise, x->getCount()});
   else
-    promise.deliver(client_error(client_fault::not_performed, "too much is in flight"));
+    refuse(promise, client_fault::not_performed, "too many operations are in flight");
   flush();
   return promise;
 }
 
-/// Returns an empty text if the operations may be submitted.
+void client::refuse(answer_promise& promise, client_fault fault, const std::string& reason) {
+  events_.refused("request", reason.c_str());
+  promise.deliver(client_error(fault, reason));
+}
+
+/// Returns the reason to refuse the operations, or an empty string if they may be submitted.
 std::string client::refusal_of(const operations& x, size_t outstanding_bytes) const {
   auto limit = options_.session.outstanding_limit_bytes;
   if (x->getCount() > max_operations || x.size_bytes() > std::min(max_operations_bytes, limit))
-    return "the request is larger than one may be";
+    return "the request exceeds the maximum size or number of operations";
   if (outstanding_bytes + x.size_bytes() > limit)
-    return "too much is in flight";
-  return is_allowed(*x) ? "" : "operations that cannot be read, or that only a session itself may send";
+    return "too many operations are in flight";
+  return is_allowed(*x) ? "" : "the operations are malformed or contain a close or a keep-alive";
 }
 
 void client::deliver(ticket whose, schema::Reply::Reader reply) {
   auto found = asked_.find(whose.connection);
   if (found == asked_.end())
-    return;
+    return events_.ignored("reply", "no request waits for it (already failed, or a keep-alive)", {{"request", whose.connection}});
   auto& x = found->second;
   if (!x.replies) {
     x.replies = std::make_unique<builder<schema::Replies>>();
@@ -146,16 +151,23 @@ void client::deliver(ticket whose, schema::Reply::Reader reply) {
 
 void client::fail(ticket whose, session_failure what, std::string_view why) {
   if (auto failed = asked_.extract(whose.connection))
-    failed.mapped().to.deliver(client_error(fault_of(what), text_of(what, why)));
+    refuse(failed.mapped().to, fault_of(what), text_of(what, why));
 }
 
 void client::on_opened(const message<schema::Opened>& opened) {
   auto now = clock().now();
-  if (opened->isBehind()) // Another replica will answer sooner.
+  if (opened->isBehind()) // The replica is lagging, so shorten the time until the next one is tried.
     request_answered_ = std::min(request_answered_, now - options_.session.replica_timeout);
   else
     request_answered_ = now;
+  auto previous = session_.session();
   session_.on_opened(opened, now, *this);
+  if (session_.session() != previous)
+    events_.changed("in a session", "a replica opened it", {{"session", session_.session()}});
+  else if (opened->isSession() || previous != 0)
+    events_.ignored("opened", "it answers an earlier request");
+  else
+    events_.delayed("opening a session", opened->isBehind() ? "the replica is lagging" : "the replica refused it");
   flush();
 }
 
@@ -163,7 +175,12 @@ void client::on_responses(const message<schema::Responses>& responses) {
   note_ack_offset(responses->getAckOffset());
   if (responses->getAnswered() > 0 || responses->getSessionEnded())
     note_answer(request_answered_);
-  session_.on_responses(responses, clock().now(), *this);
+  if (responses->getSession() != session_.session())
+    events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
+  else if (!session_.on_responses(responses, clock().now(), *this))
+    events_.changed("without a session", "the replicas ended it", {{"session", responses->getSession()}});
+  else if (responses->getRefused())
+    events_.delayed("request", "the replica refused it, so it will be sent again", {{"cid", responses->getFirstCid()}});
   flush();
 }
 
@@ -171,6 +188,8 @@ void client::on_answers(const message<schema::Answers>& answers) {
   note_ack_offset(answers->getAckOffset());
   if (answers->getAnswered() > 0)
     note_answer(query_answered_);
+  if (answers->getRefused())
+    events_.delayed("query", "the replica refused it, so it will be sent again", {{"query", answers->getNumber()}});
   session_.on_answers(answers, clock().now(), *this);
 }
 
@@ -194,28 +213,29 @@ void client::flush() {
 
 void client::on_peer(const peer& x) {
   if (x.role != "replica")
-    return;
+    return events_.ignored("peer", "the client uses only replicas", {{"role", x.role}, {"node", node_ref{x.node}}});
   replicas_.renew(x);
   auto is_beside = x.node == options_.local_node && x.handle;
   if (used_ && *used_ != x.node && !is_beside)
-    return;
+    return; // The change does not affect the current replica.
   if (is_beside)
     used_.reset();
   choose_replica();
-  use_replica();
+  use_replica(x.handle ? "a replica has connected" : "the connection to a replica was lost");
 }
 
-/// The replica is sent all that has no reply.
-void client::use_replica() {
+/// Sends all unanswered operations to the chosen replica.
+void client::use_replica(const char* reason) {
   session_.lose_replica(*this);
   if (!used_)
-    return;
+    return events_.delayed("operations", "no replica is connected");
+  events_.changed("using a replica", reason, {{"replica", node_ref{*used_}}});
   request_answered_ = query_answered_ = clock().now();
   session_.begin();
   flush();
 }
 
-/// Returns true if the replica has not replied for too long. Then the next one has more time.
+/// Returns whether the replica has timed out. If so, doubles the timeout for the next replica.
 bool client::gives_up() {
   auto now = clock().now();
   auto in_vain = (session_.waiting() > 0 && now - request_answered_ >= replica_timeout_)
@@ -225,7 +245,7 @@ bool client::gives_up() {
   return in_vain;
 }
 
-/// The next one, in the order of nodes; at first the one beside it.
+/// Chooses the next replica by node id. Without a current replica, prefers the local one.
 void client::choose_replica() {
   auto before = std::exchange(used_, std::nullopt);
   if (replicas_.empty())
@@ -241,13 +261,13 @@ void client::on_tick() {
   send_acks(*this, acks_, options_.local_node);
   if (gives_up()) {
     choose_replica();
-    use_replica();
+    use_replica("the previous replica did not answer in time");
   }
   session_.on_tick(clock().now(), *this);
   flush();
 }
 
-/// Flow control: the replica sends as much as was taken here.
+/// Flow control: the replica limits its unacknowledged bytes, so the client must return ack offsets. 0 means none.
 void client::note_ack_offset(uint64_t ack_offset) {
   if (ack_offset == 0)
     return;
@@ -263,7 +283,7 @@ message<schema::RoleStatus> client::status() const {
                                 {"bytes outstanding", number(session_.outstanding_bytes())}});
 }
 
-// -- what it is asked, and says ---------------------------------------------------
+// -- requests and errors ----------------------------------------------------------
 
 message<schema::Operations> packed(const operation_writer& operations) {
   builder<schema::Operations> built{operations.size_bytes()};

@@ -67,7 +67,7 @@ void client_info(local_context& of, arguments, resp::writer out) {
 }
 
 void client_list(local_context& of, arguments args, resp::writer out) {
-  if (args.size() > 2) // Redis has filters.
+  if (args.size() > 2) // Redis's filters are not supported.
     return out.error(errors::syntax);
   std::map<uint64_t, client_view> by_id;
   for (auto& each : of.services.clients())
@@ -88,7 +88,7 @@ struct kill_filter {
   bool skips_caller = true;
 };
 
-/// Returns an error if Synod does not have this option, or an empty text.
+/// Adds an option to `filter`. Returns the error for an unsupported or invalid option, or an empty string.
 std::string read_option(kill_filter& filter, std::string_view option, std::string_view value) {
   if (equals_ignoring_case(option, "id")) {
     filter.id = redis::parse_integer(value);

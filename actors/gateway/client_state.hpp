@@ -1,4 +1,4 @@
-// A client as its connection knows it: where it is, and what it has chosen.
+// The state of one Redis client: its addresses, protocol version, names and login.
 #pragma once
 
 #include "synod/actors/role/internal/user_table.hpp"
@@ -20,10 +20,10 @@ struct client_state {
   std::string remote_address;
   std::string local_address;
   time_point created;
-  time_point used; ///< when bytes last came
+  time_point used; ///< when the client last sent or read bytes
   const char* last_command = "NULL";
 
-  int version = 2; ///< of the protocol
+  int version = 2; ///< of RESP: 2 or 3
   std::string name{};
   std::string library_name{};
   std::string library_version{};
@@ -35,7 +35,7 @@ struct client_state {
   std::string_view user() const { return login ? std::string_view{login->user} : default_user; }
 };
 
-/// What CLIENT LIST tells of a client.
+/// The data for one line of CLIENT LIST. Refers to the client's connection.
 struct client_view {
   const client_state& state;
   const transaction& queue;

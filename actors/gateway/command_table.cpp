@@ -8,7 +8,7 @@ namespace synod {
 
 namespace {
 
-constexpr size_t told_bytes = 128; // of a name or an argument, in errors
+constexpr size_t told_bytes = 128; // of a name or of arguments that an error repeats
 
 std::string unknown_command(arguments args) {
   std::string list;
@@ -35,7 +35,7 @@ command_table::command_table(std::span<const gateway_command> own, std::span<con
       each.how = kind::local;
   for (auto& each : of_machine)
     all_.push_back({each});
-  // Stable: the gateway's own comes first, and stays.
+  // The sort is stable, so that `unique` keeps the gateway's command if two have the same name.
   std::stable_sort(all_.begin(), all_.end(), [&](auto& a, auto& b) { return name_of(a) < name_of(b); });
   all_.erase(std::unique(all_.begin(), all_.end(), [&](auto& a, auto& b) { return name_of(a) == name_of(b); }), all_.end());
   for (auto& each : all_) {
@@ -65,7 +65,7 @@ const gateway_command* command_table::find(arguments args) const {
   return part == subcommands_.end() ? nullptr : part->second;
 }
 
-command_table::found command_table::look_up(arguments args) const {
+command_table::lookup_result command_table::look_up(arguments args) const {
   if (auto* command = find(args))
     return {command, command->spec.accepts_count(args.size()) ? std::string{} : redis::errors::wrong_arity(command->spec.name)};
   auto* container = args.size() > 1 ? find(args.first(1)) : nullptr;

@@ -19,14 +19,15 @@ struct local_context;
 /// Answers a command without the replicas.
 using local_function = void (*)(local_context& of, arguments args, resp::writer out);
 
+/// Describes a command: its name and arity, the component that performs it, and the rights that it needs.
 struct gateway_command {
   enum class kind : uint8_t {
     machine, ///< performed by the state machine
-    local,   ///< answered by the gateway; a transaction queues it like one of the machine's
-    at_once, ///< answered by the gateway, within MULTI too
+    local,   ///< answered by the gateway; queued after MULTI
+    at_once, ///< answered by the gateway; never queued, even after MULTI
     info,    ///< answered by both, if the state machine has a command of this name; otherwise `local`
     watch,   ///< the connection asks the replica for versions
-    exec,    ///< the connection submits what was queued
+    exec,    ///< the connection submits the queued commands
   };
 
   /// The requirement in a cluster with users. Commands of the state machine also need the right to read or to write.
@@ -34,8 +35,8 @@ struct gateway_command {
 
   command_spec spec;
   kind how = kind::machine;
-  local_function answer = nullptr; ///< of `local`, `at_once` and `info`
-  /// Its subcommands, each with its whole name: "client|id".
+  local_function answer = nullptr; ///< for the kinds `local`, `immediate` and `info`
+  /// Returns the subcommands, which have full names such as "client|id". Null for a command without subcommands.
   std::span<const gateway_command> (*subcommands)() = nullptr;
   requirement needs = requirement::login;
 
@@ -46,26 +47,27 @@ struct gateway_command {
   }
 };
 
-/// The gateway's own commands and the state machine's; of two with one name the gateway's. Names and texts are not copied.
+/// Finds commands by name, ignoring case. Contains the commands of the gateway and of the state machine; the gateway's command
+/// wins if both have the same name. Names are not copied and must outlive the table.
 class command_table {
 public:
-  struct found {
-    const gateway_command* command; ///< the subcommand, where there are some; null: there is none
-    std::string error;              ///< empty: it may be performed
+  struct lookup_result {
+    const gateway_command* command; ///< the command or subcommand; null if it is unknown
+    std::string error;              ///< for an unknown command or a wrong number of arguments; otherwise empty
   };
 
   command_table(std::span<const gateway_command> own, std::span<const command_spec> of_machine);
-  command_table(const command_table&) = delete; // It points into itself.
+  command_table(const command_table&) = delete; // The maps point into `all_`.
   command_table& operator=(const command_table&) = delete;
 
-  /// What these arguments ask for, and whether they are as many as it takes.
-  found look_up(arguments args) const;
-  /// The same, whatever their number; null: there is none.
+  /// Finds the command or subcommand that `args` starts with, and checks the number of arguments.
+  lookup_result look_up(arguments args) const;
+  /// Returns the command or subcommand that `args` starts with, or null if it is unknown.
   const gateway_command* find(arguments args) const;
-  /// Null: there is none. `name` in any case, and of a subcommand with that of its command: "client|id".
+  /// Returns the command with this name, or null if it is unknown. Subcommands have names such as "client|id".
   const gateway_command* find(std::string_view name) const;
 
-  // In the order of names.
+  // Iterates over the commands, sorted by name.
   auto begin() const { return all_.begin(); }
   auto end() const { return all_.end(); }
   size_t size() const { return all_.size(); }
@@ -73,7 +75,7 @@ public:
 private:
   std::vector<gateway_command> all_;
   std::unordered_map<std::string_view, const gateway_command*> by_name_;
-  std::unordered_map<std::string_view, const gateway_command*> subcommands_; // by the whole name
+  std::unordered_map<std::string_view, const gateway_command*> subcommands_; // by full name
 };
 
 } // namespace synod

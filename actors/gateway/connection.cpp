@@ -11,7 +11,7 @@ namespace synod {
 
 namespace {
 
-/// What a web page can have a browser send to a port of its host must not be performed, as if a client had asked for it.
+/// A web page can make a browser send an HTTP request to a local port. The lines of its body must not be performed as commands.
 bool is_of_browser(std::string_view name) {
   return (name.size() == 4 && ::strncasecmp(name.data(), "post", 4) == 0)
          || (name.size() == 5 && ::strncasecmp(name.data(), "host:", 5) == 0);
@@ -19,7 +19,7 @@ bool is_of_browser(std::string_view name) {
 
 constexpr const char* no_majority = "TRYAGAIN no majority answers: the command was not performed";
 
-/// The gateway knows these sections of INFO by itself.
+/// Returns whether the gateway can produce all of these INFO sections by itself.
 bool needs_no_state_machine(arguments sections) {
   constexpr std::string_view own[] = {"server", "clients", "persistence", "stats", "replication"};
   return !sections.empty() && std::all_of(sections.begin(), sections.end(), [&](auto section) {
@@ -39,8 +39,8 @@ void connection::receive(std::string_view bytes, time_point now) {
   client_.used = now;
   all_parsed_ = false;
   if (closing_)
-    return;
-  // The parsed command that waits still points into the parser.
+    return report_refused("the connection is closing");
+  // The arguments of a waiting command point into the parser's buffer, which `feed` may move.
   if (have_command_)
     backlog_.append(bytes);
   else
@@ -53,7 +53,7 @@ bool connection::resume() {
   return process();
 }
 
-/// Goes through the commands until one has to wait. False: not one was done with.
+/// Dispatches commands until one has to wait. Returns whether there was any progress.
 bool connection::process() {
   if (processing_)
     return false;
@@ -70,7 +70,7 @@ bool connection::process() {
   return progress;
 }
 
-/// Parses the next command; one that is none is answered here. False: more bytes are needed.
+/// Parses the next command, and replies to invalid input with an error. Returns false if more bytes are needed.
 bool connection::take_command() {
   using outcome = resp::parser::outcome;
   parser_.awaits_login(awaits_login());
@@ -85,10 +85,12 @@ bool connection::take_command() {
       parser_.feed(std::exchange(backlog_, {}));
       return true;
     case outcome::too_large:
+      report_refused("the command exceeds command-limit");
       say_error(parser_.error());
       transaction_.fail();
       return true;
     case outcome::broken:
+      report_refused("protocol error, so the connection closes");
       say_error("ERR " + parser_.error());
       closing_ = true;
       return true;
@@ -99,11 +101,12 @@ bool connection::take_command() {
 void connection::give_up(const char* error) {
   if (!have_command_ || !waits_for_room_)
     return;
+  report_refused("the session was full for longer than request-timeout");
   waits_for_room_ = false;
   have_command_ = false;
   arguments args{parser_.arguments()};
   if (transaction_.open())
-    transaction_.discard(); // It was EXEC: whatever becomes of it, it ends the transaction.
+    transaction_.discard(); // The command was EXEC, which ends the transaction even if it fails.
   else if (services_.commands().find(args)->how == gateway_command::kind::watch)
     transaction_.watch_failed(args.subspan(1));
   say_error(error);
@@ -114,7 +117,7 @@ void connection::give_up(const char* error) {
 
 bool connection::dispatch(arguments args) {
   if (is_of_browser(args[0])) {
-    services_.warn("a client that speaks HTTP is disconnected", client_.remote_address);
+    services_.warn("disconnected a client that sent an HTTP request to the Redis port", client_.remote_address);
     closing_ = true;
     return true;
   }
@@ -156,13 +159,22 @@ bool connection::renew_login(const user_table& users) {
 }
 
 void connection::refuse(const gateway_command* command, std::string_view error) {
+  // `error` may repeat the client's arguments, so it must not be logged.
+  report_refused(!command                    ? "unknown command"
+                 : error.starts_with("ERR ") ? "wrong number of arguments"
+                                             : "the client lacks a login or a permission");
   if (command && command->how == gateway_command::kind::exec) {
-    transaction_.discard(); // Whatever becomes of EXEC, it ends the transaction.
+    transaction_.discard(); // EXEC ends the transaction even if it fails.
     return say_error("EXECABORT Transaction discarded because of: "
                      + std::string{error.substr(error.starts_with("ERR ") ? 4 : 0)});
   }
   transaction_.fail();
   say_error(error);
+}
+
+void connection::refuse_without_majority() {
+  report_refused("no majority answers");
+  say_error(no_majority);
 }
 
 bool connection::perform(const gateway_command& command, arguments args) {
@@ -180,7 +192,7 @@ bool connection::perform(const gateway_command& command, arguments args) {
       else if (services_.has_majority())
         return submit(args, command);
       else
-        say_error(no_majority);
+        refuse_without_majority();
       return true;
     case gateway_command::kind::local:
       transaction_.open() ? queue(args, command) : answer_locally(command, args);
@@ -199,7 +211,7 @@ bool connection::perform(const gateway_command& command, arguments args) {
 bool connection::submit(arguments args, const gateway_command& command) {
   auto as_read = command.spec.access == command_spec::read && decided_under_way_ == 0;
   if (!as_read && reads_under_way_ > 0)
-    return false; // The reads before it must not see it.
+    return false; // Earlier reads must not see the effect of this command.
   if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
     return wait_for_room();
   auto is_info = command.how == gateway_command::kind::info;
@@ -210,16 +222,17 @@ bool connection::submit(arguments args, const gateway_command& command) {
 }
 
 bool connection::wait_for_room() {
-  waits_for_room_ = true;
+  if (!std::exchange(waits_for_room_, true))
+    services_.report_delayed(client_.id, "the session has too much in flight (outstanding-limit)");
   return false;
 }
 
 void connection::queue(arguments args, const gateway_command& command) {
   if (transaction_.queue(args, command))
-    say_status("QUEUED");
-  else
-    say_error("ERR the transaction is larger than the limit of " + std::to_string(transaction_.limit_bytes())
-              + " bytes (command-limit)");
+    return say_status("QUEUED");
+  report_refused("the transaction exceeds command-limit");
+  say_error("ERR the transaction is larger than the limit of " + std::to_string(transaction_.limit_bytes())
+            + " bytes (command-limit)");
 }
 
 bool connection::watch(arguments keys) {
@@ -228,12 +241,13 @@ bool connection::watch(arguments keys) {
     return true;
   }
   if (!services_.can_watch() || !services_.has_majority()) {
+    report_refused(services_.can_watch() ? "no majority answers" : "the state machine does not support WATCH");
     transaction_.watch_failed(keys);
-    say_error(services_.can_watch() ? no_majority
-                                    : "ERR WATCH needs a state machine that has versions of its keys: this one has none");
+    say_error(services_.can_watch() ? no_majority : "ERR WATCH is not supported: the state machine has no key versions");
     return true;
   }
   if (!transaction_.has_room_to_watch(keys)) {
+    report_refused("the watched keys exceed command-limit");
     transaction_.watch_failed(keys);
     say_error("ERR the watched keys are larger than the limit of " + std::to_string(transaction_.limit_bytes())
               + " bytes (command-limit)");
@@ -255,7 +269,7 @@ bool connection::exec() {
   }
   if (!services_.has_majority()) {
     transaction_.discard();
-    say_error(no_majority);
+    refuse_without_majority();
     return true;
   }
   if (transaction_.failed()) {
@@ -272,7 +286,7 @@ bool connection::exec() {
   return true;
 }
 
-// -- answering here -------------------------------------------------------------
+// -- local replies --------------------------------------------------------------
 
 void connection::answer_locally(const gateway_command& command, arguments args) {
   std::string bytes;
@@ -291,7 +305,7 @@ void connection::perform_locally(const gateway_command& command, arguments args,
   closing_ |= context.closes;
 }
 
-/// In its turn: at once, or behind the replies that are still to come.
+/// Appends a reply to the output, or queues it if earlier replies are pending.
 void connection::say(std::string bytes) {
   if (bytes.empty())
     return;

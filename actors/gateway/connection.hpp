@@ -1,4 +1,4 @@
-// One client's conversation: bytes in and commands out, results in and bytes out. No sockets.
+// The protocol logic for one Redis client. Works on bytes and knows no sockets.
 #pragma once
 
 #include "synod/actors/gateway/local_commands.hpp"
@@ -13,13 +13,14 @@ namespace synod {
 
 /// Parses a client's commands, submits them, and writes the replies in the order of the commands.
 ///
-/// Order: a read is submitted as such only while no command to be decided is in flight, otherwise as a command after those; a
-/// command waits while reads are in flight. So each sees what came before it in the connection, and nothing that came after.
+/// Each command sees the effects of all earlier commands of its connection, and of no later ones. Two rules ensure that:
+/// - A read bypasses the log only while no logged command (one that is decided in a slot) is in flight. Otherwise the read is
+///   logged too.
+/// - A logged command waits until the reads that bypassed the log are answered.
 ///
-/// Bounds: the parser's, and the transaction's. At the size of the latest replies, commands in flight bring at most
-/// `pending_limit_bytes` of replies: `first_pending` commands for a new connection, `max_pending` at most. Every reply is
-/// written. But no further command is started while `waiting_limit_bytes` of replies wait here, or while the gateway pauses the
-/// connection because its client has too many unread.
+/// Bounds: `resp::parser` and `transaction` limit the input. A new connection may have `first_pending` commands in flight. That
+/// number then adapts, up to `max_pending`, so that replies of the recent size add up to `pending_limit_bytes`. Replies are never
+/// dropped. No further command starts while `waiting_limit_bytes` of replies wait here, or while the connection is paused.
 class connection {
 public:
   using time_point = client_state::time_point;
@@ -36,15 +37,15 @@ public:
 
   connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services);
 
-  /// Bytes from the client.
+  /// Parses bytes from the client and starts the commands that need not wait.
   void receive(std::string_view bytes, time_point now);
-  /// No more will come: what came is answered, then the connection is finished.
+  /// Notes that the client has closed its sending side. The connection answers all complete commands before it is `finished`.
   void end_input() { input_ended_ = true; }
   /// Continues with buffered commands. Returns false if there are none, or if they still have to wait.
   bool resume();
-  /// Answers the command that could not be submitted for too long.
+  /// Drops the command that `waits_for_room`, if any, and replies with `error`.
   void give_up(const char* error);
-  /// The reply to a submitted command. Ignored if the command was answered already.
+  /// Accepts the reply to a submitted command. Does nothing if the command was answered already.
   void deliver(uint64_t ticket, schema::Reply::Reader reply);
   void deliver_error(uint64_t ticket, std::string_view text);
 
@@ -57,21 +58,22 @@ public:
   /// Applies changed users to this client's login. Returns false if its user or password was deleted.
   bool renew_login(const user_table& users);
 
-  /// Bytes for the client; the caller takes them away.
+  /// Returns the bytes to send to the client. The caller removes the bytes that it sends.
   std::string& output() { return output_; }
   /// While paused, no further command is started. Replies to those in flight are still written.
   void pause(bool on) { paused_ = on; }
   bool paused() const { return paused_; }
-  /// True when nothing more is to be read for now.
+  /// Returns whether no further command can start now. The caller should then stop reading from the socket.
   bool blocked() const {
     return blocked_ || paused_ || pending_.size() >= pending_limit_ || waiting_bytes() >= waiting_limit_bytes;
   }
-  /// Replies that wait here.
+  /// Returns the size of the replies that the connection holds, including `output`.
   size_t waiting_bytes() const { return output_.size() + held_bytes_; }
-  /// True while the next command could not be submitted for want of room.
+  /// Returns whether the next command waits because the gateway's session has too much in flight.
   bool waits_for_room() const { return waits_for_room_; }
-  /// True when the connection is to be closed once `output` is sent and nothing is pending.
+  /// Returns whether the connection ignores further input, for example after QUIT or a protocol error.
   bool closing() const { return closing_; }
+  /// Returns whether the last reply is in `output`. The caller closes the socket after sending it.
   bool finished() const {
     auto all_read = input_ended_ && all_parsed_ && !have_command_ && !blocked();
     return (closing_ || all_read) && pending_.empty();
@@ -82,7 +84,7 @@ public:
   }
 
   time_point used() const { return client_.used; }
-  /// The client has read something.
+  /// Restarts the idle time, because the client has read replies.
   void note_used(time_point now) { client_.used = now; }
   size_t pending() const { return pending_.size(); }
 
@@ -92,23 +94,27 @@ private:
   struct pending_reply {
     uint64_t ticket;
     kind what;
-    int version;  // of the protocol, when the command came
-    bool as_read; // not decided
+    int version;  // of RESP, when the command was dispatched
+    bool as_read; // bypasses the log
     bool done = false;
-    std::string bytes; // of the reply; of INFO that waits, the gateway's part
+    std::string bytes; // the reply; for an unanswered INFO, the gateway's sections
   };
 
   bool process();
   bool take_command();
-  // False: the command could not be submitted yet.
+
+  // These return false if the command has to wait.
   bool dispatch(arguments args);
   bool perform(const gateway_command& command, arguments args);
-  std::string denial_of(const gateway_command& command) const;
-  void refuse(const gateway_command* command, std::string_view error);
   bool submit(arguments args, const gateway_command& command);
   bool watch(arguments keys);
   bool exec();
   bool wait_for_room();
+
+  std::string denial_of(const gateway_command& command) const;
+  void refuse(const gateway_command* command, std::string_view error);
+  void refuse_without_majority();
+  void report_refused(const char* reason) { services_.report_refused(client_.id, reason); }
   void queue(arguments args, const gateway_command& command);
   void answer_locally(const gateway_command& command, arguments args);
   void perform_locally(const gateway_command& command, arguments args, resp::writer out);
@@ -123,31 +129,31 @@ private:
   void say(std::string bytes);
   void say_error(std::string_view text);
   void say_status(std::string_view text);
-  /// For a reply of the gateway's own: so much of it as a reply may have.
+  /// Returns a writer for a local reply, limited to `reply_limit_bytes`.
   resp::writer writer_to(std::string& out) const { return {out, client_.version, reply_limit_bytes}; }
   static resp::writer writer_to(std::string& out, const pending_reply& x) { return {out, x.version}; }
 
   client_state client_;
   gateway_services& services_;
   resp::parser parser_;
-  std::string backlog_; // came while a parsed command waits
+  std::string backlog_; // input that arrived while a parsed command was waiting
   transaction transaction_;
   std::string output_;
 
-  std::deque<pending_reply> pending_; // tickets without a gap
-  size_t held_bytes_ = 0;             // of those that are done, and wait for the ones before them
+  std::deque<pending_reply> pending_; // with consecutive tickets
+  size_t held_bytes_ = 0;             // of complete replies that wait for earlier ones
   size_t pending_limit_ = first_pending;
-  size_t reply_bytes_ = pending_limit_bytes / first_pending; // smoothed
+  size_t reply_bytes_ = pending_limit_bytes / first_pending; // moving average of the reply size
   uint64_t next_ticket_ = 1;
   size_t reads_under_way_ = 0;
-  size_t decided_under_way_ = 0; // and versions and transactions
+  size_t decided_under_way_ = 0; // includes EXEC and every WATCH
 
-  bool have_command_ = false; // parsed, not yet dispatched
+  bool have_command_ = false; // a command is parsed and not dispatched
   bool paused_ = false;
-  bool blocked_ = false; // it could not be submitted
+  bool blocked_ = false; // the parsed command waits for `resume`
   bool waits_for_room_ = false;
   bool closing_ = false;
-  bool all_parsed_ = true; // of what came, but for the beginning of a command
+  bool all_parsed_ = true; // the remaining input is at most an incomplete command
   bool input_ended_ = false;
   bool processing_ = false;
 };

@@ -15,7 +15,7 @@ namespace {
 constexpr const char* transaction_reply_too_large =
   "ERR the transaction was performed, its reply is larger than the limit of 60 MiB";
 
-/// The gateway's part of INFO, and behind it the state machine's.
+/// Appends the state machine's INFO sections to the gateway's sections in `text`.
 std::string whole_info(std::string text, schema::Reply::Reader of_machine) {
   if (of_machine.isBulk() && of_machine.getBulk().size() > 0)
     text.append(text.empty() ? "" : "\r\n").append(view(of_machine.getBulk()));
@@ -47,7 +47,7 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
 
 void connection::write_reply(pending_reply& x, schema::Reply::Reader reply) {
   if (x.what == kind::simple && &x == &pending_.front()) {
-    // The common case writes where the bytes leave from.
+    // The common case writes directly to the output, which saves a copy.
     auto before = output_.size();
     writer_to(output_, x).reply(reply);
     note_reply_size(output_.size() - before);
@@ -78,13 +78,13 @@ void connection::deliver_error(uint64_t ticket, std::string_view text) {
     transaction_.watch_failed();
   std::string bytes;
   if (x->what == kind::info)
-    writer_to(bytes, *x).verbatim(x->bytes); // What is known here is told without a majority, too.
+    writer_to(bytes, *x).verbatim(x->bytes); // The gateway's own sections need no majority.
   else
     writer_to(bytes, *x).error(text);
   end_pending(*x, std::move(bytes));
 }
 
-/// A HELLO among the commands changes the version of the replies behind it.
+/// Returns the reply to EXEC. A HELLO in the transaction changes the RESP version of the replies after it.
 std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
   std::string bytes;
   resp::writer all{bytes, version, reply_limit_bytes};
@@ -96,7 +96,7 @@ std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
       return version;
     }
     auto before = client_.version;
-    perform_locally(*each.command, args, out); // What it changes holds, though the reply be too large.
+    perform_locally(*each.command, args, out); // Takes effect even if the reply is too large.
     if (client_.version != before)
       version = client_.version;
     return version;
@@ -114,7 +114,7 @@ void connection::note_reply_size(size_t bytes) {
   pending_limit_ = std::clamp<size_t>(pending_limit_bytes / (reply_bytes_ + 1), 2, max_pending);
 }
 
-/// Its reply is complete; what is complete, in order, moves to the output.
+/// Completes a reply, and moves all complete replies at the front of the queue to the output.
 void connection::end_pending(pending_reply& x, std::string bytes) {
   x.done = true;
   give_back(x.bytes);
@@ -123,7 +123,7 @@ void connection::end_pending(pending_reply& x, std::string bytes) {
   if (x.what == kind::transaction)
     transaction_.end_execution();
   auto& under_way = x.as_read ? reads_under_way_ : decided_under_way_;
-  check_invariant(under_way > 0, "commands under way", "connection {} gets a reply to command {} and waits for none", client_.id,
+  check_invariant(under_way > 0, "commands under way", "connection {} has no command in flight but received reply {}", client_.id,
                   x.ticket);
   --under_way;
   while (!pending_.empty() && pending_.front().done) {

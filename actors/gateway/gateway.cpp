@@ -10,7 +10,7 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
-constexpr size_t min_late_bytes = 64u << 10; // that are added to what waits at a socket
+constexpr size_t min_late_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
 constexpr const char* not_performed =
   "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
 
@@ -20,8 +20,8 @@ std::string error_of(session_failure what, std::string_view why) {
       return "TRYAGAIN no majority answered within the time limit: the command was not performed";
     case session_failure::refused:
       return why.empty()
-               ? "TRYAGAIN the replica has no room: the command was not performed"
-               : "DISKFULL the command was not performed: " + std::string{why}; // Of its own kind: trying again soon is useless.
+               ? "TRYAGAIN the replica's queue is full: the command was not performed"
+               : "DISKFULL the command was not performed: " + std::string{why}; // Not TRYAGAIN, because a quick retry is useless.
     case session_failure::too_many_sessions:
       return "TRYAGAIN there are too many sessions: the command was not performed";
     case session_failure::timed_out:
@@ -69,8 +69,8 @@ gateway::behavior_type gateway::make_behavior() {
   };
 }
 
-/// What its messages brought leaves when the turn ends. What happens at the sockets comes between two of these, outside of any
-/// execution unit.
+/// Requests an `on_turn_end`, which sends the replies that the messages produced. Clears the context, because socket events
+/// arrive between calls of `resume`, outside of any execution unit.
 caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t max_messages) {
   auto result = gateway_actor::base::resume(unit, max_messages);
   sockets_->end_turn_soon();
@@ -80,9 +80,10 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 
 void gateway::on_exit_message(const caf::exit_msg& x) {
   if (x.source != address()) // See `install_error_handlers`.
-    return;
+    return events_.ignored("exit message", "another actor sent it");
   if (x.reason != caf::exit_reason::normal)
     return quit(x.reason);
+  events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
   ends_at_ = clock().now() + max_end;
   for (auto& [id, client] : clients_)
     sockets_->read(id, false);
@@ -101,7 +102,7 @@ void gateway::end_when_answered() {
 }
 
 void gateway::on_exit() {
-  for (auto id : dirty_) // What was answered is told yet.
+  for (auto id : dirty_) // Send the last replies before the sockets close.
     if (auto found = clients_.find(id); found != clients_.end())
       send_output(id, found->second.state);
   sockets_->stop();
@@ -114,11 +115,14 @@ void gateway::on_exit() {
 // -- sockets --------------------------------------------------------------------
 
 bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) {
-  if (ends_at_)
+  if (ends_at_) {
+    events_.refused("connection", "the gateway is shutting down", {{"address", remote}});
     return false;
+  }
   make_room_for_client();
   if (clients_.size() >= options_.max_clients) {
     refusal = "-ERR max number of clients reached\r\n";
+    events_.refused("connection", "max-clients is reached", {{"address", remote}, {"clients", clients_.size()}});
     ++rejected_;
     return false;
   }
@@ -134,7 +138,7 @@ void gateway::make_room_for_client() {
   while (!newcomers_.empty() && options_.max_clients <= clients_.size()) {
     auto id = newcomers_.extract(newcomers_.begin()).value();
     if (auto& oldest = clients_.at(id).state; oldest.awaits_login()) {
-      warn("a client without a login is disconnected because max-clients is reached", oldest.remote());
+      warn("disconnected the oldest client without a login because max-clients is reached", oldest.remote());
       sockets_->close(id);
     }
   }
@@ -143,7 +147,7 @@ void gateway::make_room_for_client() {
 void gateway::on_bytes(uint64_t id, std::string_view bytes) {
   auto found = clients_.find(id);
   if (found == clients_.end())
-    return;
+    return events_.ignored("input", "the client is disconnected", {{"client", id}});
   found->second.state.receive(bytes, clock().now());
   touch(found->second, id);
 }
@@ -151,7 +155,7 @@ void gateway::on_bytes(uint64_t id, std::string_view bytes) {
 void gateway::on_end(uint64_t id) {
   auto found = clients_.find(id);
   if (found == clients_.end())
-    return;
+    return events_.ignored("end of input", "the client is disconnected", {{"client", id}});
   found->second.state.end_input();
   touch(found->second, id);
 }
@@ -170,27 +174,32 @@ void gateway::on_close(uint64_t id) {
     return;
   unread_bytes_ -= found->second.unread_bytes;
   newcomers_.erase(id);
-  clients_.erase(found); // Replies to it find nobody.
+  clients_.erase(found);
 }
 
-/// Counts the replies that the client has not read, and pauses it while these are too many.
+/// Counts the replies that the client has not read, and pauses the client while it has too many.
 void gateway::count_unread(uint64_t id, served& x) {
   auto unsent = sockets_->unsent_bytes(id);
   if (unsent < std::exchange(x.unsent_bytes, unsent)) // The client has read some.
     x.state.note_used(clock().now());
   auto unread = unsent + x.state.waiting_bytes();
   unread_bytes_ += unread - std::exchange(x.unread_bytes, unread);
-  // More than is left of the limit. A quarter of it is kept for replies to commands that were taken before the pause.
+  // A client may have as much as all clients together leave free. A quarter of the limit is reserved for replies to commands that
+  // started before the pause.
   auto has_too_many = unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3;
-  x.state.pause(has_too_many || (unsent > 0 && x.state.awaits_login()));
+  auto paused = has_too_many || (unsent > 0 && x.state.awaits_login());
+  if (paused && !x.state.paused())
+    events_.delayed("commands", "the client is paused because of unread replies", {{"client", id}, {"unread_bytes", unread}});
+  else if (!paused && x.state.paused())
+    events_.changed("serving a paused client again", "fewer replies are unread", {{"client", id}, {"unread_bytes", unread}});
+  x.state.pause(paused);
 }
 
 void gateway::limit_unread() {
   while (unread_bytes_ > options_.unread_limit_bytes) {
     auto most = std::max_element(clients_.begin(), clients_.end(),
                                  [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
-    warn("a client is disconnected because it has the most unread replies, and all clients together have too many",
-         most->second.state.remote());
+    warn("disconnected the client with the most unread replies because unread-limit is exceeded", most->second.state.remote());
     sockets_->close(most->first);
   }
 }
@@ -201,7 +210,7 @@ void gateway::touch(served& x, uint64_t id) {
 }
 
 void gateway::on_turn_end() {
-  // Sending may make room for further commands, and those may bring further replies.
+  // The loop uses an index, because serving one client may add others to `dirty_`.
   for (size_t i = 0; i < dirty_.size(); ++i)
     settle(dirty_[i]);
   dirty_.clear();
@@ -209,7 +218,7 @@ void gateway::on_turn_end() {
   flush();
 }
 
-/// Sends what a connection has to say and lets it go on.
+/// Sends a connection's output, resumes its commands, and decides whether to read from its socket.
 void gateway::settle(uint64_t id) {
   auto found = clients_.find(id);
   if (found == clients_.end())
@@ -218,23 +227,23 @@ void gateway::settle(uint64_t id) {
   if (x.ended)
     return sockets_->close(id);
   x.dirty = false;
-  do { // Each reply that the socket takes at once makes room for another.
+  do { // Sending the output may unblock further commands, which produce more output.
     if (!send_output(id, x.state) || x.state.finished())
       return;
     count_unread(id, x);
   } while (x.state.resume());
-  if (x.state.finished()) // Going on found that there was nothing more.
+  if (x.state.finished()) // `resume` has reached the end of the input.
     send_output(id, x.state);
   else
     sockets_->read(id, !ends_at_ && !x.state.closing() && !x.state.blocked());
 }
 
-/// Sends what the socket takes, and closes a connection that has said all. False: it is gone, `state` too.
+/// Passes the output to the socket, and closes a finished connection. Returns false if it was closed, which destroys `state`.
 bool gateway::send_output(uint64_t id, connection& state) {
   if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_late_bytes))
     sockets_->send(id, state.output());
   if (!clients_.contains(id))
-    return false; // Sending has closed it.
+    return false; // A failed send closes the connection.
   if (!state.finished() || !state.output().empty() || sockets_->unsent_bytes(id) != 0)
     return true;
   sockets_->close(id);
@@ -242,8 +251,16 @@ bool gateway::send_output(uint64_t id, connection& state) {
 }
 
 void gateway::warn(std::string_view what, const std::string& client) {
-  if (auto line = told_[what].line(std::string{what} + ": " + client, clock().now()))
-    environment_->log().warn("gateway: {}", *line);
+  if (auto line = told_[what].line(std::string{what} + "; address=" + client, clock().now()))
+    environment_->log().warn("gateway {}", *line);
+}
+
+void gateway::report_refused(uint64_t client_id, const char* reason) {
+  events_.refused("command", reason, {{"client", client_id}});
+}
+
+void gateway::report_delayed(uint64_t client_id, const char* reason) {
+  events_.delayed("command", reason, {{"client", client_id}});
 }
 
 // -- commands -------------------------------------------------------------------
@@ -276,7 +293,7 @@ bool gateway::flush_when_full(bool taken) {
   return taken;
 }
 
-/// Sends all that waits to be sent to the replica.
+/// Sends the session's waiting requests and queries. Without a replica they stay in the session.
 void gateway::flush() {
   if (!replica_)
     return;
@@ -293,13 +310,19 @@ void gateway::deliver(ticket whose, schema::Reply::Reader reply) {
   if (auto found = clients_.find(whose.connection); found != clients_.end()) {
     found->second.state.deliver(whose.number, reply);
     touch(found->second, whose.connection);
+  } else {
+    events_.ignored("reply", "no client waits for it (disconnected, timed out, or a keep-alive)", {{"client", whose.connection}});
   }
 }
 
 void gateway::fail(ticket whose, session_failure what, std::string_view why) {
   if (auto found = clients_.find(whose.connection); found != clients_.end()) {
-    found->second.state.deliver_error(whose.number, error_of(what, why));
+    auto error = error_of(what, why);
+    report_refused(whose.connection, error.c_str());
+    found->second.state.deliver_error(whose.number, error);
     touch(found->second, whose.connection);
+  } else {
+    events_.ignored("failure of a command", "no client waits for it", {{"client", whose.connection}});
   }
 }
 
@@ -310,7 +333,14 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
     note_answer();
     elsewhere_.reset();
   }
+  auto previous = session_.session();
   session_.on_opened(opened, clock().now(), *this);
+  if (session_.session() != previous)
+    events_.changed("in a session", "a replica opened it", {{"session", session_.session()}});
+  else if (opened->isSession())
+    events_.ignored("opened", "it answers an earlier request", {{"session", opened->getSession()}});
+  else if (previous == 0)
+    events_.delayed("opening a session", opened->isTooMany() ? "there are too many sessions" : "the replica refused it");
   flush();
 }
 
@@ -318,9 +348,13 @@ void gateway::on_responses(const message<schema::Responses>& responses) {
   note_ack_offset(responses->getAckOffset());
   if (responses->getAnswered() > 0)
     note_answer();
+  if (responses->getSession() != session_.session())
+    return events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
   if (session_.on_responses(responses, clock().now(), *this))
     return;
-  environment_->log().warn("gateway: the session has ended; opening another session");
+  events_.changed("without a session", "the session ended, a request was refused, or replies are missing");
+  environment_->log().warn("gateway lost its session: commands in flight fail; opening a new session; replica={}",
+                           name_of_node(replica_node_));
   flush();
 }
 
@@ -331,7 +365,7 @@ void gateway::on_answers(const message<schema::Answers>& answers) {
   session_.on_answers(answers, clock().now(), *this);
 }
 
-/// Flow control: the replica sends as much as was taken here.
+/// Flow control: the replica limits its unacknowledged bytes, so the gateway must return ack offsets. 0 means none.
 void gateway::note_ack_offset(uint64_t ack_offset) {
   if (ack_offset == 0)
     return;
@@ -364,26 +398,27 @@ void gateway::renew_users() {
     return;
   for (auto& [id, x] : clients_)
     if (!x.state.renew_login(*users_)) {
-      warn("a client is disconnected because its user or password was deleted", x.state.remote());
+      warn("disconnected a client because its user or password was deleted", x.state.remote());
       end_client(id);
     }
 }
 
+/// Retries blocked connections, and fails commands that have waited for a full session for longer than `request_timeout`.
 void gateway::give_up_waiting(time_point now) {
   for (auto& [id, x] : clients_) {
     if (x.state.blocked() || x.state.waits_for_room())
       touch(x, id);
-    if (!x.state.waits_for_room() || x.state.paused()) // Or it waits for its own client.
+    if (!x.state.waits_for_room() || x.state.paused()) // A paused connection waits for its client instead.
       x.waits_since.reset();
     else if (!x.waits_since)
       x.waits_since = now;
     else if (now - *x.waits_since > options_.request_timeout)
-      while (x.state.waits_for_room()) // Those behind it wait as long, and find as little room.
+      while (x.state.waits_for_room()) // The following commands have waited just as long.
         x.state.give_up(not_performed);
   }
 }
 
-/// Those that say nothing, and those that read nothing.
+/// Disconnects clients that are idle, do not read their replies, or do not log in.
 void gateway::close_silent(time_point now) {
   std::vector<uint64_t> silent;
   for (auto& [id, x] : clients_) {
@@ -394,7 +429,10 @@ void gateway::close_silent(time_point now) {
     auto stuck = x.unsent_bytes > 0 && x.state.paused() && silence >= options_.unread_timeout;
     if (stuck)
       warn("disconnected a client that read no replies within unread-timeout", x.state.remote());
-    if (idle || stuck || x.state.is_late_to_log_in(now, login_timeout))
+    auto late = x.state.is_late_to_log_in(now, login_timeout);
+    if (idle || late)
+      events_.changed("disconnecting a client", idle ? "idle-timeout expired" : "it did not log in in time", {{"client", id}});
+    if (idle || stuck || late)
       silent.push_back(id);
   }
   for (auto id : silent)

@@ -4,6 +4,7 @@
 #include "synod/actors/gateway/connection.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/events.hpp"
 #include "synod/actors/role/internal/client_session.hpp"
 #include "synod/actors/role/internal/log_throttle.hpp"
 #include "synod/actors/role/peers.hpp"
@@ -19,30 +20,29 @@
 
 namespace synod {
 
-/// Speaks RESP with clients and is one session of the replicas for all of them: with the replica beside it, or with any.
+/// Serves Redis clients. Each client has a `connection`, and all connections share one `client_session` with one replica. Socket
+/// events arrive between messages, in the actor's thread. Commands from one turn of the event loop go to the replica together.
 ///
-/// A replica that answers nothing for `request_timeout` while commands or reads time out there is left for the next one, so no
-/// more often than that. For the one beside it any other is left while nothing is under way; if that answered nothing, after
-/// twice as long, and each time in a row twice as long again, up to ten times.
+/// Choice of replica: the gateway prefers the local replica, and switches to it when nothing is in flight. It switches to the
+/// next replica if the current one reports that it is lagging, or answers nothing for `request_timeout` while commands time out.
+/// After leaving the local replica it avoids that replica for twice `request_timeout`. Repeated failures double this backoff, up
+/// to ten times `request_timeout`.
 ///
-/// Told to exit with the reason `normal` it ends in order: nothing more is read from clients, what is under way is answered, and
-/// then it ends; after `max_end` what has no reply by then has an unknown outcome. Any other reason ends it at once.
+/// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers the commands in flight, and
+/// exits. Commands without a reply after `max_end` get an error. Any other reason stops the gateway immediately.
 ///
-/// What happens at its sockets it is told between two of its messages, in the same thread. Commands that came in one turn of the
-/// event loop go to the replica as one message.
-///
-/// Bounds: `max_clients` connections, another one is refused; those of `connection` for each, and of `client_session` for
-/// all: at the latter connections wait, and after `request_timeout` get an error.
-///
-/// Replies that clients have not read: a client that has more than is left of three quarters of `unread_limit_bytes` is paused,
-/// that is, nothing more is read from it. So a single client may have three eighths of the limit, and two have a quarter each. A
-/// paused client that reads nothing for `unread_timeout` is disconnected; above the limit, the client with the most is
-/// disconnected.
-///
-/// In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
-/// At `max_clients`, the oldest client without a login is disconnected for a new one, so that strangers cannot lock others out.
+/// Bounds:
+/// - Connections above `max_clients` are refused. Each `connection` has bounds of its own.
+/// - While the session is full (`outstanding_limit_bytes`), commands wait. They fail after `request_timeout`.
+/// - Unread replies have a budget of three quarters of `unread_limit_bytes`. A client that has more than the free part of the
+///   budget is paused: the gateway stops reading from it. So a single client may have three eighths of the limit, and two clients
+///   a quarter each. A paused client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client
+///   with the most unread bytes is disconnected.
+/// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
+///   At `max_clients`, a new client replaces the oldest client without a login, so that strangers cannot lock others out.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
 public:
+  /// gateway_role.cpp describes the limits and timeouts, and has their defaults.
   struct options {
     node_id node;
     std::string node_name;
@@ -54,8 +54,9 @@ public:
     std::chrono::milliseconds idle_timeout; ///< 0: none
     std::chrono::milliseconds request_timeout;
     std::chrono::milliseconds session_lifetime;
-    std::shared_ptr<const state_machine> machine; ///< tells its commands; holds no data
+    std::shared_ptr<const state_machine> machine; ///< only describes its commands; holds no data
     std::vector<setting> settings;                ///< for CONFIG
+    std::shared_ptr<const cluster> config{};      ///< for node names in the log; may be null
   };
 
   static constexpr std::chrono::seconds max_end{1};
@@ -69,7 +70,7 @@ public:
 
   caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override;
 
-  // For whoever checks invariants.
+  // For the simulator's checks of bounds.
   const options& limits() const { return options_; }
   size_t outstanding_bytes() const { return session_.outstanding_bytes(); }
   size_t read_bytes() const { return session_.read_bytes(); }
@@ -82,10 +83,10 @@ private:
     explicit served(connection c) : state{std::move(c)} {}
     connection state;
     bool dirty = false;                      // is in dirty_
-    bool ended = false;                      // by another client
-    size_t unsent_bytes = 0;                 // at its socket, when that was last looked at
+    bool ended = false;                      // to be closed at the end of the turn
+    size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
     size_t unread_bytes = 0;                 // counted in unread_bytes_
-    std::optional<time_point> waits_since{}; // for room; as ticks saw it
+    std::optional<time_point> waits_since{}; // the first tick that saw a command wait for a full session
   };
 
   // socket_events
@@ -108,6 +109,8 @@ private:
   time_point now() const override { return clock().now(); }
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
   void warn(std::string_view what, const std::string& client) override;
+  void report_refused(uint64_t client_id, const char* reason) override;
+  void report_delayed(uint64_t client_id, const char* reason) override;
   std::string info(arguments sections) const override;
   const std::vector<setting>& settings() const override { return options_.settings; }
   std::vector<client_view> clients() const override;
@@ -131,8 +134,9 @@ private:
   bool send_output(uint64_t id, connection& state);
   bool flush_when_full(bool taken);
   void flush();
-  /// Long enough for the next two to be tried.
+  /// Returns the backoff for the local replica. The first pause is long enough to try two other replicas.
   backoff pauses_of_beside() const { return {2 * options_.request_timeout, 10 * options_.request_timeout}; }
+  std::string name_of_node(node_id id) const;
   void choose_replica(time_point now);
   void lose_replica(const char* why);
   void leave_replica(const char* why, time_point now);
@@ -151,6 +155,7 @@ private:
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
+  event_reporter events_{*environment_, "gateway"};
   std::shared_ptr<sockets> sockets_;
   options options_;
   command_table commands_;
@@ -158,29 +163,29 @@ private:
 
   std::unordered_map<uint64_t, served> clients_;
   std::set<uint64_t> newcomers_; // clients that may not have logged in; the oldest has the lowest id
-  std::vector<uint64_t> dirty_;  // to be settled at the end of the turn
-  size_t unread_bytes_ = 0;      // of all clients: replies that they have not read
+  std::vector<uint64_t> dirty_;  // clients to serve at the end of the turn
+  size_t unread_bytes_ = 0;      // sum over all clients
 
   peers<replica_actor> replicas_;
   node_id replica_node_ = 0;
-  replica_actor replica_; // that has the session
+  replica_actor replica_; // the current replica; null if none is connected
   time_point chosen_{};
-  time_point answered_{};                      // by it, something other than a probe; or when it was chosen
+  time_point answered_{};                      // last answer of the current replica except to probes; at least `chosen_`
   time_point last_answer_{};                   // from any replica, also to a probe
-  std::optional<time_point> unanswered_since_; // a command that timed out was taken then, and nothing was answered since
+  std::optional<time_point> unanswered_since_; // start of the silence in which a command timed out; reset by any answer
   time_point probed_{};                        // when the last probe was sent
-  time_point asked_{};                         // when the replica's status was requested last; INFO reports:
-  std::string leader_ = "-";                   // name of the active leader's node
+  time_point asked_{};                         // when the replica's status was last requested
+  std::string leader_ = "-";                   // name of the active leader's node, for INFO
   int64_t slots_behind_ = 0;
-  backoff beside_;    // when the one of the own node may be used again
-  backoff elsewhere_; // when one that says that it is far behind may be left
+  backoff beside_;    // until the local replica may be used again
+  backoff elsewhere_; // limits how often the gateway leaves a lagging replica
   client_session session_;
   pending_acks acks_; // to be returned to replicas
 
-  std::map<std::string_view, log_throttle> told_; // in the log, by what happened
+  std::map<std::string_view, log_throttle> told_; // by the text of the warning
 
   time_point started_{};
-  std::optional<time_point> ends_at_; // at the latest; none: it goes on
+  std::optional<time_point> ends_at_; // set during an orderly shutdown
   uint64_t connections_ = 0;
   uint64_t rejected_ = 0;
 };

@@ -1,4 +1,4 @@
-// Which replica has a gateway's session.
+// How a gateway chooses its replica and detects the loss of a majority.
 #include "synod/actors/gateway/gateway.hpp"
 
 #include "synod/messages/status.hpp"
@@ -11,50 +11,59 @@ namespace synod {
 
 void gateway::on_peer(const peer& x) {
   if (x.role != "replica")
-    return;
+    return events_.ignored("peer", "the gateway uses only replicas", {{"role", x.role}, {"node", node_ref{x.node}}});
   replicas_.renew(x);
   if (x.node == options_.node)
     beside_ = pauses_of_beside();
   if (replica_ && x.node == replica_node_)
-    lose_replica("the replica is not reached any more");
+    lose_replica("the connection to the replica was lost");
   if (!replica_)
     choose_replica(clock().now());
   flush();
 }
 
+std::string gateway::name_of_node(node_id id) const {
+  auto* described = options_.config ? options_.config->find(id) : nullptr;
+  return described ? described->name : std::to_string(id);
+}
+
 void gateway::lose_replica(const char* why) {
   replica_ = nullptr;
-  environment_->log().warn("gateway: {}; opening another session", why);
+  events_.changed("without a replica", why, {{"replica", node_ref{replica_node_}}});
+  environment_->log().warn("gateway stopped using a replica: {}; opening a new session; replica={}", why,
+                           name_of_node(replica_node_));
   session_.lose_replica(*this);
 }
 
-/// The one beside it, or else the next one, in the order of nodes.
+/// Chooses the local replica if it is connected and its backoff has expired, otherwise the next replica by node id.
 void gateway::choose_replica(time_point now) {
   if (replicas_.empty())
-    return;
+    return events_.delayed("commands", "no replica is connected");
   auto* beside = beside_.due(now) ? replicas_.find(options_.node) : nullptr;
   auto next = std::find_if(replicas_.begin(), replicas_.end(), [&](auto& x) { return x.node > replica_node_; });
   auto& chosen = beside ? *beside : next != replicas_.end() ? *next : *replicas_.begin();
   if (chosen.node != replica_node_)
-    environment_->log().info("gateway: uses the replica {}",
-                             chosen.node == options_.node ? "of this node" : fmt::format("of the node with id {}", chosen.node));
+    environment_->log().info("gateway now uses the replica of {}",
+                             chosen.node == options_.node ? "this node" : "node " + name_of_node(chosen.node));
+  events_.changed("using a replica", beside ? "the local replica is preferred" : "it is the next connected replica",
+                  {{"replica", node_ref{chosen.node}}});
   replica_ = chosen.handle;
   replica_node_ = chosen.node;
   chosen_ = answered_ = now;
   session_.begin();
 }
 
-/// Whether another one is to be used: this one has no majority, or does not go on; or the one beside it has come.
+/// Switches replicas if the current one does not answer, or if the local one has become available.
 void gateway::look_at_replica(time_point now, bool timed_out) {
   auto silent = (timed_out || !has_majority()) && now - answered_ >= options_.request_timeout && replicas_.size() > 1;
   auto is_beside = replica_node_ == options_.node;
   auto to_beside = !is_beside && beside_.due(now) && replicas_.find(options_.node) && session_.idle();
   if (!replica_ || (!silent && !to_beside))
     return;
-  leave_replica(silent ? "the replica answers nothing" : "the replica beside it is reached", now);
+  leave_replica(silent ? "the replica did not answer within request-timeout" : "the local replica is available", now);
 }
 
-/// Longer than an election takes.
+/// A majority counts as lost only after a silence that is longer than an election.
 bool gateway::has_majority() const {
   constexpr std::chrono::milliseconds shortest{5000};
   return !unanswered_since_ || clock().now() - *unanswered_since_ < std::max(options_.request_timeout, shortest);
@@ -65,17 +74,21 @@ void gateway::note_answer(bool to_probe) {
   if (!to_probe)
     answered_ = last_answer_;
   if (!has_majority())
-    environment_->log().info("gateway: a majority answers again");
+    environment_->log().info("gateway accepts commands again: a majority answers");
+  if (unanswered_since_)
+    events_.changed("in contact with a majority", "a replica answered");
   unanswered_since_.reset();
 }
 
-/// Sends a read of its own, a probe, while commands or reads wait and nothing is answered. A write that times out is therefore no
-/// sign of a lost majority if reads are possible, as when disks are full. Without a majority clients are refused, so only probes
-/// can find that there is one again.
+/// Sends a probe (a read of the gateway's own) while commands wait and nothing is answered. Probes distinguish a lost majority
+/// from a cluster that can only read, for example because disks are full. Only probes can detect that a majority is back, because
+/// the commands of clients are refused until then.
 void gateway::look_at_majority(time_point now, bool timed_out) {
   constexpr std::chrono::milliseconds interval{500};
-  if (timed_out && !unanswered_since_)
+  if (timed_out && !unanswered_since_) {
     unanswered_since_ = std::max(last_answer_, now - options_.request_timeout);
+    events_.changed("probing for a majority", "a command timed out");
+  }
   auto waits = !session_.idle() && now - last_answer_ >= interval;
   if ((!unanswered_since_ && !waits) || !replica_ || now - probed_ < interval)
     return;
@@ -100,13 +113,13 @@ void gateway::ask_replica(time_point now) {
         leader_ = text_in(*status, "active leader");
         slots_behind_ = number_in(*status, "missing slots");
       },
-      [](const caf::error&) {}); // The next tick asks again.
+      [this](const caf::error&) { events_.ignored("failed status request", "the request is repeated every second"); });
 }
 
-/// For the next one, or the one beside it, which is tried again some time after it was left.
+/// Switches to another replica. Leaving the local replica starts its backoff.
 void gateway::leave_replica(const char* why, time_point now) {
   auto is_beside = replica_node_ == options_.node;
-  if (is_beside && answered_ - chosen_ > beside_.pause()) // It was good for longer than it would be left.
+  if (is_beside && answered_ - chosen_ > beside_.pause()) // The replica worked for longer than the pause.
     beside_.reset();
   if (is_beside)
     beside_.tried(now);
@@ -114,14 +127,18 @@ void gateway::leave_replica(const char* why, time_point now) {
   choose_replica(now);
 }
 
-/// It says itself that others answer sooner. Those may say the same: then each has more time.
+/// Leaves a replica that reports that it is lagging. All replicas may be lagging, so each switch waits longer than the last.
 void gateway::on_replica_behind() {
   auto now = clock().now();
   auto is_present = replica_ && current_sender() == caf::actor_cast<caf::strong_actor_ptr>(replica_);
-  if (!is_present || session_.session() != 0 || replicas_.size() < 2 || !elsewhere_.due(now))
-    return;
+  if (!is_present || session_.session() != 0)
+    return events_.ignored("lag report", "it answers an earlier request");
+  if (replicas_.size() < 2)
+    return events_.ignored("lag report", "no other replica is connected", {{"replica", node_ref{replica_node_}}});
+  if (!elsewhere_.due(now))
+    return events_.ignored("lag report", "the last switch is too recent", {{"replica", node_ref{replica_node_}}});
   elsewhere_.tried(now);
-  leave_replica("the replica is far behind", now);
+  leave_replica("the replica is lagging", now);
   flush();
 }
 

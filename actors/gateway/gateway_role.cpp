@@ -32,6 +32,7 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
                  {"proto-max-bulk-len", std::to_string(command_limit_bytes)},
                  {"save", ""},
                  {"timeout", std::to_string(idle_timeout.count() / 1000)}},
+    .config = context.self.config,
   };
 }
 
@@ -41,15 +42,13 @@ caf::error shadowed_command(const state_machine& machine) {
       if (own.how != gateway_command::kind::info && std::string_view{own.spec.name} == each.name)
         return caf::make_error(
           caf::sec::invalid_argument,
-          fmt::format("the state machine's command '{}' has the name of one that gateways answer themselves: "
-                      "expected another name",
-                      each.name));
+          fmt::format("the state machine's command '{}' has the same name as a command of the gateway; rename it", each.name));
   return {};
 }
 
 namespace {
 
-/// The replica refuses what is above its own limit: then a session would end, and all that was under way with it.
+/// Returns an error if a gateway may send more than a replica accepts. A refusal would fail all commands in flight.
 std::optional<std::string> contradiction(const cluster& config) {
   if (!config.role_options.contains("replica") || config.nodes_with("gateway").empty())
     return std::nullopt;
@@ -58,8 +57,8 @@ std::optional<std::string> contradiction(const cluster& config) {
   auto taken = config.options_of("replica").bytes("waiting-limit");
   if (under_way <= taken)
     return std::nullopt;
-  return fmt::format("outstanding-limit and command-limit are {} bytes together, and [replica] waiting-limit is {}: a replica "
-                     "would refuse what its gateway takes; expected a larger waiting-limit, or less here",
+  return fmt::format("outstanding-limit plus command-limit is {} bytes, but [replica] waiting-limit is only {}: a replica "
+                     "would refuse its gateway's commands; raise waiting-limit or lower the other two",
                      under_way, taken);
 }
 
@@ -69,16 +68,15 @@ role_definition gateway_role() {
   using kind = option_spec::kind;
   return {"gateway",
           "lets Redis clients use the state machine",
-          {{"command-limit", kind::bytes, "9MiB", "all arguments of one command, or of one transaction: a value with its key",
-            1024, 33 << 20},
-           {"max-clients", kind::number, "10000", "connections", 1, 1'000'000},
-           {"outstanding-limit", kind::bytes, "32MiB", "commands under way; connections wait above it", 1 << 20},
+          {{"command-limit", kind::bytes, "9MiB", "maximum size of all arguments of one command or transaction", 1024, 33 << 20},
+           {"max-clients", kind::number, "10000", "maximum number of client connections", 1, 1'000'000},
+           {"outstanding-limit", kind::bytes, "32MiB", "maximum size of the commands in flight; further commands wait", 1 << 20},
            {"unread-limit", kind::bytes, "512MiB",
-            "replies that clients have not read; above it, the client with the most is disconnected", 64 << 20},
+            "maximum size of all unread replies; above it, the client with the most is disconnected", 64 << 20},
            {"unread-timeout", kind::duration, "60s",
             "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
-           {"idle-timeout", kind::duration, "0s", "connections that are silent so long are closed; 0: never"},
-           {"request-timeout", kind::duration, "5s", "after which a command that has no majority gets an error", 10}},
+           {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
+           {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
           spawn_gateway<gateway>,
           contradiction};
 }

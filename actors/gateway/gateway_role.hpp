@@ -1,4 +1,4 @@
-// The gateway, as it is registered.
+// The gateway's role definition: its options, and how it is spawned.
 #pragma once
 
 #include "synod/actors/gateway/gateway.hpp"
@@ -8,13 +8,13 @@ namespace synod {
 
 role_definition gateway_role();
 
-/// What the cluster file says of a gateway that listens at `port`.
+/// Returns the options from the cluster file for a gateway that listens on `port`.
 gateway::options gateway_options(const role_context& context, uint16_t port);
 
-/// A command of the state machine that no client would reach, since the gateway has one of that name; none: there is no such.
+/// Returns an error if a command of the gateway hides a command of the state machine with the same name.
 caf::error shadowed_command(const state_machine& machine);
 
-/// Spawns a gateway, or one that derives from it, with its clients' sockets.
+/// Opens the client port and spawns a `Gateway`, which is `gateway` or a class derived from it.
 template <class Gateway>
 caf::expected<caf::actor> spawn_gateway(const role_context& context) {
   auto clients = context.environment->listen(*context.self.self().resp);

@@ -42,7 +42,7 @@ std::string gateway::info(arguments sections) const {
   if (begin("replication", "Replication")) {
     line("role", "master");
     line("connected_slaves", "0");
-    auto is_known = has_majority() && leader_ != "-"; // No, until this node's replica knows a leader.
+    auto is_known = has_majority() && leader_ != "-"; // False until the replica knows a leader.
     line("synod_majority", is_known ? "yes" : "no");
     line("synod_leader", is_known ? leader_ : "-");
     if (is_known)
@@ -65,7 +65,7 @@ void gateway::end_client(uint64_t id) {
   auto found = clients_.find(id);
   if (found == clients_.end())
     return;
-  found->second.ended = true; // At the end of the turn: it may be on the way to here.
+  found->second.ended = true; // Closing is deferred, because the caller may still refer to the connection.
   touch(found->second, id);
 }
 

@@ -38,18 +38,18 @@ bool log_in(local_context& of, std::string_view user, std::string_view password)
   if (accepted)
     of.client.login = accepted;
   else
-    of.services.warn("a login with a wrong user name or password is refused", of.client.remote_address);
+    of.services.warn("refused a login with a wrong user name or password", of.client.remote_address);
   return accepted.has_value();
 }
 
-/// Does what HELLO's options say, one by one; false: an error is answered, and those before it hold, as with Redis.
+/// Applies HELLO's options in order. Returns false after writing an error; as in Redis, the earlier options stay in effect.
 bool take_hello_options(local_context& of, arguments options, resp::writer out) {
   auto refuse = [&](const std::string& error) {
     out.error(error);
     return false;
   };
   for (size_t i = 0; i < options.size();) {
-    auto follow = options.size() - i - 1; // So many words come behind it.
+    auto follow = options.size() - i - 1;
     if (equals_ignoring_case(options[i], "auth") && follow >= 2) {
       if (!log_in(of, options[i + 1], options[i + 2]))
         return refuse(wrong_password);
@@ -83,7 +83,7 @@ void hello(local_context& of, arguments args, resp::writer out) {
     return out.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
                      "option can be used to authenticate the client and select the RESP protocol version at the same time");
   client.version = version;
-  // The reply is in the version just chosen: `out` is of the one before, but writes to the same bytes.
+  // The reply already uses the new version.
   auto reply = out.in_version(version);
   reply.map(7);
   reply.bulk("server");
@@ -256,7 +256,7 @@ void discard(local_context& of, arguments, resp::writer out) {
   out.status("OK");
 }
 
-/// Within a transaction this comes behind EXEC, which has forgotten the keys already.
+/// In a transaction this has no effect, because EXEC has already cleared the watched keys.
 void unwatch(local_context& of, arguments, resp::writer out) {
   of.queue.unwatch();
   out.status("OK");

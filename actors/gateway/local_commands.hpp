@@ -8,24 +8,24 @@
 
 namespace synod {
 
-/// What a local command sees of its connection, and may change.
+/// The state that a local command may read and change.
 struct local_context {
   client_state& client;
   transaction& queue;
   gateway_services& services;
-  bool closes = false; ///< set: the connection ends behind this reply
+  bool closes = false; ///< set by a command to close the connection after its reply
 };
 
-/// Those commands, and WATCH and EXEC, which a connection performs.
+/// Returns the gateway's own commands. WATCH and EXEC are listed too, although `connection` implements them.
 std::span<const gateway_command> local_commands();
 std::span<const gateway_command> client_subcommands();
 
 /// HELP of a command with subcommands: replies with their names.
 void subcommand_help(local_context& of, arguments args, resp::writer out);
 
-/// What is wrong with what a client calls itself or its library, if anything: blanks, what does not print, and more than
-/// `client_text_limit_bytes`, as any client may ask for the texts of all.
+/// Limits a client's name, library name and library version, because CLIENT LIST returns them for all clients.
 constexpr size_t client_text_limit_bytes = 1024;
+/// Returns an error about `what` if `text` is too long or has spaces or unprintable characters. Otherwise returns "".
 std::string problem_with_client_text(const std::string& what, std::string_view text);
 
 } // namespace synod

@@ -19,26 +19,25 @@ bool blank(char c) {
   return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
-/// What ends an inline word outside quotes: not all that is passed over between words.
+/// Returns whether `c` ends an unquoted word. Unlike `blank`, this excludes vertical tab and form feed.
 bool ends_word(char c) {
   return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\0';
 }
 
-// What is larger is given back when little of it is used.
+// Buffers above these capacities are freed when they are mostly unused.
 constexpr size_t kept_bytes = 32u << 10;
 constexpr size_t kept_arguments = 1024;
 
 } // namespace
 
 void parser::feed(std::string_view bytes) {
-  // Taken bytes go before new ones come, unless the spans of an unfinished command still point at them; when they are so many
-  // that moving the others is cheap.
+  // Drop parsed bytes only if no span refers to them. Wait until they fill half of the buffer, so that moving the rest is cheap.
   if (spans_.empty() && position_ >= buffer_.size() - position_)
     forget_taken();
   buffer_.append(bytes);
 }
 
-/// Where there was room for much, and nothing that is under way asked for it, that is given back.
+/// Removes the parsed bytes, and frees large buffers unless the current command needs them.
 void parser::forget_taken() {
   buffer_.erase(0, position_);
   searched_ -= std::min(searched_, position_);
@@ -58,7 +57,7 @@ parser::outcome parser::fail(std::string text) {
   return outcome::broken;
 }
 
-/// Takes an inline command without its end; false when it is not complete, or too long (then it is broken).
+/// Reads an inline command without its line end. Returns false if the line is incomplete, and sets `broken_` if it is too long.
 bool parser::take_line(std::string_view& line) {
   auto end = buffer_.find('\n', std::max(searched_, position_));
   if (end == std::string::npos) {
@@ -74,14 +73,14 @@ bool parser::take_line(std::string_view& line) {
   return true;
 }
 
-/// Takes a line that is a number behind `first`: `command` when it is there; none, if it is no number.
+/// Reads a line of the character `first` and a length. Returns `command` if the line was read; `number` is `nullopt` if invalid.
 parser::outcome parser::take_length(char first, std::optional<int64_t>& number, const char* too_long) {
   auto end = buffer_.find('\r', std::max(searched_, position_));
   if (end == std::string::npos || end + 1 == buffer_.size()) {
     searched_ = std::min(end, buffer_.size());
     return end == std::string::npos && buffer_.size() - position_ > line_bytes ? fail(too_long) : outcome::incomplete;
   }
-  auto begin = std::exchange(position_, end + 2); // As with Redis, whatever follows '\r' is taken for the line's end.
+  auto begin = std::exchange(position_, end + 2); // As in Redis, the byte after '\r' is not checked.
   searched_ = position_;
   if (buffer_[begin] != first)
     return fail(std::string{"Protocol error: expected '"} + first + "', got '" + buffer_[begin] + "'");
@@ -121,7 +120,7 @@ parser::outcome parser::next() {
   return read_bulk();
 }
 
-/// An inline command; `incomplete` for a line of blanks.
+/// Parses an inline command. Returns `incomplete` for a blank line.
 parser::outcome parser::next_inline(std::string_view line) {
   if (!split_inline(line))
     return fail("Protocol error: unbalanced quotes in request");
@@ -130,8 +129,8 @@ parser::outcome parser::next_inline(std::string_view line) {
   return arguments_.empty() ? outcome::incomplete : outcome::command;
 }
 
-/// Words between blanks; what is quoted may hold blanks, "with \x41 and \n" or 'as it is', and may begin within a word, which it
-/// ends.
+/// Splits a line into words. Double quotes allow escapes such as \x41 and \n; single quotes allow only \'. A quote may open
+/// inside a word and must close at its end. Returns false if quotes are unbalanced.
 bool parser::split_inline(std::string_view line) {
   unquoted_.clear();
   size_t i = 0;
@@ -153,7 +152,7 @@ bool parser::split_inline(std::string_view line) {
   }
 }
 
-/// Takes what is quoted, from its opening quote at `i` to behind its closing one; false: that is missing, or no blank follows it.
+/// Appends the quoted text at `i` to `word`, and moves `i` past it. Returns false unless a closing quote ends the word.
 bool parser::take_quoted(std::string_view line, size_t& i, std::string& word) {
   auto quote = line[i++];
   for (; i < line.size() && line[i] != '\0'; ++i) {
@@ -201,7 +200,7 @@ parser::outcome parser::read_bulk() {
       command_bytes_ += static_cast<uint64_t>(*size) + 16;
       if (command_bytes_ > limits_.command_bytes && !too_large_) {
         too_large_ = true;
-        spans_.clear(); // Nothing of it is needed any more.
+        spans_.clear(); // Lets `feed` drop the earlier arguments.
       }
       if (too_large_) {
         skip_bytes_ = static_cast<uint64_t>(*size) + 2;
@@ -320,7 +319,7 @@ void writer::reply(schema::Reply::Reader source) {
         reply(element);
       return;
   }
-  nil(); // A kind of a later version.
+  nil(); // A reply type from a newer version of Synod.
 }
 
 } // namespace synod::resp

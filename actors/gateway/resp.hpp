@@ -12,41 +12,41 @@
 namespace synod::resp {
 
 struct limits {
-  size_t command_bytes = 8u << 20; ///< all arguments of one command; a larger one is refused, its bytes are skipped
+  size_t command_bytes = 8u << 20; ///< for all arguments of one command; a larger command is skipped and refused
 };
 
-constexpr int64_t max_arguments = INT32_MAX;              ///< announced numbers above it end the connection, as with Redis
-constexpr int64_t max_bulk_bytes = 512ll << 20;           ///< announced lengths above it end the connection, as with Redis
+constexpr int64_t max_arguments = INT32_MAX;              ///< a higher count is a protocol error, as in Redis
+constexpr int64_t max_bulk_bytes = 512ll << 20;           ///< a higher length is a protocol error, as in Redis
 constexpr size_t line_bytes = 64u << 10;                  ///< an inline command or a length line
 constexpr int64_t max_arguments_before_login = 10;        ///< as with Redis
 constexpr int64_t max_bulk_bytes_before_login = 16 << 10; ///< as with Redis
 
 /// Splits a byte stream into commands: arrays of bulk strings, or inline lines.
-/// Holds what it was fed and has not given out, and about as much of what it has; little when nothing is left.
+/// Bound: keeps the unparsed input, and about as many parsed bytes. Frees large buffers after a large command.
 class parser {
 public:
   enum class outcome {
     incomplete, ///< more bytes are needed
-    command,    ///< `arguments` holds one
-    too_large,  ///< a command was above the limit and has been skipped; `error` tells
-    broken,     ///< not the protocol; `error` tells, nothing more can be read
+    command,    ///< `arguments` returns the command
+    too_large,  ///< a command above the limit was skipped; see `error`
+    broken,     ///< protocol error, see `error`; the parser cannot continue
   };
 
   explicit parser(limits bounds) : limits_{bounds} {}
 
   void feed(std::string_view bytes);
-  /// While set, a command above the limits `…_before_login` breaks the stream.
+  /// While set, a command above the limits `…_before_login` is a protocol error.
   void awaits_login(bool on) { awaits_login_ = on; }
 
-  /// The next command; empty lines and empty arrays are passed over.
+  /// Parses the next command. Skips empty lines and empty arrays.
   outcome next();
 
-  /// Of the last command; views are valid until the next `feed` or `next`.
+  /// Returns the arguments of the last command. The views are valid until the next `feed` or `next`.
   const std::vector<std::string_view>& arguments() const { return arguments_; }
   const std::string& error() const { return error_; }
   const limits& bounds() const { return limits_; }
   size_t buffered_bytes() const { return buffer_.size() - position_; }
-  /// For whoever checks bounds: what it has room for.
+  /// Returns the capacity of the buffers, for tests of the bound.
   size_t held_bytes() const {
     return buffer_.capacity() + spans_.capacity() * sizeof(decltype(spans_)::value_type)
            + arguments_.capacity() * sizeof(decltype(arguments_)::value_type);
@@ -64,12 +64,12 @@ private:
 
   limits limits_;
   std::string buffer_;
-  size_t position_ = 0;     // of the first byte not yet taken
-  size_t searched_ = 0;     // no line end before here
-  int64_t remaining_ = 0;   // arguments of the array under way
-  int64_t bulk_bytes_ = -1; // of the argument under way; -1: its length line comes next
-  uint64_t skip_bytes_ = 0; // of an argument that is passed over
-  bool too_large_ = false;  // the command under way is
+  size_t position_ = 0;     // of the first unparsed byte
+  size_t searched_ = 0;     // where the search for a line end continues
+  int64_t remaining_ = 0;   // missing arguments of the current command
+  int64_t bulk_bytes_ = -1; // size of the current argument; -1 before its length line
+  uint64_t skip_bytes_ = 0; // rest of an argument that is being skipped
+  bool too_large_ = false;  // the current command exceeds the limit
   uint64_t command_bytes_ = 0;
   std::vector<std::pair<size_t, size_t>> spans_; // of the arguments so far: offset and size
   std::vector<std::string> unquoted_;
@@ -79,7 +79,7 @@ private:
   bool awaits_login_ = false;
 };
 
-/// Empties a string or a list, and frees what it held: assigned an empty one it may keep that.
+/// Clears a string or a vector and frees its memory. Assigning an empty container may keep the capacity.
 template <class T>
 void give_back(T& x) {
   x.clear();
@@ -88,8 +88,8 @@ void give_back(T& x) {
 
 /// Appends replies to a buffer in the protocol version of a connection.
 ///
-/// Bound: where one is given the buffer gets one byte more and no further; what it holds then is no reply. Whoever writes much
-/// may stop there.
+/// Bound: the buffer grows to `limit_bytes` + 1 at most. The writer is then `full`, and the caller must discard the incomplete
+/// reply.
 class writer {
 public:
   static constexpr size_t no_limit = SIZE_MAX / 2;
@@ -97,7 +97,7 @@ public:
   writer(std::string& out, int version, size_t limit_bytes = no_limit)
     : out_{out}, version_{version}, limit_bytes_{limit_bytes} {}
 
-  /// The buffer has more than its limit.
+  /// Returns whether the buffer has exceeded the limit.
   bool full() const { return out_.size() > limit_bytes_; }
 
   void nil();
@@ -113,7 +113,7 @@ public:
   void boolean(bool value);
   void reply(schema::Reply::Reader source);
 
-  /// Writes to the same bytes in another version.
+  /// Returns a writer for the same buffer with another protocol version.
   writer in_version(int version) const { return {out_, version, limit_bytes_}; }
   int version() const { return version_; }
 

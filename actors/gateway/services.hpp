@@ -1,4 +1,4 @@
-// What a gateway does for its connections.
+// The interface through which connections use their gateway.
 #pragma once
 
 #include "synod/actors/gateway/client_state.hpp"
@@ -17,38 +17,42 @@ struct setting {
   std::string value;
 };
 
+/// Implemented by `gateway`, and by tests that run a `connection` without actors.
 class gateway_services {
 public:
   virtual ~gateway_services() = default;
 
-  // Each takes a command; false: too much is under way, nothing is taken, and it is asked again later.
+  // The `submit` functions return false and submit nothing if too much is in flight. The connection then retries later.
 
-  /// To be decided.
+  /// Submits a command to be decided in a slot.
   virtual bool submit(ticket whose, arguments command) = 0;
   virtual bool submit_transaction(ticket whose, const transaction& whole) = 0;
-  /// Read-only.
+  /// Submits a read-only command, which needs no slot.
   virtual bool submit_read(ticket whose, arguments command) = 0;
-  /// Asks for the versions of keys; `decided`: behind the commands submitted so far.
+  /// Requests the versions of keys. If `decided` is set, the request is decided in a slot, after all earlier commands.
   virtual bool submit_versions(ticket whose, arguments keys, bool decided) = 0;
 
-  /// False: no request was answered for a while. The connection then refuses commands that need a majority.
+  /// Returns false if requests have been unanswered for some seconds. Connections then refuse commands that need a majority.
   virtual bool has_majority() const = 0;
-  /// The state machine knows when a key has changed, which WATCH needs.
+  /// Returns whether the state machine has key versions, which WATCH needs.
   virtual bool can_watch() const = 0;
   /// Returns the users that may log in, or null if clients need no password.
   virtual const user_table* users() const = 0;
   virtual const command_table& commands() const = 0;
   virtual client_state::time_point now() const = 0;
   virtual int64_t wall_clock_us() const = 0;
-  /// Into the log, a line every few seconds at most of each thing that happens; that is a text which stays.
+  /// Logs a warning with the client's address, rate-limited for each `what`. `what` must be a string literal.
   virtual void warn(std::string_view what, const std::string& client) = 0;
-  /// What the gateway knows of INFO's text: these sections, or without any all.
+  /// Report an event about a client's command. `reason` must not contain keys, values or passwords.
+  virtual void report_refused(uint64_t client_id, const char* reason) = 0;
+  virtual void report_delayed(uint64_t client_id, const char* reason) = 0;
+  /// Returns the gateway's part of these INFO sections, or of all sections if the list is empty.
   virtual std::string info(arguments sections) const = 0;
   virtual const std::vector<setting>& settings() const = 0;
 
-  /// This gateway's, in no order; valid until one of them is spoken to.
+  /// Returns the clients of this gateway in any order. The views are valid until a connection changes.
   virtual std::vector<client_view> clients() const = 0;
-  /// Disconnects one, soon.
+  /// Disconnects a client at the end of this turn of the event loop.
   virtual void end_client(uint64_t id) = 0;
 };
 

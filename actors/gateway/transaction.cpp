@@ -51,7 +51,7 @@ void transaction::begin_watch(arguments keys) {
   watching_.assign(keys.begin(), keys.end());
 }
 
-/// A key that is watched already keeps its first version: whatever changes it behind that one fails the transaction.
+/// A key that is already watched keeps its first version, because any change since the first WATCH must fail the transaction.
 void transaction::watch(std::string_view key, uint64_t version) {
   auto [known, fresh] = watched_.try_emplace(std::string{key}, version);
   if (fresh)
@@ -77,7 +77,7 @@ void transaction::watch_failed() {
 
 void transaction::watch_failed(arguments keys) {
   if (!has_room_to_watch(keys))
-    return watch({}, no_version); // Any key does.
+    return watch({}, no_version); // One key with this version is enough to fail EXEC.
   for (auto key : keys)
     watch(key, no_version);
 }
@@ -90,13 +90,12 @@ void transaction::unwatch() {
 // -- EXEC -----------------------------------------------------------------------
 
 void transaction::begin_execution() {
-  check_invariant(!executing_, "EXEC", "a transaction of {} commands is submitted while one is under way", queue_.size());
+  check_invariant(!executing_, "EXEC", "a transaction of {} commands was submitted while another is in flight", queue_.size());
   executing_ = true;
   executed_ = std::move(queue_);
   discard();
 }
 
-/// The state machine's replies, and between them those of the gateway.
 void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, const answering& answer) const {
   if (!reply.isArray())
     return out.reply(reply);
@@ -108,7 +107,7 @@ void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, con
     if (each.local())
       version = answer(each, {});
     else if (next >= replies.size())
-      out.error("ERR the state machine has not answered this command"); // The list is as long as was announced.
+      out.error("ERR the state machine has not answered this command"); // Keeps the announced array length.
     else if (each.command->how == gateway_command::kind::info)
       version = answer(each, replies[next++]);
     else

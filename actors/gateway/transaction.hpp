@@ -11,61 +11,61 @@
 
 namespace synod {
 
-/// Keeps what is queued between MULTI and EXEC, and the versions of watched keys; then puts EXEC's reply together from what
-/// the state machine answered and what the gateway answers itself.
+/// Stores the commands between MULTI and EXEC, and the versions of watched keys. Builds the reply to EXEC from the replies of the
+/// state machine and of the gateway's local commands.
 ///
-/// Bounds: the arguments that are queued and the keys that are watched have `limit_bytes`, each of them counted with 32 bytes
-/// more. What would bring more fails the transaction: its EXEC performs nothing.
+/// Bound: queued arguments and watched keys share `limit_bytes`; each counts as its size plus 32 bytes. After the limit was
+/// exceeded, EXEC performs nothing.
 class transaction {
 public:
-  /// No key ever has it: an EXEC that carries it performs nothing.
+  /// A version that no key has. A failed WATCH records it, so that EXEC performs nothing.
   static constexpr uint64_t no_version = UINT64_MAX;
 
   struct queued {
     std::vector<std::string> args;
     const gateway_command* command;
 
-    /// The gateway answers it alone.
+    /// Returns whether the gateway answers the command without the state machine.
     bool local() const { return command->how == gateway_command::kind::local; }
   };
 
   explicit transaction(size_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
-  /// Between MULTI and EXEC.
+  /// Returns true between MULTI and EXEC.
   bool open() const { return open_; }
-  /// Something was wrong with what is queued.
+  /// Returns whether a command could not be queued, so that EXEC must abort.
   bool failed() const { return failed_; }
-  /// The answer to EXEC or WATCH is still to come: nothing may go ahead of it.
+  /// Returns whether an EXEC or a WATCH is in flight. Later commands must wait for its reply.
   bool waits() const { return executing_ || !watching_.empty(); }
 
-  /// MULTI; false: it is open already.
+  /// Opens the transaction (MULTI). Returns false if it is already open.
   bool begin();
-  /// A command that should be queued could not be; nothing happens outside MULTI.
+  /// Marks an open transaction as failed. Does nothing outside MULTI.
   void fail() { failed_ |= open_; }
-  /// False: it is larger than the limit, and has failed.
+  /// Queues a command. Returns false and fails the transaction if the limit is exceeded.
   bool queue(arguments args, const gateway_command& command);
-  /// DISCARD and RESET, and the end of an EXEC that performs nothing: forgets what is queued, and what is watched.
+  /// Closes the transaction and clears the queue and the watched keys.
   void discard();
 
   bool has_room_to_watch(arguments keys) const;
-  /// WATCH asked for the versions of these keys.
+  /// Notes that WATCH has requested the versions of these keys.
   void begin_watch(arguments keys);
-  /// They have come, in the order of the keys.
+  /// Records the requested versions, which are in the order of the keys.
   void watched(schema::Reply::Reader versions);
-  /// They will not come: what they were to protect is not performed.
+  /// Notes that the request for versions failed. The next EXEC performs nothing.
   void watch_failed();
-  /// The same for a WATCH that did not ask.
+  /// The same for a WATCH that failed before `begin_watch`.
   void watch_failed(arguments keys);
   void unwatch();
 
   // For EXEC.
   const std::vector<queued>& commands() const { return queue_; }
   const std::map<std::string, uint64_t, std::less<>>& watched() const { return watched_; }
-  /// It was submitted; the next one may begin.
+  /// Notes that EXEC was submitted. Closes the transaction, but keeps its commands for `write_reply`.
   void begin_execution();
-  /// Writes its reply; `answer` writes what the gateway answers, from what the state machine has, and returns the protocol's
-  /// version from there on.
+  /// Writes the reply to a local command or to INFO. Returns the RESP version for the following replies.
   using answering = std::function<int(const queued& command, schema::Reply::Reader of_machine)>;
+  /// Writes the reply to EXEC: the state machine's replies and those of `answer`, in the order of the commands.
   void write_reply(schema::Reply::Reader reply, resp::writer out, const answering& answer) const;
   void end_execution();
 
@@ -82,9 +82,9 @@ private:
   size_t queued_bytes_ = 0;
   std::map<std::string, uint64_t, std::less<>> watched_;
   size_t watched_bytes_ = 0;
-  std::vector<std::string> watching_; // of the WATCH under way
+  std::vector<std::string> watching_; // keys of the WATCH in flight
   bool executing_ = false;
-  std::vector<queued> executed_; // of the EXEC under way
+  std::vector<queued> executed_; // commands of the EXEC in flight
 };
 
 } // namespace synod

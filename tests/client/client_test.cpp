@@ -12,15 +12,15 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Asks a client, and remembers what it is told.
+/// Sends requests to a client and records the replies and errors.
 class asking : public caf::event_based_actor {
 public:
-  struct heard {
+  struct results {
     std::vector<std::string> told;
     std::vector<std::optional<client_fault>> faults;
   };
 
-  asking(caf::actor_config& config, session_actor of, std::shared_ptr<heard> into)
+  asking(caf::actor_config& config, session_actor of, std::shared_ptr<results> into)
     : caf::event_based_actor{config}, of_{std::move(of)}, into_{std::move(into)} {}
 
   caf::behavior make_behavior() override {
@@ -39,16 +39,16 @@ private:
   }
 
   session_actor of_;
-  std::shared_ptr<heard> into_;
+  std::shared_ptr<results> into_;
 };
 
-/// A client between replicas and an actor that asks it; the test plays the replicas.
+/// A client, an actor that uses it, and three probes as replicas.
 struct fixture {
   fixture() {
     client::options options;
     options.local_node = 2;
     options.session.lifetime = 60s;
-    subject = in.spawn<client>(std::make_shared<test_environment>(in.system), options);
+    subject = in.spawn<client>(host, options);
     user = caf::actor_cast<caf::actor>(in.spawn<asking>(subject, heard));
     in.run();
   }
@@ -88,19 +88,20 @@ struct fixture {
   }
 
   actor_world in;
+  std::shared_ptr<test_environment> host = std::make_shared<test_environment>(in.system);
   probe a{in}, b{in}, c{in};
   session_actor subject;
-  std::shared_ptr<asking::heard> heard = std::make_shared<asking::heard>();
+  std::shared_ptr<asking::results> heard = std::make_shared<asking::results>();
   caf::actor user;
 };
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "the replica beside it performs what it is asked for") {
+TEST_CASE_FIXTURE(fixture, "a client prefers the local replica") {
   ask(perform_atom_v, {"SET", "k", "v"});
   reach(1, a);
   reach(2, b);
-  CHECK(a->has<message<schema::Request>>()); // It came first.
+  CHECK(a->has<message<schema::Request>>()); // This replica connected first.
   reach(3, c);
   CHECK_FALSE(c->has<message<schema::Request>>());
   open(b, 7);
@@ -111,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "the replica beside it performs what it is asked for"
   CHECK(heard->told == std::vector<std::string>{"OK"});
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that is silent, or lost, is left for the next one, which is asked the same") {
+TEST_CASE_FIXTURE(fixture, "a client sends the same request to the next replica if its replica is silent or lost") {
   reach(3, c);
   reach(1, a);
   reach(2, b);
@@ -121,10 +122,11 @@ TEST_CASE_FIXTURE(fixture, "a replica that is silent, or lost, is left for the n
   in.pass(2s);
   auto [second] = c->take<message<schema::Request>>();
   CHECK(second.content() == first.content());
+  CHECK(host->reported("client is now using a replica: the previous replica did not answer in time; replica=3"));
   lose(3);
   auto [third] = a->take<message<schema::Request>>();
   CHECK(third.content() == first.content());
-  respond(c, 7, 1, "late"); // From one that it does not use any more: the same reply.
+  respond(c, 7, 1, "late"); // The reply of an earlier replica is equally valid.
   CHECK(heard->told == std::vector<std::string>{"late"});
   respond(a, 7, 1, "again");
   CHECK(heard->told.size() == 1);
@@ -147,24 +149,26 @@ TEST_CASE_FIXTURE(fixture, "queries need no session") {
   CHECK_FALSE(b->has<message<schema::Request>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "while no replica is reached everything waits") {
+TEST_CASE_FIXTURE(fixture, "requests and queries wait while no replica is connected") {
   ask(perform_atom_v, {"SET", "k", "v"});
   ask(query_atom_v, {"GET", "k"});
   in.pass(30s);
   CHECK(heard->faults.empty());
+  CHECK(host->reported("client delayed operations: no replica is connected"));
   reach(3, c);
   CHECK(c->has<message<schema::Query>>());
   open(c, 7);
   CHECK(c->has<message<schema::Request>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "who waits for a client that ends is told") {
+TEST_CASE_FIXTURE(fixture, "waiting requests get an error when the client exits") {
   reach(2, b);
   ask(perform_atom_v, {"SET", "k", "v"});
   open(b, 7);
   ask(query_atom_v, {"GET", "k"});
   in.end(caf::actor_cast<caf::actor>(subject));
   CHECK(heard->faults == std::vector{std::optional{client_fault::outcome_unknown}, std::optional{client_fault::not_read}});
+  CHECK(host->reported("client refused request: the client has stopped"));
   CHECK(fault_of(caf::sec::request_timeout) == std::nullopt);
 }
 

@@ -31,19 +31,19 @@ TEST_CASE("a command is found by its name in any case") {
   CHECK(table.find(std::string(100'000, 'g')) == nullptr);
 }
 
-TEST_CASE("of two commands with one name the gateway's counts") {
+TEST_CASE("the gateway's command wins if the state machine has one with the same name") {
   command_table table{local_commands(), of_machine};
   CHECK(table.size() == local_commands().size() + of_machine.size() - 1);
   REQUIRE(table.find("echo"));
   CHECK(table.find("echo")->spec.arity == 2);
 }
 
-TEST_CASE("commands are listed by their names") {
+TEST_CASE("commands are sorted by name") {
   command_table table{local_commands(), of_machine};
   CHECK(std::is_sorted(table.begin(), table.end(), [](auto& a, auto& b) { return std::string_view{a.spec.name} < b.spec.name; }));
 }
 
-TEST_CASE("an arity is a number of arguments, or the least one") {
+TEST_CASE("a positive arity is the exact number of arguments, and a negative one the minimum") {
   command_table table{{}, of_machine};
   CHECK(table.find("get")->spec.accepts_count(2));
   CHECK_FALSE(table.find("get")->spec.accepts_count(3));
@@ -52,7 +52,7 @@ TEST_CASE("an arity is a number of arguments, or the least one") {
   CHECK(table.find("add")->spec.accepts_count(7));
 }
 
-TEST_CASE("every command that the gateway answers has a function, or subcommands that have") {
+TEST_CASE("every local command has a function or subcommands with functions") {
   auto check = [](const gateway_command& x) {
     auto answers =
       x.how == gateway_command::kind::local || x.how == gateway_command::kind::at_once || x.how == gateway_command::kind::info;
@@ -66,7 +66,7 @@ TEST_CASE("every command that the gateway answers has a function, or subcommands
   }
 }
 
-TEST_CASE("subcommands are found by both words, and told what is wrong with them") {
+TEST_CASE("a subcommand is found by two words, and a wrong one gets Redis's error") {
   command_table table{local_commands(), of_machine};
   auto look_up = [&](std::vector<std::string_view> args) { return table.look_up(args); };
   CHECK(look_up({"CLIENT", "Id"}).command == table.find("client|id"));
@@ -78,7 +78,7 @@ TEST_CASE("subcommands are found by both words, and told what is wrong with them
   CHECK(look_up({"client|id", "x"}).error == "ERR unknown command 'client|id', with args beginning with: 'x' ");
 }
 
-TEST_CASE("of what nobody knows a part is told") {
+TEST_CASE("the error for an unknown command quotes at most 128 bytes of its name and of its arguments") {
   command_table table{local_commands(), of_machine};
   std::string longer(200, 'x');
   std::vector<std::string_view> args{longer, {"a\0b", 3}, longer, "more"};
@@ -87,7 +87,7 @@ TEST_CASE("of what nobody knows a part is told") {
         == "ERR unknown command '" + std::string(128, 'x') + "', with args beginning with: 'a' '" + std::string(124, 'x') + "' ");
 }
 
-TEST_CASE("a state machine's command that the gateway would answer itself is told of") {
+TEST_CASE("a command of the state machine that a local command hides is reported") {
   struct echoing : key_value::machine {
     using key_value::machine::machine;
     std::span<const command_spec> commands() const override { return all; }
@@ -99,7 +99,7 @@ TEST_CASE("a state machine's command that the gateway would answer itself is tol
   CHECK_FALSE(shadowed_command(subject));
 }
 
-TEST_CASE("INFO is the gateway's alone where the state machine has none") {
+TEST_CASE("INFO is a local command if the state machine has no INFO") {
   CHECK(command_table{local_commands(), of_machine}.find("info")->how == gateway_command::kind::local);
   std::vector<command_spec> with_info{{"info", -1, command_spec::read}};
   CHECK(command_table{local_commands(), with_info}.find("info")->how == gateway_command::kind::info);

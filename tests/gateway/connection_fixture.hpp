@@ -13,7 +13,7 @@
 
 namespace synod::test {
 
-/// Takes what a connection submits; the test decides when it is answered.
+/// Records the commands that a connection submits. The test decides when they are answered.
 struct test_services : gateway_services {
   bool has_majority() const override { return majority; }
   bool can_watch() const override { return versions; }
@@ -52,6 +52,8 @@ struct test_services : gateway_services {
   const command_table& commands() const override { return table; }
   int64_t wall_clock_us() const override { return 1'234'567; }
   void warn(std::string_view what, const std::string&) override { warned += what; }
+  void report_refused(uint64_t, const char*) override {}
+  void report_delayed(uint64_t, const char*) override {}
   client_state::time_point now() const override { return client_state::time_point{} + std::chrono::seconds{70}; }
   std::string info(arguments sections) const override { return sections.empty() ? information : ""; }
   const std::vector<setting>& settings() const override { return told; }

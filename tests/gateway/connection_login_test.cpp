@@ -9,7 +9,7 @@ namespace {
 struct fixture : test::connection_fixture {
   fixture() { set_user("read,write"); }
 
-  /// Returns whether the connection stays.
+  /// Returns whether the connection may stay open.
   bool set_user(const std::string& rights, const char* password = "right") {
     services_.known_users = *user_table::parse("app " + rights + " " + user_table::hash(password), "users");
     return subject.renew_login(*services_.known_users);

@@ -18,7 +18,7 @@ TEST_CASE_FIXTURE(fixture, "replies come in the order of the commands") {
   CHECK(out() == "+first\r\n+second\r\n+PONG\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "a reply is in the protocol's version of the moment when its command came") {
+TEST_CASE_FIXTURE(fixture, "a reply uses the RESP version that applied when its command was dispatched") {
   say("GET none");
   CHECK(say("HELLO 3").empty());
   say("GET none");
@@ -52,7 +52,7 @@ TEST_CASE_FIXTURE(fixture, "no command is started while many replies wait for an
   CHECK(bytes > 3000 * 900);
 }
 
-TEST_CASE_FIXTURE(fixture, "a read behind a write is decided behind it, a read alone is not") {
+TEST_CASE_FIXTURE(fixture, "a read goes through the log only while a write is in flight") {
   say("GET a");
   say("GET b");
   CHECK(submitted(0) == "read GET a");
@@ -73,14 +73,14 @@ TEST_CASE_FIXTURE(fixture, "a write waits for the reads before it") {
   CHECK(submitted(1) == "decide SET a 1");
 }
 
-TEST_CASE_FIXTURE(fixture, "wrong arity and unknown commands are answered here") {
+TEST_CASE_FIXTURE(fixture, "wrong arity and unknown commands are refused without a replica") {
   CHECK(say("GET") == "-ERR wrong number of arguments for 'get' command\r\n");
   CHECK(say("get a b") == "-ERR wrong number of arguments for 'get' command\r\n");
   CHECK(say("NOPE a b") == "-ERR unknown command 'NOPE', with args beginning with: 'a' 'b' \r\n");
   CHECK(services_.all.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "INFO is told by gateway and state machine together, within a transaction too") {
+TEST_CASE_FIXTURE(fixture, "INFO combines the sections of gateway and state machine, also in a transaction") {
   CHECK(say("INFO").empty());
   CHECK(submitted(0) == "read INFO");
   answer_bulk(0, "# Keyspace\r\n");
@@ -97,21 +97,21 @@ TEST_CASE_FIXTURE(fixture, "INFO is told by gateway and state machine together, 
   CHECK(out() == "*2\r\n+PONG\r\n$24\r\n# Server\r\n\r\n# Keyspace\r\n\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "INFO without a majority tells what the gateway knows") {
+TEST_CASE_FIXTURE(fixture, "INFO returns the gateway's sections if the read fails") {
   say("INFO");
-  subject.deliver_error(services_.all[0].whose.number, "TIMEOUT nobody answers");
+  subject.deliver_error(services_.all[0].whose.number, "TIMEOUT no answer");
   CHECK(out() == "$10\r\n# Server\r\n\r\n");
 }
 
 TEST_CASE_FIXTURE(fixture, "INFO of the gateway's own sections needs no majority") {
-  CHECK(say("INFO server Clients") == "$0\r\n\r\n"); // The fixture tells something of all sections alone.
+  CHECK(say("INFO server Clients") == "$0\r\n\r\n"); // The fixture returns text only for INFO without arguments.
   CHECK(services_.all.empty());
   services_.majority = false;
   CHECK(say("INFO") == "$10\r\n# Server\r\n\r\n");
   CHECK(services_.all.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "while there is no majority what needs one is refused at once") {
+TEST_CASE_FIXTURE(fixture, "commands that need a majority are refused immediately while there is none") {
   services_.majority = false;
   const std::string refused = "-TRYAGAIN no majority answers: the command was not performed\r\n";
   CHECK(say("GET a") == refused);
@@ -122,17 +122,17 @@ TEST_CASE_FIXTURE(fixture, "while there is no majority what needs one is refused
   CHECK(say("WATCH a") == refused);
   services_.majority = true;
   say("MULTI\r\nSET a 1\r\nEXEC");
-  CHECK(submitted(0) == "transaction 1 commands a@18446744073709551615"); // WATCH protects what it was to protect.
+  CHECK(submitted(0) == "transaction 1 commands a@18446744073709551615"); // The failed WATCH makes EXEC fail.
 }
 
-TEST_CASE_FIXTURE(fixture, "WATCH is refused where the state machine has no versions") {
+TEST_CASE_FIXTURE(fixture, "WATCH is refused if the state machine has no versions") {
   services_.versions = false;
-  CHECK(say("WATCH a").starts_with("-ERR WATCH needs a state machine that has versions"));
+  CHECK(say("WATCH a").starts_with("-ERR WATCH is not supported: the state machine has no key versions"));
   say("MULTI\r\nSET a 1\r\nEXEC");
   CHECK(submitted(0) == "transaction 1 commands a@18446744073709551615");
 }
 
-TEST_CASE_FIXTURE(fixture, "a paused connection starts nothing, and writes the replies to what is in flight") {
+TEST_CASE_FIXTURE(fixture, "a paused connection starts no command, but writes the replies to commands in flight") {
   say("GET a");
   subject.pause(true);
   CHECK(subject.blocked());
@@ -145,7 +145,7 @@ TEST_CASE_FIXTURE(fixture, "a paused connection starts nothing, and writes the r
   CHECK(submitted(1) == "read GET b");
 }
 
-TEST_CASE_FIXTURE(fixture, "a command that finds no room waits, and is given up with an error") {
+TEST_CASE_FIXTURE(fixture, "a command waits while the session is full, until it is submitted or given up") {
   services_.full = true;
   CHECK(say("SET a 1").empty());
   CHECK(subject.waits_for_room());
@@ -157,7 +157,7 @@ TEST_CASE_FIXTURE(fixture, "a command that finds no room waits, and is given up 
   CHECK(submitted(0) == "decide SET a 2");
 }
 
-TEST_CASE_FIXTURE(fixture, "a client that says no more is finished when all that came is answered, not what was begun so far") {
+TEST_CASE_FIXTURE(fixture, "a half-closed connection finishes only after all complete commands are answered") {
   std::string all;
   constexpr size_t count = connection::first_pending + 36;
   for (size_t i = 0; i < count; ++i)
@@ -180,7 +180,7 @@ TEST_CASE_FIXTURE(fixture, "a client that says no more is finished when all that
   CHECK(subject.finished());
 }
 
-TEST_CASE_FIXTURE(fixture, "what a browser sends is not performed") {
+TEST_CASE_FIXTURE(fixture, "an HTTP request closes the connection and performs nothing") {
   for (auto* first : {"POST / HTTP/1.1", "Host: here", "host: here"}) {
     fixture fresh;
     CHECK(fresh.say(std::string{first} + "\r\nSET a 1").empty());
@@ -190,7 +190,7 @@ TEST_CASE_FIXTURE(fixture, "what a browser sends is not performed") {
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "bytes that come while a command waits are not lost") {
+TEST_CASE_FIXTURE(fixture, "bytes that arrive while a command waits are not lost") {
   services_.full = true;
   say("SET a 1");
   say("SET b 2");
@@ -213,7 +213,7 @@ TEST_CASE_FIXTURE(fixture, "HELLO chooses the version") {
   CHECK(say("CLIENT GETNAME") == "$3\r\nyou\r\n"); // As with Redis.
 }
 
-TEST_CASE("a reply of the gateway's own that is larger than any may be is replaced by an error") {
+TEST_CASE("a local reply above the limit is replaced by an error") {
   test::test_services services;
   connection subject{9, {}, {200u << 20}, {}, services};
   auto say = [&](const std::string& text) {
@@ -233,14 +233,14 @@ TEST_CASE("a reply of the gateway's own that is larger than any may be is replac
         == "-ERR the transaction was performed, its reply is larger than the limit of 60 MiB\r\n$2\r\nme\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "there is one user, and no password is asked of it") {
+TEST_CASE_FIXTURE(fixture, "without users, AUTH accepts the default user with any password") {
   CHECK(say("AUTH default anything") == "+OK\r\n");
   CHECK(say("AUTH bob anything") == "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
   CHECK(say("AUTH anything").starts_with("-ERR AUTH <password> called without any password configured"));
   CHECK(say("AUTH a b c") == "-ERR syntax error\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "the commands that concern the connection") {
+TEST_CASE_FIXTURE(fixture, "PING, SELECT, TIME and QUIT are answered locally") {
   CHECK(say("PING hi") == "$2\r\nhi\r\n");
   CHECK(say("SELECT 0") == "+OK\r\n");
   CHECK(say("SELECT 1") == "-ERR DB index is out of range\r\n");
@@ -250,11 +250,9 @@ TEST_CASE_FIXTURE(fixture, "the commands that concern the connection") {
   CHECK(subject.finished());
 }
 
-TEST_CASE_FIXTURE(fixture, "bytes that are not the protocol end the connection with an error") {
+TEST_CASE_FIXTURE(fixture, "a protocol error is answered and closes the connection") {
   CHECK(say("*1\r\n$-5") == "-ERR Protocol error: invalid bulk length\r\n");
   CHECK(subject.finished());
 }
-
-// -- replies that the client has not read ---------------------------------------
 
 } // namespace synod::connection_test

@@ -1,4 +1,4 @@
-// Transactions and WATCH, as a connection goes through them.
+// How a connection handles transactions and WATCH.
 #include "connection_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -7,7 +7,7 @@ namespace synod::connection_transaction_test {
 
 using fixture = test::connection_fixture;
 
-TEST_CASE_FIXTURE(fixture, "WATCH behind a write is decided behind it, and what comes behind WATCH waits for it") {
+TEST_CASE_FIXTURE(fixture, "WATCH is decided after a write in flight, and later commands wait for WATCH") {
   say("SET a 1");
   say("WATCH a");
   say("SET a 2");
@@ -28,7 +28,7 @@ TEST_CASE_FIXTURE(fixture, "EXEC waits for the reads before it") {
   CHECK(submitted(1) == "transaction 1 commands");
 }
 
-TEST_CASE_FIXTURE(fixture, "a transaction is one command; local commands in it are answered in their places") {
+TEST_CASE_FIXTURE(fixture, "a transaction is submitted as a whole, and local replies keep their positions") {
   CHECK(say("MULTI") == "+OK\r\n");
   CHECK(say("SET a 1") == "+QUEUED\r\n");
   CHECK(say("ECHO hi") == "+QUEUED\r\n");
@@ -50,7 +50,7 @@ TEST_CASE_FIXTURE(fixture, "an error while a transaction is queued discards it")
   CHECK(services_.all.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "what is wrong with a subcommand discards a transaction, too") {
+TEST_CASE_FIXTURE(fixture, "an invalid subcommand discards a transaction") {
   for (auto* wrong : {"CONFIG GET", "CONFIG", "CLIENT KILL", "CLIENT NOPE", "CLIENT ID 1"}) {
     say("MULTI");
     say("SET a 1");
@@ -62,7 +62,7 @@ TEST_CASE_FIXTURE(fixture, "what is wrong with a subcommand discards a transacti
 
 TEST_CASE_FIXTURE(fixture, "EXEC ends a transaction, and forgets the watched keys, also with a wrong number of arguments") {
   say("WATCH k");
-  CHECK(say("EXEC now").empty()); // In its turn: behind the versions.
+  CHECK(say("EXEC now").empty()); // The error follows the reply to WATCH.
   answer_list(0, {7});
   CHECK(out() == "+OK\r\n-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command\r\n");
   say("MULTI");
@@ -85,7 +85,7 @@ TEST_CASE_FIXTURE(fixture, "an empty transaction is answered with an empty list"
 TEST_CASE_FIXTURE(fixture, "WATCH asks for versions, which EXEC carries; UNWATCH and EXEC forget them") {
   say("WATCH a b");
   CHECK(submitted(0) == "versions a b");
-  say("MULTI"); // Comes before the versions do.
+  say("MULTI"); // Arrives before the versions.
   answer_list(0, {5, 0});
   CHECK(out() == "+OK\r\n+OK\r\n");
   say("EXEC");
@@ -100,7 +100,7 @@ TEST_CASE_FIXTURE(fixture, "WATCH asks for versions, which EXEC carries; UNWATCH
   CHECK(submitted(3) == "transaction 0 commands");
 }
 
-TEST_CASE_FIXTURE(fixture, "an EXEC that is given up has ended its transaction") {
+TEST_CASE_FIXTURE(fixture, "an EXEC that is given up ends its transaction") {
   say("WATCH k");
   answer_list(0, {7});
   say("MULTI");
@@ -116,16 +116,16 @@ TEST_CASE_FIXTURE(fixture, "an EXEC that is given up has ended its transaction")
   CHECK(submitted(1) == "decide SET b 2");
 }
 
-TEST_CASE_FIXTURE(fixture, "what a failed WATCH was to protect is not performed") {
+TEST_CASE_FIXTURE(fixture, "after a failed WATCH, EXEC carries a version that no key has") {
   const std::string never = "@18446744073709551615";
-  SUBCASE("it got an error") {
+  SUBCASE("WATCH got an error") {
     say("WATCH k other");
     subject.deliver_error(services_.all[0].whose.number, "TRYAGAIN later");
     CHECK(out() == "-TRYAGAIN later\r\n");
     say("MULTI\r\nSET k 1\r\nEXEC");
     CHECK(submitted(1) == "transaction 1 commands k" + never + " other" + never);
   }
-  SUBCASE("it found no room") {
+  SUBCASE("the session was full") {
     services_.full = true;
     say("WATCH k");
     REQUIRE(subject.waits_for_room());
@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(fixture, "what a failed WATCH was to protect is not performed"
     say("MULTI\r\nSET k 1\r\nEXEC");
     CHECK(submitted(0) == "transaction 1 commands k" + never);
   }
-  SUBCASE("and UNWATCH forgets it") {
+  SUBCASE("UNWATCH clears the failure") {
     say("WATCH k");
     subject.deliver_error(services_.all[0].whose.number, "TRYAGAIN later");
     say("UNWATCH\r\nMULTI\r\nSET k 1\r\nEXEC");
@@ -142,7 +142,7 @@ TEST_CASE_FIXTURE(fixture, "what a failed WATCH was to protect is not performed"
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "the reply to WATCH is OK, however many versions came") {
+TEST_CASE_FIXTURE(fixture, "the reply to WATCH is OK for any number of versions") {
   say("SET x 1");
   say("WATCH " + std::string(100, 'k'));
   answer(0, "OK");
@@ -150,7 +150,7 @@ TEST_CASE_FIXTURE(fixture, "the reply to WATCH is OK, however many versions came
   CHECK(out() == "+OK\r\n+OK\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "a transaction's reply has a limit, whatever the gateway itself has to say") {
+TEST_CASE_FIXTURE(fixture, "the limit for a transaction's reply includes the gateway's own text") {
   connection roomy{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_};
   auto reply_to = [&](int commands) {
     std::string text = "MULTI\r\n";

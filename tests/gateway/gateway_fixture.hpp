@@ -1,4 +1,4 @@
-// A gateway between clients and replicas, all of them played by the test.
+// A gateway whose clients and replicas are simulated by the test.
 #pragma once
 
 #include "synod/actors/gateway/gateway.hpp"
@@ -17,7 +17,7 @@
 
 namespace synod::test {
 
-/// Sockets of clients that the test plays.
+/// Client sockets in memory.
 class test_sockets : public sockets {
 public:
   uint16_t port() const override { return 7; }
@@ -53,7 +53,7 @@ public:
   }
   void turn_end() { events_->on_turn_end(); }
   std::string take(uint64_t id) { return std::exchange(sent[id], {}); }
-  /// The client reads so many bytes.
+  /// Lets the client read up to `most` bytes, and returns them.
   std::string client_reads(uint64_t id, size_t most) {
     auto before = unsent_bytes(id);
     auto bytes = sent[id].substr(0, most);
@@ -68,7 +68,7 @@ public:
   std::map<uint64_t, bool> reading;
   std::set<uint64_t> closed;
   size_t unsent = 0;
-  size_t buffer_bytes = SIZE_MAX; // of a socket; more is unsent
+  size_t buffer_bytes = SIZE_MAX; // capacity of a socket; further bytes count as unsent
   bool stopped = false;
 
 private:
@@ -97,7 +97,7 @@ struct gateway_fixture {
     caf::anon_send(subject, peer{node, "replica", replica.ptr()});
     in.run();
   }
-  /// Answers the opening that the replica got.
+  /// Answers the request to open a session that the replica received.
   void open(probe& replica, uint64_t session) {
     auto [asked] = replica->take<message<schema::Request>>();
     REQUIRE(asked->isOpen());
@@ -132,7 +132,7 @@ struct gateway_fixture {
     in.run();
   }
 
-  /// To so many commands at once.
+  /// Answers `count` commands in one message.
   void respond_to_all(probe& replica, uint64_t session, uint64_t first_cid, unsigned count) {
     builder<schema::Responses> built;
     built->setSession(session);

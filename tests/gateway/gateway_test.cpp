@@ -19,6 +19,17 @@ TEST_CASE_FIXTURE(fixture, "a command goes to the replica in the session, and it
   respond(beside, 77, 1, "first");
   respond(beside, 77, 2, "second");
   CHECK(clients->take(5) == "+first\r\n+second\r\n");
+  CHECK_FALSE(environment_->reported("command")); // The normal path has no events.
+  respond(beside, 76, 1, "late");
+  CHECK(environment_->reported("ignored responses: they belong to an earlier session; session=76"));
+}
+
+TEST_CASE_FIXTURE(fixture, "events about refused commands contain no input of the client") {
+  clients->connect(5);
+  receive(5, "secret secret\r\nCLIENT secret\r\nGET secret secret\r\nAUTH secret secret\r\n");
+  CHECK(environment_->reported("gateway refused command: unknown command; client=5"));
+  CHECK(environment_->reported("gateway refused command: wrong number of arguments; client=5"));
+  CHECK_FALSE(environment_->reported("secret"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a read goes to the replica as a query") {
@@ -37,7 +48,7 @@ TEST_CASE_FIXTURE(fixture, "a read goes to the replica as a query") {
   CHECK(clients->take(5) == ":3\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "the replica beside the gateway is taken; any other when that one is lost") {
+TEST_CASE_FIXTURE(fixture, "the gateway switches to another replica when its replica is lost") {
   reach(apart, 0);
   CHECK(apart->has<message<schema::Request>>());
   open(apart, 70);
@@ -49,18 +60,18 @@ TEST_CASE_FIXTURE(fixture, "the replica beside the gateway is taken; any other w
   in.run();
   clients->turn_end();
   CHECK(clients->take(5).substr(0, 8) == "-UNKNOWN");
-  CHECK(environment_->logged().find("the replica is not reached any more") != std::string::npos);
+  CHECK(environment_->logged().find("the connection to the replica was lost") != std::string::npos);
   open(beside, 77);
   receive(5, "SET a 1\r\n");
   CHECK(beside->has<message<schema::Request>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that answers nothing while commands wait for it is left for the next one") {
+TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that answers nothing while commands wait") {
   reach(beside, 1);
   reach(apart, 2);
   open(beside, 77);
   clients->connect(5);
-  in.pass(std::chrono::seconds{20}); // Nobody asks it anything.
+  in.pass(std::chrono::seconds{20}); // Silence is no failure while nothing is requested.
   CHECK_FALSE(apart->has<message<schema::Request>>());
   std::string command = "SET a 1\r\n", error = "-UNKNOWN no majority";
   SUBCASE("commands") {}
@@ -74,15 +85,15 @@ TEST_CASE_FIXTURE(fixture, "a replica that answers nothing while commands wait f
   in.pass(std::chrono::milliseconds{300});
   clients->turn_end();
   CHECK(clients->take(5).starts_with(error));
-  CHECK(environment_->logged().find("the replica answers nothing") != std::string::npos);
+  CHECK(environment_->logged().find("the replica did not answer") != std::string::npos);
   open(apart, 70);
-  while (apart->has<message<schema::Request>>()) // It was asked again meanwhile.
+  while (apart->has<message<schema::Request>>()) // Repeated requests to open a session.
     apart->take<message<schema::Request>>();
   receive(5, "SET a 2\r\n");
   CHECK(std::get<0>(apart->take<message<schema::Request>>())->getCommands().getSession() == 70);
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that opens no session is left, too, and each has some time") {
+TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that opens no session, and gives the next one the full timeout") {
   reach(beside, 1);
   reach(apart, 2);
   clients->connect(5);
@@ -93,11 +104,11 @@ TEST_CASE_FIXTURE(fixture, "a replica that opens no session is left, too, and ea
   in.pass(std::chrono::milliseconds{5000});
   CHECK(apart->has<message<schema::Request>>());
   auto asked = beside->count<message<schema::Request>>();
-  in.pass(std::chrono::milliseconds{4500}); // The second one's time is over, and it was not sent.
+  in.pass(std::chrono::milliseconds{4500}); // The second command times out unsent, which causes no further switch.
   CHECK(beside->count<message<schema::Request>>() == asked);
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that says that it is far behind is left for the next one, which gets what waits") {
+TEST_CASE_FIXTURE(fixture, "the gateway leaves a lagging replica and sends the waiting commands to the next one") {
   auto tell_behind = [&](probe& replica) {
     auto [asked] = replica->take<message<schema::Request>>();
     builder<schema::Opened> opened;
@@ -111,14 +122,16 @@ TEST_CASE_FIXTURE(fixture, "a replica that says that it is far behind is left fo
   clients->connect(6);
   receive(5, "GET a\r\n");
   receive(6, "SET a 1\r\n");
-  tell_behind(beside); // It is the only one.
+  tell_behind(beside);
+  CHECK(environment_->reported("ignored lag report: no other replica is connected"));
   reach(apart, 2);
   CHECK_FALSE(apart->has<message<schema::Request>>());
   in.pass(std::chrono::milliseconds{100});
   tell_behind(beside);
-  CHECK(environment_->logged().find("the replica is far behind") != std::string::npos);
+  CHECK(environment_->logged().find("the replica is lagging") != std::string::npos);
   CHECK(apart->has<message<schema::Query>>());
-  tell_behind(apart); // It was chosen a moment ago.
+  tell_behind(apart);
+  CHECK(environment_->reported("ignored lag report: the last switch is too recent"));
   beside->inbox.clear();
   in.pass(std::chrono::milliseconds{100});
   CHECK_FALSE(beside->has<message<schema::Request>>());
@@ -126,18 +139,18 @@ TEST_CASE_FIXTURE(fixture, "a replica that says that it is far behind is left fo
   CHECK(std::get<0>(apart->take<message<schema::Request>>())->getCommands().getSession() == 70);
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that answers something is not left, nor is the only one") {
+TEST_CASE_FIXTURE(fixture, "the gateway keeps a replica that answers some commands, or that is the only one") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
-  SUBCASE("it answers something") {
+  SUBCASE("the replica answers one command") {
     reach(apart, 2);
     in.pass(std::chrono::seconds{20});
     receive(5, "SET a 1\r\nSET a 2\r\n");
     in.pass(std::chrono::seconds{3});
     respond(beside, 77, 1, "OK");
   }
-  SUBCASE("it is the only one") {
+  SUBCASE("there is no other replica") {
     receive(5, "SET a 1\r\n");
     in.pass(std::chrono::seconds{3});
   }
@@ -149,7 +162,7 @@ TEST_CASE_FIXTURE(fixture, "a replica that answers something is not left, nor is
   CHECK(beside->has<message<schema::Request>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "the replica beside the gateway is turned to when it comes, while nothing is under way") {
+TEST_CASE_FIXTURE(fixture, "the gateway switches to the local replica when nothing is in flight") {
   reach(apart, 0);
   open(apart, 70);
   clients->connect(5);
@@ -163,8 +176,7 @@ TEST_CASE_FIXTURE(fixture, "the replica beside the gateway is turned to when it 
   open(beside, 77);
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "the replica beside the gateway is tried again some time after it was left, each time in a row later") {
+TEST_CASE_FIXTURE(fixture, "the gateway retries the local replica after a backoff that grows with each failure") {
   reach(beside, 1);
   reach(apart, 2);
   open(beside, 77);
@@ -174,7 +186,7 @@ TEST_CASE_FIXTURE(fixture,
   };
   auto left_for = [&](std::chrono::seconds pause) {
     forget_requests(apart);
-    clients->connect(5); // Anew, if it was silent for too long.
+    clients->connect(5); // Reconnects after an idle timeout.
     receive(5, "SET a 1\r\n");
     in.pass(std::chrono::milliseconds{5100});
     open(apart, 70);
@@ -185,9 +197,9 @@ TEST_CASE_FIXTURE(fixture,
     open(beside, 78);
   };
   left_for(std::chrono::seconds{10});
-  in.pass(std::chrono::seconds{45}); // That nobody asks it anything does not speak for it.
+  in.pass(std::chrono::seconds{45}); // Idle time does not reset the backoff.
   left_for(std::chrono::seconds{20});
-  for (uint64_t cid = 1; cid <= 45; ++cid) { // It answers for longer than it would be left now.
+  for (uint64_t cid = 1; cid <= 45; ++cid) { // Answering for longer than the pause resets it.
     in.pass(std::chrono::seconds{1});
     clients->connect(5);
     receive(5, "SET a 1\r\n");
@@ -196,7 +208,7 @@ TEST_CASE_FIXTURE(fixture,
   left_for(std::chrono::seconds{10});
 }
 
-TEST_CASE_FIXTURE(fixture, "of clients that are disconnected alike the log tells some, and how many it did not tell") {
+TEST_CASE_FIXTURE(fixture, "repeated warnings about clients are throttled and counted") {
   auto count = [&](const std::string& text) {
     auto logged = environment_->logged();
     size_t found = 0;
@@ -209,22 +221,22 @@ TEST_CASE_FIXTURE(fixture, "of clients that are disconnected alike the log tells
     receive(id, "Host: here\r\n");
   }
   CHECK(clients->closed.size() == 4);
-  CHECK(count("speaks HTTP") == 1);
+  CHECK(count("sent an HTTP request") == 1);
   in.pass(std::chrono::seconds{5});
   clients->connect(9);
   receive(9, "Host: here\r\n");
-  CHECK(count("speaks HTTP") == 2);
+  CHECK(count("sent an HTTP request") == 2);
   CHECK(count("127.0.0.1:1 (3 similar messages were suppressed)") == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "marks go back to the replica they came from: with the next tick, or at once when much came") {
+TEST_CASE_FIXTURE(fixture, "ack offsets return to their replica at the next tick, or immediately after many bytes") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\nSET b 2\r\nSET c 3\r\n");
   respond(beside, 77, 1, "OK");
   in.pass(std::chrono::milliseconds{100});
-  CHECK_FALSE(beside->has<message<schema::Received>>()); // It bore no mark.
+  CHECK_FALSE(beside->has<message<schema::Received>>()); // The response had no ack offset.
   respond(beside, 77, 2, "OK", 1000);
   CHECK_FALSE(beside->has<message<schema::Received>>());
   in.pass(std::chrono::milliseconds{100});
@@ -235,7 +247,7 @@ TEST_CASE_FIXTURE(fixture, "marks go back to the replica they came from: with th
   CHECK(std::get<0>(beside->take<message<schema::Received>>())->getAckOffset() == 3'000'000);
 }
 
-TEST_CASE_FIXTURE(fixture, "nothing more is read from a client whose command waits, until that goes on") {
+TEST_CASE_FIXTURE(fixture, "the gateway does not read from a client while its command waits") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
@@ -253,13 +265,13 @@ TEST_CASE_FIXTURE(fixture, "nothing more is read from a client whose command wai
   CHECK(clients->reading[5]);
 }
 
-TEST_CASE_FIXTURE(fixture, "an opening that is not answered is asked for again") {
+TEST_CASE_FIXTURE(fixture, "an unanswered request to open a session is repeated") {
   reach(beside, 1);
   in.pass(std::chrono::milliseconds{200});
   CHECK(beside->count<message<schema::Request>>() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "however much is answered here, it goes on while the socket takes it") {
+TEST_CASE_FIXTURE(fixture, "local commands continue while the socket accepts their replies") {
   clients->connect(5);
   std::string all;
   for (int i = 0; i < 5000; ++i)
@@ -268,7 +280,7 @@ TEST_CASE_FIXTURE(fixture, "however much is answered here, it goes on while the 
   CHECK(clients->take(5).size() > 5000 * 900);
 }
 
-TEST_CASE_FIXTURE(fixture, "a client ends another one of its gateway") {
+TEST_CASE_FIXTURE(fixture, "CLIENT KILL disconnects another client of the same gateway") {
   clients->connect(5);
   clients->connect(6);
   receive(5, "CLIENT KILL ID 6\r\nCLIENT KILL ID 6\r\n");
@@ -280,7 +292,7 @@ TEST_CASE_FIXTURE(fixture, "a client ends another one of its gateway") {
   CHECK(listed.find("id=6 ") == std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "reads go on after a write has timed out, if probes are answered") {
+TEST_CASE_FIXTURE(fixture, "reads continue after a write has timed out, if probes are answered") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
@@ -307,11 +319,13 @@ TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, unti
   CHECK(clients->take(5).starts_with("-UNKNOWN"));
   receive(5, "GET a\r\n");
   CHECK(clients->take(5) == "-TRYAGAIN no majority answers: the command was not performed\r\n");
+  CHECK(environment_->reported("refused command: no majority answers; client=5"));
   message<schema::Query> probe;
   while (beside->has<message<schema::Query>>())
     probe = std::get<0>(beside->take<message<schema::Query>>());
   REQUIRE(probe);
   answer(beside, probe->getNumber());
+  CHECK(environment_->reported("is now in contact with a majority"));
   receive(5, "GET a\r\n");
   CHECK(clients->take(5).empty());
   CHECK(beside->has<message<schema::Query>>());
@@ -328,13 +342,14 @@ TEST_CASE_FIXTURE(fixture, "a client that reads is not idle") {
   CHECK(clients->closed.contains(5));
 }
 
-TEST_CASE_FIXTURE(fixture, "one client too many is refused") {
+TEST_CASE_FIXTURE(fixture, "a client above max-clients is refused") {
   CHECK(clients->connect(5).empty());
   CHECK(clients->connect(6).empty());
   CHECK(clients->connect(7) == "-ERR max number of clients reached\r\n");
+  CHECK(environment_->reported("refused connection: max-clients is reached"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a client that is silent for too long is disconnected, one that waits is not") {
+TEST_CASE_FIXTURE(fixture, "only a client that is idle for longer than idle-timeout is disconnected") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
@@ -342,9 +357,10 @@ TEST_CASE_FIXTURE(fixture, "a client that is silent for too long is disconnected
   clients->connect(6);
   in.pass(std::chrono::seconds{31});
   CHECK(clients->closed == std::set<uint64_t>{5});
+  CHECK(environment_->reported("idle-timeout expired; client=5"));
 }
 
-TEST_CASE_FIXTURE(fixture, "commands that find no room for too long are answered, all at once, and the connection goes on") {
+TEST_CASE_FIXTURE(fixture, "commands that wait too long for a full session fail together, and the connection stays usable") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
@@ -357,9 +373,10 @@ TEST_CASE_FIXTURE(fixture, "commands that find no room for too long are answered
   clients->connect(6);
   receive(6, "SET b 1\r\nSET b 2\r\nPING\r\n");
   CHECK(clients->take(6).empty());
+  CHECK(environment_->reported("delayed command: the session has too much in flight"));
   in.pass(std::chrono::milliseconds{4800});
   clients->turn_end();
-  CHECK(clients->take(6).empty()); // There may be room yet.
+  CHECK(clients->take(6).empty()); // The timeout has not expired.
   in.pass(std::chrono::milliseconds{400});
   clients->turn_end();
   auto told = clients->take(6);
@@ -370,7 +387,7 @@ TEST_CASE_FIXTURE(fixture, "commands that find no room for too long are answered
   CHECK(clients->take(6) == "+PONG\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "a client that says no more is answered, and then disconnected") {
+TEST_CASE_FIXTURE(fixture, "a half-closed client gets its replies and is then disconnected") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
@@ -387,7 +404,7 @@ TEST_CASE_FIXTURE(fixture, "a client that says no more is answered, and then dis
   CHECK(clients->closed.contains(6));
 }
 
-TEST_CASE_FIXTURE(fixture, "a client that says no more is disconnected though as much is under way as may be") {
+TEST_CASE_FIXTURE(fixture, "a half-closed client is disconnected even if it had the maximum of commands in flight") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
@@ -402,7 +419,7 @@ TEST_CASE_FIXTURE(fixture, "a client that says no more is disconnected though as
   CHECK(clients->closed.contains(5));
 }
 
-TEST_CASE_FIXTURE(fixture, "QUIT closes the connection when its reply has left") {
+TEST_CASE_FIXTURE(fixture, "QUIT closes the connection after its reply was sent") {
   clients->connect(5);
   clients->unsent = 1;
   receive(5, "QUIT\r\n");
@@ -413,12 +430,12 @@ TEST_CASE_FIXTURE(fixture, "QUIT closes the connection when its reply has left")
   CHECK(clients->closed == std::set<uint64_t>{5});
 }
 
-TEST_CASE_FIXTURE(fixture, "a gateway that ends stops its sockets") {
+TEST_CASE_FIXTURE(fixture, "a gateway that exits stops its sockets") {
   in.end(caf::actor_cast<caf::actor>(subject));
   CHECK(clients->stopped);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that ends in order answers what is under way, and reads no more") {
+TEST_CASE_FIXTURE(fixture, "during an orderly shutdown the gateway stops reading and answers the commands in flight") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);
@@ -427,20 +444,20 @@ TEST_CASE_FIXTURE(fixture, "one that ends in order answers what is under way, an
   in.run();
   CHECK_FALSE(clients->stopped);
   CHECK_FALSE(clients->reading[5]);
-  SUBCASE("until all have their replies") {
+  SUBCASE("it exits when all commands are answered") {
     respond(beside, 77, 1, "done");
     CHECK(clients->take(5) == "+done\r\n");
     CHECK_FALSE(clients->reading[5]);
     in.pass(std::chrono::milliseconds{200});
   }
-  SUBCASE("for a while") {
+  SUBCASE("it exits after the shutdown timeout") {
     in.pass(gateway::max_end + std::chrono::milliseconds{200});
     CHECK(clients->take(5).starts_with("-UNKNOWN"));
   }
   CHECK(clients->stopped);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that ends tells those, too, who wait for a read") {
+TEST_CASE_FIXTURE(fixture, "unanswered reads get an error at shutdown") {
   reach(beside, 1);
   open(beside, 77);
   clients->connect(5);

@@ -11,7 +11,7 @@ using namespace synod::test;
 
 namespace {
 
-/// Clients that ask for values of `value_bytes`, and sockets that take 100 bytes.
+/// Clients that read values of `value_bytes`, and sockets with a buffer of 100 bytes.
 struct unread_fixture : gateway_fixture {
   unread_fixture() {
     reach(beside, 1);
@@ -44,7 +44,7 @@ struct unread_fixture : gateway_fixture {
     }
   }
 
-  /// A tick, and what comes of it.
+  /// Runs one tick and answers the resulting queries.
   void tick() {
     in.pass(std::chrono::milliseconds{100});
     clients->turn_end();
@@ -74,7 +74,7 @@ struct unread_fixture : gateway_fixture {
 
   size_t reply_bytes() const { return fmt::format("${}\r\n\r\n", value_bytes).size() + value_bytes; }
 
-  static constexpr int64_t limit = 80'000; // as the fixture says
+  static constexpr int64_t limit = 80'000; // `unread_limit_bytes` of the fixture
   size_t value_bytes = 900;
   uint64_t answered = 0;
   int64_t max_unread = 0;
@@ -87,6 +87,7 @@ TEST_CASE_FIXTURE(unread_fixture, "a client with too many unread replies is paus
   ask(5, 50);
   answer_all();
   CHECK_FALSE(clients->reading[5]);
+  CHECK(environment_->reported("the client is paused because of unread replies; client=5"));
   auto before = answered;
   ask(5, 20);
   for (int i = 0; i < 100; ++i)
@@ -123,7 +124,7 @@ TEST_CASE_FIXTURE(unread_fixture,
   CHECK(clients->closed == std::set<uint64_t>{5});
 }
 
-TEST_CASE_FIXTURE(unread_fixture, "the unread replies of a client that has left count no longer") {
+TEST_CASE_FIXTURE(unread_fixture, "the unread replies of a disconnected client are not counted") {
   clients->connect(5);
   ask(5, 20);
   answer_all();
@@ -146,7 +147,7 @@ TEST_CASE_FIXTURE(unread_fixture, "a client that quits with unread replies gets 
   CHECK(clients->closed == std::set<uint64_t>{5});
 }
 
-TEST_CASE_FIXTURE(unread_fixture, "while all clients together have many unread replies, one that reads continues") {
+TEST_CASE_FIXTURE(unread_fixture, "a client that reads makes progress while another has many unread replies") {
   value_bytes = 42'000;
   clients->connect(5);
   clients->connect(6);

@@ -15,7 +15,7 @@ namespace {
 
 using command = std::vector<std::string>;
 
-/// All commands of a stream that is fed in pieces; an error ends it, as its text.
+/// Feeds `bytes` in chunks and returns the commands. An error is returned as {"error", text}.
 std::vector<command> parse(const std::string& bytes, size_t piece = SIZE_MAX, size_t limit = 1000) {
   parser subject{{limit}};
   std::vector<command> found;
@@ -49,7 +49,7 @@ std::string error_of(const std::string& bytes) {
 
 } // namespace
 
-TEST_CASE("commands come out whole, however the bytes come in") {
+TEST_CASE("commands are parsed for every chunk size") {
   const std::vector<command> sent{{"SET", "k", "v"}, {"GET", std::string("bin\0\r\nary", 9)}, {"PING"}, {"SET", "", ""}};
   std::string bytes;
   for (auto& each : sent)
@@ -72,13 +72,13 @@ TEST_CASE("inline commands are split at blanks, with quotes as in redis-cli") {
   CHECK(parse("\vECHO \"\\q\\x4\\\"\"\r\n") == std::vector<command>{{"ECHO", "qx4\""}});
 }
 
-TEST_CASE("what is not the protocol is refused with Redis's words") {
+TEST_CASE("protocol errors have Redis's texts") {
   CHECK(error_of("*x\r\n") == "Protocol error: invalid multibulk length");
   CHECK(error_of("*2147483648\r\n") == "Protocol error: invalid multibulk length");
   CHECK(error_of("*01\r\n") == "Protocol error: invalid multibulk length");
   CHECK(error_of("*\r\n") == "Protocol error: invalid multibulk length");
   CHECK(error_of("*1\r\n$04\r\n") == "Protocol error: invalid bulk length");
-  CHECK(parse("*1\r\nx").empty()); // The line is not whole yet.
+  CHECK(parse("*1\r\nx").empty()); // The line is incomplete.
   CHECK(error_of("*99999999999999999999\r\n") == "Protocol error: invalid multibulk length");
   CHECK(error_of("*1\r\n$-1\r\n") == "Protocol error: invalid bulk length");
   CHECK(error_of("*1\r\n$536870913\r\n") == "Protocol error: invalid bulk length");
@@ -89,11 +89,11 @@ TEST_CASE("what is not the protocol is refused with Redis's words") {
   CHECK(error_of("*1\r\n$" + std::string(70000, '1')) == "Protocol error: too big bulk count string");
 }
 
-TEST_CASE("empty and negative arrays are passed over") {
+TEST_CASE("empty and negative arrays are skipped") {
   CHECK(parse("*0\r\n*-1\r\n*-10\r\nPING\r\n") == std::vector<command>{{"PING"}});
 }
 
-TEST_CASE("a command above the limit is skipped, and what follows is read") {
+TEST_CASE("a command above the limit is skipped, and the next command is parsed") {
   auto bytes = array({"SET", "k", std::string(5000, 'x')}) + array({"PING"});
   for (size_t piece : {size_t{1}, size_t{100}, bytes.size()}) {
     auto found = parse(bytes, piece);
@@ -103,7 +103,7 @@ TEST_CASE("a command above the limit is skipped, and what follows is read") {
   }
 }
 
-TEST_CASE("a command of very many arguments is too large, not wrong") {
+TEST_CASE("a command with very many arguments is too large, but no protocol error") {
   auto bytes = "*1048577\r\n" + std::string{"$1\r\nx\r\n"};
   for (int i = 0; i < 1048576; ++i)
     bytes += "$1\r\nx\r\n";
@@ -123,7 +123,7 @@ TEST_CASE("a parser holds no more than one command") {
   }
 }
 
-TEST_CASE("random bytes never do more than break a connection") {
+TEST_CASE("random bytes give the same result for any chunk size") {
   std::mt19937 random{1};
   const std::string alphabet = "*$:+-0123456789\r\n\"'\\x ab";
   for (int run = 0; run < 20000; ++run) {
@@ -156,7 +156,7 @@ TEST_CASE("replies are written in the version of the connection") {
   CHECK(written(2, [&](auto& out) { out.reply(*built); }) == "*3\r\n:-5\r\n$1\r\nx\r\n$-1\r\n");
 }
 
-TEST_CASE("a writer stops where its limit is passed") {
+TEST_CASE("a writer stops one byte after its limit") {
   std::string bytes = "1234";
   resp::writer out{bytes, 2, 20};
   out.bulk("abcde"); // 11 bytes
@@ -168,7 +168,7 @@ TEST_CASE("a writer stops where its limit is passed") {
   CHECK(bytes == "1234$5\r\nabcde\r\n+12345");
 }
 
-TEST_CASE("a parser that is done with a large command keeps little") {
+TEST_CASE("a parser frees its buffers after a large command") {
   std::string many = "*60000\r\n";
   for (int i = 0; i < 60000; ++i)
     many += "$0\r\n\r\n";

@@ -46,7 +46,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a transaction begins once, and is forgotten by DISCARD") {
+TEST_CASE_FIXTURE(fixture, "a transaction cannot be opened twice, and DISCARD clears it") {
   CHECK(subject.begin());
   CHECK_FALSE(subject.begin());
   watch({"k"}, {1});
@@ -58,7 +58,7 @@ TEST_CASE_FIXTURE(fixture, "a transaction begins once, and is forgotten by DISCA
   CHECK(subject.begin());
 }
 
-TEST_CASE_FIXTURE(fixture, "only what is between MULTI and EXEC can fail a transaction") {
+TEST_CASE_FIXTURE(fixture, "only an open transaction can fail") {
   subject.fail();
   CHECK_FALSE(subject.failed());
   subject.begin();
@@ -101,24 +101,24 @@ TEST_CASE_FIXTURE(fixture, "a key that is watched again keeps its first version"
   CHECK(watched() == "b@9 ");
 }
 
-TEST_CASE_FIXTURE(fixture, "what a failed WATCH was to protect is never performed") {
+TEST_CASE_FIXTURE(fixture, "a failed WATCH records a version that no key has") {
   watch({"a"}, {5});
   std::vector<std::string_view> keys{"a", "b"};
-  SUBCASE("its versions do not come") {
+  SUBCASE("the request for versions fails") {
     subject.begin_watch(keys);
     CHECK(subject.waits());
     subject.watch_failed();
     CHECK(watched() == "a@never b@never ");
   }
-  SUBCASE("some of its versions do not come") {
+  SUBCASE("some versions are missing") {
     watch({"b", "c"}, {6});
     CHECK(watched() == "a@5 b@6 c@never ");
   }
-  SUBCASE("it did not ask") {
+  SUBCASE("no versions were requested") {
     subject.watch_failed(keys);
     CHECK(watched() == "a@never b@never ");
   }
-  SUBCASE("there was no room for its keys") {
+  SUBCASE("the keys exceed the limit") {
     std::string long_key(400, 'k');
     subject.watch_failed(std::vector<std::string_view>{long_key});
     CHECK(watched() == "@never a@5 ");
@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(fixture, "what a failed WATCH was to protect is never performe
   CHECK_FALSE(subject.waits());
 }
 
-TEST_CASE_FIXTURE(fixture, "EXEC's reply has the machine's answers, and local ones in their places") {
+TEST_CASE_FIXTURE(fixture, "EXEC's reply merges the state machine's replies and local replies in command order") {
   subject.begin();
   queue({"SET", "a", "1"});
   queue({"PING"});
@@ -149,7 +149,7 @@ TEST_CASE_FIXTURE(fixture, "EXEC's reply is passed on when nothing was performed
   CHECK(execute(nothing.finish()) == "*-1\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "EXEC's reply is as long as announced, whatever came") {
+TEST_CASE_FIXTURE(fixture, "EXEC's reply has one element for each command even if replies are missing") {
   subject.begin();
   queue({"SET", "a", "1"});
   queue({"SET", "b", "1"});

@@ -41,7 +41,7 @@ TEST_CASE("an entry has its key, its value, its version and its deadline") {
     }
 }
 
-TEST_CASE("a version is given another one, and a value another size") {
+TEST_CASE("an entry's version and value can be overwritten") {
   auto x = entry::make("key", 10, true);
   x->version(entry::max_version);
   x->version(uint64_t{1} << 33);
@@ -54,7 +54,7 @@ TEST_CASE("a version is given another one, and a value another size") {
   CHECK(x->key() == "key");
 }
 
-TEST_CASE("a small entry takes twelve bytes beside its key and its value") {
+TEST_CASE("a small entry has twelve bytes of overhead") {
   auto x = entry::make("0123456789abcdef", 100, false);
   CHECK(x->size_with(100) == 128);
   CHECK(entry::make("k", 1, true)->size_with(1) == 12 + 8 + 2);

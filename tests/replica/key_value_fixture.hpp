@@ -1,4 +1,4 @@
-// The key-value store, asked by lines of text.
+// A key-value state machine that performs commands given as lines of text.
 #pragma once
 
 #include "synod/actors/replica/key_value/machine.hpp"
@@ -12,7 +12,7 @@
 namespace synod::test {
 
 struct key_value_fixture {
-  /// Performs a command given as words; the reply as RESP2 without line ends: "+OK", ":5", "$v", "$-1", "*a,b".
+  /// Performs an inline command. Returns the reply in a short form: "+OK", ":5", "$v", "nil", "*$a $b ".
   std::string operator()(const std::string& line) { return run(words(line)); }
 
   std::string run(const std::vector<std::string>& command) {

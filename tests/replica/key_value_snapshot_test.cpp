@@ -1,4 +1,4 @@
-// A snapshot of the key-value state machine shows one moment while commands go on.
+// A snapshot of the key-value state machine shows the state at its start, while commands continue.
 #include "key_value_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -20,7 +20,7 @@ struct fixture : test::key_value_fixture {
     return all;
   }
 
-  /// Tells the rest of a snapshot, and what a machine is that restores it.
+  /// Reads the remaining chunks, restores all chunks into a new machine, and returns that machine's serialized state.
   std::string restored(snapshot_source& source) {
     for (auto piece = source.next(); !piece.empty(); piece = source.next())
       pieces.emplace_back(piece);
@@ -33,7 +33,7 @@ struct fixture : test::key_value_fixture {
 
   void tell_one(snapshot_source& source) { pieces.emplace_back(source.next()); }
 
-  /// So much that a snapshot is many pieces.
+  /// Adds enough data for a snapshot of many chunks.
   void fill() {
     subject = key_value::machine{{1000, 64 << 20}, 1};
     at(1000);
@@ -46,12 +46,12 @@ struct fixture : test::key_value_fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "what is changed, added, removed or expires after it began is told as it was") {
+TEST_CASE_FIXTURE(fixture, "changes after the start of a snapshot do not affect it") {
   fill();
   run({"PEXPIRE", "key:77", "500"});
   auto then = written(subject);
   auto source = subject.begin_snapshot();
-  SUBCASE("before anything was told") {}
+  SUBCASE("before the first chunk") {}
   SUBCASE("in the middle") {
     tell_one(*source);
     tell_one(*source);
@@ -75,12 +75,12 @@ TEST_CASE_FIXTURE(fixture, "a key that expires while a snapshot is taken is in i
   run({"SET", "k", "v", "PX", "10"});
   auto then = written(subject);
   auto source = subject.begin_snapshot();
-  at(2000); // It is removed.
+  at(2000); // Removes the key.
   CHECK(subject.data().size() == 0);
   CHECK(restored(*source) == then);
 }
 
-TEST_CASE_FIXTURE(fixture, "a store that is cleared, perhaps twice, is told as it was") {
+TEST_CASE_FIXTURE(fixture, "clearing the store, even twice, does not affect a running snapshot") {
   fill();
   auto then = written(subject);
   auto source = subject.begin_snapshot();
@@ -96,7 +96,7 @@ TEST_CASE_FIXTURE(fixture, "a store that is cleared, perhaps twice, is told as i
   CHECK(subject.data().size() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is held grows by each key once, and not by those that were told already") {
+TEST_CASE_FIXTURE(fixture, "a snapshot copies a changed entry once, and only if the entry is still unwritten") {
   fill();
   auto source = subject.begin_snapshot();
   CHECK(source->held_bytes() == 0);
@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(fixture, "what is held grows by each key once, and not by thos
   CHECK(source->held_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "when a snapshot has ended nothing is held any more, and another one may begin") {
+TEST_CASE_FIXTURE(fixture, "a new snapshot can start after the previous one was abandoned") {
   set(1, "a");
   subject.begin_snapshot();
   set(1, "b");
@@ -125,7 +125,7 @@ TEST_CASE_FIXTURE(fixture, "when a snapshot has ended nothing is held any more, 
   CHECK(restored(*source) == then);
 }
 
-TEST_CASE_FIXTURE(fixture, "pieces are small") {
+TEST_CASE_FIXTURE(fixture, "snapshot chunks are small") {
   fill();
   auto source = subject.begin_snapshot();
   size_t pieces_told = 0;
@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(fixture, "pieces are small") {
   CHECK(pieces_told > 5);
 }
 
-TEST_CASE_FIXTURE(fixture, "random commands, random pieces") {
+TEST_CASE_FIXTURE(fixture, "random commands between chunks do not affect a snapshot") {
   for (unsigned seed = 1; seed <= 20; ++seed) {
     std::minstd_rand random{seed};
     subject = key_value::machine{{1000, 64 << 20}, 1};
@@ -177,7 +177,7 @@ TEST_CASE_FIXTURE(fixture, "random commands, random pieces") {
   }
 }
 
-TEST_CASE("a state machine that has only a plain snapshot is told whole, as it was when the snapshot began") {
+TEST_CASE("the default begin_snapshot captures the whole state at its start") {
   struct plain : state_machine {
     std::span<const command_spec> commands() const override { return {}; }
     void apply(arguments, reply) override { ++count; }

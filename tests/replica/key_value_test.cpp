@@ -11,7 +11,7 @@ namespace synod::key_value_test {
 
 using fixture = test::key_value_fixture;
 
-TEST_CASE_FIXTURE(fixture, "SET and its options") {
+TEST_CASE_FIXTURE(fixture, "SET and its variants accept Redis's options") {
   at(1000);
   auto& r = *this;
   CHECK(r("SET k v") == "+OK");
@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(fixture, "SET and its options") {
   CHECK(r("SET k v NX XX") == "-ERR syntax error");
   CHECK(r("SET k v EX 100 ex 200") == "+OK"); // The last one counts.
   CHECK(r("TTL k") == ":200");
-  CHECK(r("SET k v EX x NOPE") == "-ERR syntax error"); // What is no option is told before what is no number.
+  CHECK(r("SET k v EX x NOPE") == "-ERR syntax error"); // Syntax is checked before numbers.
   CHECK(r("SET k v EX x EX 5") == "+OK");
   CHECK(r("SET k v NOPE") == "-ERR syntax error");
   CHECK(r("SETEX k 10 v") == "+OK");
@@ -71,7 +71,7 @@ TEST_CASE_FIXTURE(fixture, "GETEX changes the expiry") {
   CHECK(r("GET k") == "nil");
 }
 
-TEST_CASE_FIXTURE(fixture, "several keys at once") {
+TEST_CASE_FIXTURE(fixture, "MSET, MGET, EXISTS and DEL work on several keys") {
   auto& r = *this;
   CHECK(r("MSET a 1 b 2") == "+OK");
   CHECK(r("MSET a 1 b") == "-ERR wrong number of arguments for 'mset' command");
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(fixture, "several keys at once") {
   CHECK(r("UNLINK c d") == ":2");
 }
 
-TEST_CASE_FIXTURE(fixture, "numbers") {
+TEST_CASE_FIXTURE(fixture, "INCR and its variants accept only valid numbers and detect overflow") {
   auto& r = *this;
   CHECK(r("INCR n") == ":1");
   CHECK(r("INCRBY n 41") == ":42");
@@ -107,11 +107,11 @@ TEST_CASE_FIXTURE(fixture, "numbers") {
   for (auto* wrong : {"nan", "1e5000", "1e-5000", "' 1'", "'1 '", "''", "1e"})
     CHECK(r(std::string{"INCRBYFLOAT f "} + wrong) == "-ERR value is not a valid float");
   CHECK(r("SET f 1e256") == "+OK");
-  CHECK(r("INCRBYFLOAT f 1").size() == 258); // Its own results are numbers for it, however long.
+  CHECK(r("INCRBYFLOAT f 1").size() == 258); // Even a long result is valid input for the next increment.
   CHECK(r("INCRBYFLOAT f 1").size() == 258);
 }
 
-TEST_CASE_FIXTURE(fixture, "parts of values") {
+TEST_CASE_FIXTURE(fixture, "APPEND, GETRANGE and SETRANGE work on parts of a value") {
   auto& r = *this;
   CHECK(r("APPEND k Hello") == ":5");
   CHECK(r("APPEND k ' World'") == ":11");
@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(fixture, "parts of values") {
   CHECK(r("EXISTS none") == ":0");
 }
 
-TEST_CASE_FIXTURE(fixture, "expiry by log time") {
+TEST_CASE_FIXTURE(fixture, "keys expire by log time") {
   at(10'000);
   auto& r = *this;
   r("SET k v");
@@ -157,7 +157,7 @@ TEST_CASE_FIXTURE(fixture, "expiry by log time") {
   CHECK(r("EXPIRE k 5 GT") == ":0");
   CHECK(r("EXPIRE k 5 LT") == ":1");
   r("PERSIST k");
-  CHECK(r("PEXPIREAT k 9223372036854775807 LT") == ":1"); // None is further away than any.
+  CHECK(r("PEXPIREAT k 9223372036854775807 LT") == ":1"); // No deadline counts as an infinite one.
   CHECK(r("EXPIRETIME k") == ":9223372036854776");
   r("EXPIREAT k 15");
   CHECK(r("EXPIRE k 9223372036854775807") == "-ERR invalid expire time in 'expire' command");
@@ -178,7 +178,7 @@ TEST_CASE_FIXTURE(fixture, "expiry by log time") {
   CHECK_FALSE(subject.next_deadline());
 }
 
-TEST_CASE_FIXTURE(fixture, "what changes a value in place keeps its expiry, what sets it anew removes it") {
+TEST_CASE_FIXTURE(fixture, "changing a value in place keeps its expiry, and replacing the value removes it") {
   at(1000);
   auto& r = *this;
   r("SET k 1 PX 500");
@@ -206,7 +206,7 @@ TEST_CASE_FIXTURE(fixture, "a key expires at its last deadline, and not at one t
   CHECK_FALSE(subject.next_deadline());
 }
 
-TEST_CASE_FIXTURE(fixture, "keys that are over are not told of, though nothing has removed them yet") {
+TEST_CASE_FIXTURE(fixture, "expired keys are not listed, even before they are removed") {
   at(1000);
   auto& r = *this;
   r("SET k v PXAT 900");
@@ -215,7 +215,7 @@ TEST_CASE_FIXTURE(fixture, "keys that are over are not told of, though nothing h
   CHECK(r("RANDOMKEY") == "nil");
 }
 
-TEST_CASE_FIXTURE(fixture, "names") {
+TEST_CASE_FIXTURE(fixture, "RENAME and COPY keep the expiry, and TYPE and RANDOMKEY see only existing keys") {
   at(1000);
   auto& r = *this;
   r("SET a 1 PX 500");
@@ -240,7 +240,7 @@ TEST_CASE_FIXTURE(fixture, "names") {
   CHECK(r("RANDOMKEY") == "$only");
 }
 
-TEST_CASE_FIXTURE(fixture, "SCAN meets every key that is there throughout, also when it goes on at another replica") {
+TEST_CASE_FIXTURE(fixture, "SCAN returns every key that exists throughout, even if it continues on another replica") {
   fixture other;
   for (int i = 0; i < 3000; ++i)
     run({"SET", "key:" + std::to_string(i), "v"});
@@ -270,14 +270,14 @@ TEST_CASE_FIXTURE(fixture, "SCAN meets every key that is there throughout, also 
   CHECK(r("SCAN x") == "-ERR invalid cursor");
   CHECK(r("SCAN ' 0'") == "-ERR invalid cursor");
   CHECK(r("SCAN 99999999999999999999") == "-ERR invalid cursor");
-  CHECK(r("SCAN -1") == "*$0 * "); // Any number may come: behind all shards there is nothing.
+  CHECK(r("SCAN -1") == "*$0 * "); // A cursor after the last shard is valid and ends the scan.
   CHECK(r("SCAN '' COUNT 1").starts_with("*$"));
   CHECK(r("SCAN 0 COUNT 0") == "-ERR syntax error");
   CHECK(r("SCAN 0 COUNT x") == "-ERR value is not an integer or out of range");
   CHECK(r("SCAN 0 COUNT 100000 TYPE list") == "*$0 * ");
 }
 
-TEST_CASE_FIXTURE(fixture, "INFO tells memory and keys") {
+TEST_CASE_FIXTURE(fixture, "INFO reports memory and keys") {
   at(1000);
   auto& r = *this;
   CHECK(r("INFO keyspace") == "$# Keyspace\r\n");
@@ -292,7 +292,7 @@ TEST_CASE_FIXTURE(fixture, "INFO tells memory and keys") {
   CHECK(r("INFO server") == "$");
 }
 
-TEST_CASE_FIXTURE(fixture, "a full store refuses commands that grow it, and takes others") {
+TEST_CASE_FIXTURE(fixture, "a full store refuses only commands that may grow it") {
   auto& r = *this;
   for (int i = 0; i < 3000 && subject.data().bytes() <= (1 << 20); ++i)
     run({"SET", "key:" + std::to_string(i), std::string(900, 'x')});
@@ -304,7 +304,7 @@ TEST_CASE_FIXTURE(fixture, "a full store refuses commands that grow it, and take
   CHECK(r("SET more 1") == "+OK");
 }
 
-TEST_CASE_FIXTURE(fixture, "a value holds little more than its size, however it came to that") {
+TEST_CASE_FIXTURE(fixture, "an entry has little unused capacity after its value shrinks or grows") {
   auto& r = *this;
   auto held = [&] { return subject.data().find("k")->held_bytes(); };
   auto room = [](size_t bytes) { return bytes + bytes / 4 + 64; };
@@ -326,7 +326,7 @@ TEST_CASE_FIXTURE(fixture, "a value holds little more than its size, however it 
   CHECK(subject.data().bytes() == with);
 }
 
-TEST_CASE_FIXTURE(fixture, "a pattern that takes too long is given up with an error, others are not") {
+TEST_CASE_FIXTURE(fixture, "only a pattern that takes too long to match gets an error") {
   auto& r = *this;
   std::string many(440, 'a');
   for (int i = 0; i < 200; ++i)
@@ -338,7 +338,7 @@ TEST_CASE_FIXTURE(fixture, "a pattern that takes too long is given up with an er
   CHECK(r("KEYS 17a*" + many) == "*$17" + many + many + " ");
 }
 
-TEST_CASE("matching takes no longer than it may") {
+TEST_CASE("matching stops when its budget is used up") {
   uint64_t left = 1000;
   CHECK(redis::matches("*aaab", std::string(200, 'a') + "b", left));
   CHECK(left > 0);
@@ -367,7 +367,7 @@ TEST_CASE("patterns match as Redis's do") {
   CHECK_FALSE(matches(std::string(30, '*') + "b", std::string(5000, 'a')));
 }
 
-TEST_CASE("what is foreseen changes nothing, whether its keys are there or not") {
+TEST_CASE("prefetching present or absent keys changes nothing") {
   key_value::store subject;
   for (int i = 0; i < 1000; ++i)
     subject.put("k" + std::to_string(i), "v", 0);
@@ -384,7 +384,7 @@ TEST_CASE("what is foreseen changes nothing, whether its keys are there or not")
   CHECK_FALSE(subject.find("k1001"));
 }
 
-TEST_CASE("a shard's entries have an order of their own, however they came to be there") {
+TEST_CASE("the sorted entries of a shard do not depend on the order of insertion") {
   key_value::store::shard one, other;
   for (int i = 0; i < 100; ++i) {
     one.insert(key_value::entry::make("k" + std::to_string(i), 0, false));

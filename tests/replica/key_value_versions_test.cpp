@@ -1,4 +1,4 @@
-// What WATCH and snapshots rely on: versions, and that a copy is the same.
+// Key versions, which WATCH relies on, and restoring from snapshots.
 #include "key_value_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -7,7 +7,7 @@ namespace synod::key_value_versions_test {
 
 using fixture = test::key_value_fixture;
 
-TEST_CASE_FIXTURE(fixture, "versions differ whenever a value may have, also between two times that a key is absent") {
+TEST_CASE_FIXTURE(fixture, "every write changes a key's version, even if the key is absent before and after") {
   at(1000);
   auto& r = *this;
   CHECK(subject.version("k") == 0);
@@ -32,7 +32,7 @@ TEST_CASE_FIXTURE(fixture, "versions differ whenever a value may have, also betw
   at(1020);
   CHECK(subject.version("k") != absent);
   absent = subject.version("k");
-  r("SET k v PXAT 1015"); // That is over: the key is absent at once, though nothing has removed it yet.
+  r("SET k v PXAT 1015"); // The deadline has passed, so the key is absent although it is still stored.
   CHECK(r("GET k") == "nil");
   CHECK(subject.version("k") != absent);
   r("SET k v PX 5");
@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(fixture, "versions stay when nothing has changed for the key")
   CHECK(subject.version("k") == absent);
   r("SET k v");
   auto there = subject.version("k");
-  r("GETEX k PERSIST"); // It has no deadline.
+  r("GETEX k PERSIST"); // The key has no deadline.
   CHECK(subject.version("k") == there);
   r("PEXPIRE k 10");
   subject.data().advance(1010 - 1);
@@ -64,10 +64,10 @@ TEST_CASE_FIXTURE(fixture, "versions stay when nothing has changed for the key")
   CHECK(subject.version("k") != there);
 }
 
-TEST_CASE_FIXTURE(fixture, "a key that is over is absent, and stays what it is when it is removed") {
+TEST_CASE_FIXTURE(fixture, "removing an expired key does not change its version") {
   at(1000);
   auto& r = *this;
-  r("SET k v PXAT 900"); // Over already, and still there.
+  r("SET k v PXAT 900"); // Expired, but still stored.
   auto over = subject.version("k");
   SUBCASE("by time") {
     at(1001);
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(fixture, "a key that is over is absent, and stays what it is w
   r("SET k v PX 10");
   CHECK(subject.version("k") != over);
   at(1100);
-  CHECK(subject.version("k") != over); // It was there in between.
+  CHECK(subject.version("k") != over); // The key existed in between.
 }
 
 TEST_CASE_FIXTURE(fixture, "a snapshot restores the same state") {
@@ -117,7 +117,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is the same bytes on every host") {
         == "synkv\0\0\1"s + number(2, 1) + number(1) + number(0) + number(1) + "k" + number(1) + "v" + number(0) + number(1));
 }
 
-TEST_CASE_FIXTURE(fixture, "a damaged snapshot is refused, wherever it ends, and leaves nothing behind") {
+TEST_CASE_FIXTURE(fixture, "a damaged or incomplete snapshot is refused and leaves the store empty") {
   at(1000);
   run({"SET", "one", "1", "PX", "100"});
   run({"SET", "two", "22"});
@@ -131,7 +131,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged snapshot is refused, wherever it ends, and
   key_value::machine other{{1000, 1 << 20}, 2};
   CHECK_FALSE(restore(other, whole));
   CHECK(other.data().size() == 1);
-  auto head = 8 + 8 + 8 + 8 + 16; // One shard with a removal; a snapshot without an entry is whole, too.
+  auto head = 8 + 8 + 8 + 8 + 16; // A header with one removal. Without entries it is a valid snapshot.
   for (size_t size = 0; size < whole.size(); ++size) {
     if (static_cast<int>(size) == head)
       continue;

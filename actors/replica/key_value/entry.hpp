@@ -13,14 +13,16 @@ struct entry_deleter {
 };
 using entry_ptr = std::unique_ptr<entry, entry_deleter>;
 
-/// Lies with its key and its value in one piece of memory: of what is looked up at random each further piece would cost a wait
-/// for memory. 12 bytes stand before them, 8 more where it may expire, 4 more where the key is long.
+/// A key, its value, version and deadline in one allocation. Each further allocation would add a cache miss to a lookup.
+///
+/// Layout: a header of 12 bytes, the size of a long key (4 bytes, optional), the deadline (8 bytes, optional), the key, the
+/// value.
 class entry {
 public:
-  /// As much is known of versions.
+  /// An entry stores 48 bits of the version.
   static constexpr uint64_t max_version = (uint64_t{1} << 48) - 1;
 
-  /// With an empty value and room for one of that size; `may_expire`: with room for a deadline. Throws `std::bad_alloc`.
+  /// Returns an entry with an empty value. `may_expire` reserves space for a deadline. Throws `std::bad_alloc`.
   static entry_ptr make(std::string_view key, size_t value_room, bool may_expire);
   entry(const entry&) = delete;
   entry& operator=(const entry&) = delete;
@@ -28,26 +30,26 @@ public:
   std::string_view key() const { return {bytes() + key_offset(), key_size()}; }
   std::string_view value() const { return {bytes() + value_offset(), value_size_}; }
   uint64_t version() const { return version_low_ | uint64_t{rest_ & version_bits} << 32; }
-  /// Log time, milliseconds since 1970; 0: never.
+  /// Returns the deadline in log time (milliseconds since 1970), or 0 if the key never expires.
   int64_t expires() const;
 
   bool may_expire() const { return (rest_ & expiry_bit) != 0; }
-  /// Bytes that it and its key and a value take.
+  /// Returns the bytes that the entry needs with a value of this size.
   size_t size_with(size_t value_bytes) const { return value_offset() + value_bytes; }
-  /// Bytes that it has.
+  /// Returns the usable size of the allocation.
   size_t held_bytes() const;
 
   void version(uint64_t x);
-  /// Only where it may expire.
+  /// Sets the deadline. Requires `may_expire`.
   void expires(int64_t x);
-  /// Within what it has. Of a larger value the rest is what happens to be there.
+  /// Sets the size of the value, which must fit into the allocation, and returns its address. Added bytes are uninitialized.
   char* resize(size_t value_bytes) {
     value_size_ = static_cast<uint32_t>(value_bytes);
     return bytes() + value_offset();
   }
 
 private:
-  // In `rest_`, above the upper 16 bits of the version: the size of the key, or `long_key`; and whether it may expire.
+  // Layout of `rest_`: bits 0-15 are the version's upper bits, 16-30 the key size or `long_key`, and bit 31 is `may_expire`.
   static constexpr uint32_t version_bits = 0xffff;
   static constexpr uint32_t key_shift = 16;
   static constexpr uint32_t long_key = 0x7fff;

@@ -1,4 +1,4 @@
-// What the machine tells of itself.
+// The state machine's sections of INFO.
 #include "synod/actors/replica/key_value/machine.hpp"
 #include "synod/actors/role/redis_text.hpp"
 
@@ -11,7 +11,7 @@ using namespace redis;
 
 namespace {
 
-/// 1536 is 1.50K.
+/// Formats a size as Redis does: 1536 becomes "1.50K".
 std::string readable(size_t bytes) {
   constexpr std::string_view units = "BKMGTP";
   auto number = static_cast<double>(bytes);
@@ -36,7 +36,7 @@ void tell_keyspace(const machine& m, std::string& text) {
             + ",avg_ttl=" + std::to_string(m.data().mean_time_left()) + "\r\n";
 }
 
-/// The sections of INFO that a gateway does not know.
+/// Replies with the sections `memory` and `keyspace`. The gateway adds the others.
 void info(const machine& m, arguments args, reply answer) {
   std::string text;
   if (wants_section(args.subspan(1), "memory"))

@@ -1,4 +1,4 @@
-// The key-value state machine, as it is registered.
+// The definition of the key-value state machine for the registry.
 #pragma once
 
 #include "synod/actors/role/definition.hpp"

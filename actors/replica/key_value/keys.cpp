@@ -1,4 +1,4 @@
-// Commands on keys whatever their value: DEL, EXPIRE, SCAN and their kin.
+// Commands that work on keys regardless of their values, such as DEL, EXPIRE and SCAN.
 #include "synod/actors/replica/key_value/machine.hpp"
 #include "synod/actors/role/redis_text.hpp"
 
@@ -8,7 +8,7 @@ using namespace redis;
 
 namespace {
 
-// -- there or not -------------------------------------------------------------
+// -- single keys --------------------------------------------------------------
 
 void del(machine& m, arguments args, reply answer) {
   int64_t count = 0;
@@ -28,7 +28,7 @@ void type(const machine& m, arguments args, reply answer) {
   answer.status(m.data().find(args[1]) ? "string" : "none");
 }
 
-/// A key that gets longer may not do so in a full store, as whatever else makes that larger.
+/// Writes an error and returns true if the store is full and the new name is longer, because that would grow the store.
 bool refuses_longer_name(const machine& m, arguments args, reply answer) {
   auto refuses = args[2].size() > args[1].size() && m.data().bytes() > m.bounds().store_bytes;
   if (refuses)
@@ -88,7 +88,7 @@ void copy(machine& m, arguments args, reply answer) {
   answer.integer(1);
 }
 
-// -- all of them --------------------------------------------------------------
+// -- all keys -----------------------------------------------------------------
 
 void dbsize(const machine& m, arguments, reply answer) {
   answer.integer(static_cast<int64_t>(m.data().size()));
@@ -102,8 +102,8 @@ void each_key(const store& data, Use use) {
         use(x->key());
 }
 
-/// Looks for keys that match a pattern, and gives up where that would take long: it takes time in proportion to the keys, as
-/// looking at each does, and some tens of milliseconds more.
+/// Matches keys against a pattern with a work budget, so that an expensive pattern cannot block the replica. The budget is some
+/// tens of milliseconds, plus an amount proportional to the size of the keys.
 class search {
 public:
   explicit search(std::string_view pattern) : pattern_{pattern} {}
@@ -137,7 +137,7 @@ void keys(const machine& m, arguments args, reply answer) {
   fitting.given_up() ? answer.error(search::takes_too_long) : answer_keys(found, answer);
 }
 
-/// The cursor is the next shard: the same on every replica, and a shard is always told whole.
+/// The cursor is the index of the next shard, so it is valid on every replica. A reply always covers whole shards.
 void scan(const machine& m, arguments args, reply answer) {
   auto begin = parse_cursor(args[1]);
   if (!begin)
@@ -180,7 +180,7 @@ void scan(const machine& m, arguments args, reply answer) {
   answer_keys(found, answer.element(1));
 }
 
-/// A random shard first, the next one with a key then: near enough to uniform while keys are many or few.
+/// Picks a key from the first non-empty shard after a random position. The choice is only roughly uniform.
 void randomkey(const machine& m, arguments, reply answer) {
   auto begin = m.random() % store::shard_count;
   for (size_t i = 0; i < store::shard_count; ++i) {
@@ -249,7 +249,7 @@ void expire_at(machine& m, arguments args, bool seconds, bool absolute, reply an
   auto* x = m.data().find(args[1]);
   if (!x)
     return answer.integer(0);
-  auto has_expiry = x->expires() != 0; // None is further away than any.
+  auto has_expiry = x->expires() != 0; // GT and LT treat no deadline as an infinite one.
   if ((conditions->nx && has_expiry) || (conditions->xx && !has_expiry)
       || (conditions->gt && (!has_expiry || expires <= x->expires()))
       || (conditions->lt && has_expiry && expires >= x->expires()))
@@ -287,7 +287,7 @@ void persist(machine& m, arguments args, reply answer) {
 
 constexpr int64_t no_key = -2, no_expiry = -1;
 
-/// Answers what `tell` makes of the deadline, or that there is no key or no deadline.
+/// Replies with the converted deadline, or with `no_key` or `no_expiry`.
 template <class Tell>
 void answer_deadline(const machine& m, arguments args, reply answer, Tell tell) {
   auto* x = m.data().find(args[1]);

@@ -35,7 +35,7 @@ const command* find_command(std::string_view name) {
   return found == table.end() ? nullptr : found->second;
 }
 
-/// The command, if it is known and has a fitting number of arguments; otherwise the error is answered.
+/// Returns the command, or null after writing an error if it is unknown or has a wrong number of arguments.
 const command* checked(arguments args, reply& answer) {
   auto* found = args.empty() ? nullptr : find_command(args[0]);
   if (!found)
@@ -59,7 +59,7 @@ void machine::begin_batch(int64_t now, uint64_t sequence) {
   data_.advance(now);
 }
 
-/// The first key is all that most commands have, and where it is none, looking for it does no harm.
+/// Prefetches each command's first argument, which is usually its only key. Prefetching another kind of argument is harmless.
 void machine::prefetch(std::span<const arguments> commands) const {
   static_assert(state_machine::max_prefetched <= store::max_prefetched);
   std::array<std::string_view, state_machine::max_prefetched> keys;

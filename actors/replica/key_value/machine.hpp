@@ -8,15 +8,16 @@
 
 namespace synod::key_value {
 
-/// Strings with expiry, with Redis 7's commands, replies and error texts.
+/// The built-in state machine: strings with expiry, with Redis 7's commands, replies and error texts. Dispatches each command to
+/// a function that works on the `store`.
 class machine : public state_machine {
 public:
   struct limits {
-    size_t value_bytes = 8u << 20;        ///< largest value, also what APPEND and SETRANGE may grow one to
-    size_t store_bytes = size_t{4} << 30; ///< keys and values with their overhead; growing commands are refused above
+    size_t value_bytes = 8u << 20;        ///< maximum size of a value, also after APPEND and SETRANGE
+    size_t store_bytes = size_t{4} << 30; ///< for keys, values and overhead; above it, commands that add data fail
   };
 
-  /// `seed` is for RANDOMKEY alone, as a query. Where it is decided, all replicas find the same key.
+  /// `seed` affects only RANDOMKEY as a query. A RANDOMKEY that is decided in a slot returns the same key on all replicas.
   machine(limits bounds, uint64_t seed) : limits_{bounds}, random_{static_cast<std::minstd_rand::result_type>(seed | 1)} {}
 
   std::span<const command_spec> commands() const override;
@@ -45,11 +46,11 @@ private:
   uint64_t decided_seed_ = 0; // differs from command to command, and is the same at every replica
 };
 
-/// One command: how it is told to clients and how it is performed.
+/// A command's description and the function that performs it.
 struct command {
   command_spec spec;
   void (*apply)(machine&, arguments, reply) = nullptr;       ///< set for writes
-  void (*query)(const machine&, arguments, reply) = nullptr; ///< set for the others
+  void (*query)(const machine&, arguments, reply) = nullptr; ///< set for reads
   bool grows = false;                                        ///< refused when the store is full
 };
 
@@ -57,9 +58,9 @@ std::span<const command> string_commands();
 std::span<const command> key_commands();
 std::span<const command> information_commands();
 
-/// EX, PX, EXAT or PXAT.
+/// Returns whether `word` is EX, PX, EXAT or PXAT.
 bool is_expiry(std::string_view word);
-/// The log time that such a word means with its number; `problem` is set to the error text if the number is not one.
+/// Returns the deadline in log time for an option such as `EX 10`. Sets `problem` to the error text if the number is invalid.
 int64_t parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command, std::string& problem);
 
 } // namespace synod::key_value

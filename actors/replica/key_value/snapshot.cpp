@@ -8,11 +8,11 @@
 
 namespace synod::key_value {
 
-// The format, version 1. Numbers have eight bytes, the lowest first. The first piece begins with
+// Format version 1. Numbers have eight bytes, little-endian. The first chunk starts with
 //   "synkv" 0 0 1            the format and its version
 //   log time, last version
 //   number of shards that keys were removed from; of each: its index, and the version of the last removal.
-// Then, in every piece, whole entries: key size, key, value size, value, expiry (log time; 0: never), version. In any order.
+// Whole entries follow in every chunk, in any order: key size, key, value size, value, deadline (log time, or 0), version.
 
 namespace {
 
@@ -71,11 +71,12 @@ std::string head_of(const store& data) {
   return head;
 }
 
-/// The store at the moment when this was made, told shard by shard. Each entry has its version, and whatever changes it gives it
-/// a higher one: so an entry is as it was at that moment while its version is not above the last one of then. One of a shard
-/// that was not told yet is kept, as it is written, before it changes.
+/// A copy-on-write snapshot: writes the store as it was at construction, shard by shard, while commands continue.
 ///
-/// What is held grows with the keys that are changed meanwhile, by their size once each; with FLUSHALL by all that was not told.
+/// Every change gives an entry a higher version, so entries with a version up to `last_version_` are unchanged. Before such an
+/// entry changes in a shard that is still unwritten, the snapshot saves a serialized copy.
+///
+/// Bound: one copy of each entry that changes during the snapshot. After FLUSHALL, the snapshot owns all unwritten shards.
 class store_at_a_moment final : public snapshot_source, private store::watcher {
 public:
   explicit store_at_a_moment(store& of) : store_{of}, last_version_{of.last_version()}, head_{head_of(of)} { store_.watch(this); }
@@ -130,17 +131,17 @@ private:
   store& store_;
   uint64_t last_version_;
   std::string head_;
-  size_t told_ = 0;                   // shards
-  std::deque<std::string> kept_;      // entries as they were
-  size_t kept_bytes_ = 0;             // of these
-  size_t cleared_shard_bytes_ = 0;    // as a rule
-  std::vector<store::shard> cleared_; // all that was there when the store was cleared; empty: it was not
+  size_t told_ = 0;              // the shards before it are written
+  std::deque<std::string> kept_; // entries that were serialized before they changed
+  size_t kept_bytes_ = 0;
+  size_t cleared_shard_bytes_ = 0;    // average size of a shard in `cleared_`
+  std::vector<store::shard> cleared_; // the unwritten shards, once the store was cleared; otherwise empty
   std::string piece_;
 };
 
 } // namespace
 
-/// By shards, which are the same everywhere, and by keys within them.
+/// Writes entries ordered by shard and key, so that equal stores produce equal bytes on every host.
 void machine::snapshot(const std::function<void(std::string_view)>& write) const {
   auto piece = head_of(data_);
   for (size_t i = 0; i < store::shard_count; ++i) {
@@ -181,7 +182,7 @@ bool machine::restore_head(std::string_view& rest) {
 std::optional<std::string> machine::restore(const std::function<std::string()>& read) {
   data_.clear();
   if (auto problem = restore_pieces(read)) {
-    data_.clear(); // Never half a state.
+    data_.clear(); // Leave no partial state.
     return problem;
   }
   return std::nullopt;
@@ -192,15 +193,15 @@ std::optional<std::string> machine::restore_pieces(const std::function<std::stri
   for (auto piece = read(); !piece.empty(); piece = read()) {
     std::string_view rest{piece};
     if (std::exchange(first, false) && !restore_head(rest))
-      return "this is no snapshot of the key-value state machine in format 1, or its beginning is damaged";
+      return "the snapshot's header is damaged or is not format 1 of the key-value state machine";
     while (!rest.empty()) {
       std::string_view key, value;
       int64_t expires = 0;
       uint64_t entry_version = 0;
       if (!take_bytes(rest, key) || !take_bytes(rest, value) || !take_number(rest, expires) || !take_number(rest, entry_version))
-        return "an entry of the snapshot is cut short";
+        return "an entry of the snapshot is incomplete";
       if (entry_version > entry::max_version)
-        return "an entry of the snapshot has a version that there cannot be";
+        return "an entry of the snapshot has a version above the maximum";
       data_.restore(key, value, expires, entry_version);
     }
   }

@@ -9,18 +9,17 @@ namespace synod::key_value {
 
 namespace {
 
-constexpr auto gone = uint64_t{1} << 63; // in the versions of absent keys
-constexpr size_t overhead_bytes = 96;    // of an entry and its place in a shard, at most
+constexpr auto gone = uint64_t{1} << 63; // set in the versions of absent keys
+constexpr size_t overhead_bytes = 96;    // upper bound for an entry's header and its share of the hash table
 
 size_t footprint(size_t key, size_t value) {
   return key + value + overhead_bytes;
 }
 
 constexpr size_t line_bytes = 64;
-constexpr size_t near_bytes = 2 * line_bytes; // of an entry: what is larger is waited for
+constexpr size_t near_bytes = 2 * line_bytes; // prefetched from the start of an entry
 
-/// Has the processor fetch it, whatever it is, while it goes on. (The compiler would drop what leads to an address that nothing
-/// else is made of.)
+/// Prefetches memory into the processor's cache. The `asm` keeps the compiler from removing code that only computes the address.
 void bring_near(const void* what, size_t bytes) {
   auto* from = static_cast<const char*>(what);
   asm volatile("" : : "r"(from));
@@ -28,7 +27,7 @@ void bring_near(const void* what, size_t bytes) {
     __builtin_prefetch(from + i);
 }
 
-/// What an entry of that size may hold: a quarter more, which an allocator may give beyond what was asked for, and a little.
+/// Returns the largest allocation that an entry of this size may keep. An allocator may round a size up by a quarter.
 size_t max_held(size_t size) {
   return size + size / 4 + 64;
 }
@@ -50,8 +49,8 @@ store::place store::look_up(std::string_view key) const {
   return {index, shards_[index].find(key, hash)};
 }
 
-/// Of each key the table, the place in it and the entry are read, each where the one before says: with all keys at the same step
-/// the memory is waited for together.
+/// A lookup has three dependent memory accesses: the table, the bucket and the entry. Doing each step for all keys before the
+/// next step lets their cache misses overlap.
 void store::prefetch(std::span<const std::string_view> keys) const {
   std::array<size_t, max_prefetched> hashes;
   keys = keys.first(std::min(keys.size(), hashes.size()));
@@ -88,7 +87,7 @@ std::optional<int64_t> store::next_deadline() const {
 }
 
 int64_t store::mean_time_left() const {
-  // By their hashes keys lie in no order: the first ones are as good as any.
+  // Keys are distributed by hash, so the first shards are a random sample.
   constexpr size_t max_looked_at = 1000;
   size_t looked_at = 0, count = 0;
   double sum = 0;
@@ -108,8 +107,8 @@ const entry* store::find(std::string_view key) const {
   return !is_there(where) || expired(**where.found) ? nullptr : where.found->get();
 }
 
-/// Of an absent key: the last removal in its shard, or what one that is over was, whichever is later. So the version changes
-/// when a key is over and not again when that is removed; and a key that came and went is not what it was.
+/// An absent key has the version of the last removal in its shard, so creating and deleting a key changes its version. An expired
+/// key already has the version that its removal will produce, so the version changes at expiry and not again at removal.
 uint64_t store::version(std::string_view key) const {
   auto where = look_up(key);
   if (!is_there(where))
@@ -118,10 +117,10 @@ uint64_t store::version(std::string_view key) const {
   return expired(x) ? std::max(removals_[where.shard_index], x.version() | gone) : x.version();
 }
 
-/// Has an entry fit a value of that size, with what it has of one, and a deadline; where it is made anew, with room for a value
-/// of `room` bytes.
+/// Prepares an entry for a value of `value_bytes` and sets its deadline. Keeps as much of the old value as fits. If the entry
+/// must be reallocated, it gets space for a value of `room` bytes.
 entry& store::fit(const place& where, size_t value_bytes, size_t room, int64_t expires) {
-  auto& x = const_cast<entry_ptr&>(*where.found); // What it is looked up by stays the same.
+  auto& x = const_cast<entry_ptr&>(*where.found); // Safe, because the key and its hash do not change.
   auto size = x->size_with(value_bytes);
   auto moves = size > x->held_bytes() || x->held_bytes() > max_held(size) || x->may_expire() != (expires != 0);
   auto again = moves || x->expires() != expires;
@@ -145,7 +144,7 @@ char* store::grow(std::string_view key, size_t size) {
   auto where = look_up(key);
   before_change(where);
   auto before = (*where.found)->value().size();
-  auto& x = fit(where, size, size + size / 8, (*where.found)->expires()); // It may grow again, by a little.
+  auto& x = fit(where, size, size + size / 8, (*where.found)->expires()); // Spare capacity for further appends.
   x.version(++version_);
   bytes_ += size - before;
   auto* value = x.resize(size);
@@ -200,7 +199,7 @@ void store::clear() {
   deadlines_.clear();
   auto version = ++version_;
   for (size_t i = 0; i < shard_count; ++i)
-    for (auto& x : shards_[i]) // An absent key, and one that was over, is what it was.
+    for (auto& x : shards_[i]) // Only the removal of a live key counts as a change.
       removals_[i] = std::max(removals_[i], (expired(*x) ? x->version() : version) | gone);
   if (watcher_)
     watcher_->before_clear(shards_);

@@ -16,20 +16,19 @@
 
 namespace synod::key_value {
 
-/// Keys and values with expiry in log time. A key whose deadline has passed is absent,
-/// whether or not it was removed yet.
+/// Keys and values with expiry in log time. A key counts as absent once its deadline has passed, even before it is removed.
 ///
-/// Keys lie in shards by their hash, the same on every host: a scan that goes on at
-/// another replica meets every key that was there throughout.
+/// Keys are assigned to shards by a hash that is the same on every host. A SCAN can therefore continue on another replica and
+/// still return every key that existed throughout.
 ///
-/// `bytes` depends on the keys and values alone, so it is the same at every replica. What an entry holds beyond its size is not
-/// counted, and never more than a quarter of that and some bytes.
+/// `bytes` depends only on the keys and values, so it is the same on every replica. It excludes the unused capacity of entries,
+/// which is at most a quarter of their size plus 64 bytes.
 class store {
 public:
   static constexpr size_t shard_count = 16384;
   static constexpr size_t expiries_per_batch = 10000;
 
-  /// Is looked up to have the entries fetched into the cache that may have this hash. It equals none of them.
+  /// A lookup key that equals no entry. Looking it up prefetches the entries that may have this hash.
   struct likely {
     size_t hash;
   };
@@ -45,34 +44,35 @@ public:
     bool operator()(const entry_ptr& a, std::string_view b) const { return a->key() == b; }
     bool operator()(const entry_ptr& x, likely) const;
   };
-  /// Small tables: one that grows holds up nobody. Their order differs from host to host, and from run to run.
+  /// Shards are small, so rehashing one causes no long pause. The order of entries differs between hosts and between runs.
   using shard = absl::flat_hash_set<entry_ptr, hash, same_key>;
   using shards = std::array<shard, shard_count>;
 
-  /// Hears of each entry before it is changed or removed.
+  /// Is notified before an entry is changed or removed. Snapshots use this for copy-on-write.
   class watcher {
   public:
     virtual void before_change(size_t shard_index, const entry& x) = 0;
-    /// All will be removed: it may take them.
+    /// Called before all entries are removed. The watcher may move them out of `all`.
     virtual void before_clear(shards& all) = 0;
 
   protected:
     ~watcher() = default;
   };
-  /// Null: nobody any more. It outlives the watch.
+  /// Sets the watcher, or removes it if null. The watcher must stay alive until it is removed.
   void watch(watcher* who) { watcher_ = who; }
 
-  /// Moves log time on and removes what is due, at most `expiries_per_batch` keys.
+  /// Advances log time and removes up to `expiries_per_batch` expired keys.
   void advance(int64_t now);
   int64_t now() const { return now_; }
   std::optional<int64_t> next_deadline() const;
 
-  /// These keys, `max_prefetched` at most, will be looked up: has what that reads brought near, for all of them at once.
   static constexpr size_t max_prefetched = 16;
+  /// Loads the memory that lookups of the first `max_prefetched` keys will read into the processor's cache.
   void prefetch(std::span<const std::string_view> keys) const;
+  /// Returns the entry, or null if the key is absent or expired. The pointer is valid until the store changes.
   const entry* find(std::string_view key) const;
-  /// Gives the value of a key that is there a size, which is at least the one that it has, before it is changed in place; what is
-  /// new is zero.
+  /// Pads the value of an existing key with zeros to `size`, which must not be less than its current size. Returns the value for
+  /// changing in place.
   char* grow(std::string_view key, size_t size);
 
   void put(std::string_view key, std::string_view value, int64_t expires);
@@ -83,27 +83,27 @@ public:
   size_t size() const { return size_; }
   size_t bytes() const { return bytes_; }
   size_t expiring() const { return deadlines_.size(); }
-  /// The time that keys have left, as far as they expire: the mean of some, milliseconds.
+  /// Returns the mean time to live of a sample of the keys with a deadline, in milliseconds.
   int64_t mean_time_left() const;
 
-  /// Differs from what it was whenever the key's value may have changed, also where the key is absent again.
+  /// Returns a number that changes whenever the key may have changed, even if it was created and deleted again. Used by WATCH.
   uint64_t version(std::string_view key) const;
-  /// By shard, the version of its absent keys.
+  /// Returns the version of the absent keys of each shard.
   const std::array<uint64_t, shard_count>& removals() const { return removals_; }
 
   bool expired(const entry& x) const { return x.may_expire() && x.expires() <= now_; }
   const shard& at(size_t index) const { return shards_[index]; }
-  /// A shard's entries in the order of their keys: the same everywhere. Valid until the store is changed.
+  /// Returns a shard's entries sorted by key, so the order is the same on every host. Valid until the store changes.
   static std::vector<const entry*> sorted(const shard& x);
   uint64_t last_version() const { return version_; }
 
-  /// For restoring: as put, with the version it had.
+  /// Like `put`, but with the version from a snapshot.
   void restore(std::string_view key, std::string_view value, int64_t expires, uint64_t version);
   void restore_removal(size_t shard_index, uint64_t version) { removals_[shard_index] = version; }
   void restore_clock(int64_t now, uint64_t version);
 
 private:
-  /// Where a key is, or would be.
+  /// The result of a lookup. `position` is the end of the shard if the key is not stored.
   struct place {
     size_t shard_index;
     shard::const_iterator found;
@@ -119,7 +119,7 @@ private:
   entry& fit(const place& x, size_t value_bytes, size_t room, int64_t expires);
 
   shards shards_;
-  std::array<uint64_t, shard_count> removals_{};             // the version of absent keys: none that is there has it
+  std::array<uint64_t, shard_count> removals_{};             // never equal to the version of a live key
   std::set<std::pair<int64_t, std::string_view>> deadlines_; // views of the keys in the entries
   int64_t now_ = 0;
   uint64_t version_ = 0;

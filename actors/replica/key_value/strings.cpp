@@ -1,4 +1,4 @@
-// GET, SET and their kin.
+// Commands on string values, such as GET, SET and INCR.
 #include "synod/actors/replica/key_value/machine.hpp"
 #include "synod/actors/role/redis_text.hpp"
 
@@ -54,9 +54,9 @@ void getrange(const machine& m, arguments args, reply answer) {
   answer.bulk(x->value().substr(static_cast<size_t>(begin), static_cast<size_t>(end - begin + 1)));
 }
 
-// -- SET and what it replaced -------------------------------------------------
+// -- SET and its variants -----------------------------------------------------
 
-/// What follows SET key value, or GETEX key.
+/// The options of SET and GETEX.
 struct value_options {
   bool only_if_absent = false;
   bool only_if_present = false;
@@ -66,7 +66,7 @@ struct value_options {
   std::string_view expiry_word{}; // EX, PX, EXAT or PXAT, as it was given
   std::string_view expiry_number{};
 
-  /// Takes EX and its kin: of several that say the same the last one counts, others exclude each other.
+  /// Accepts EX, PX, EXAT or PXAT; a repeated option replaces the earlier one. Returns false for other words and for conflicts.
   bool take_expiry(std::string_view word, std::string_view number) {
     auto again = expiry_word.empty() || lower_case(expiry_word) == lower_case(word);
     if (!is_expiry(word) || !again || keep_expiry || persist)
@@ -95,7 +95,7 @@ bool take_getex_option(value_options& options, std::string_view word) {
   return false;
 }
 
-/// Their numbers are looked at later. None: a word that does not belong there.
+/// Returns the options, or `nullopt` for a syntax error. `deadline` checks the number later.
 std::optional<value_options> parse_options(arguments words, bool (*take)(value_options&, std::string_view)) {
   value_options options;
   for (size_t i = 0; i < words.size(); ++i)
@@ -106,7 +106,7 @@ std::optional<value_options> parse_options(arguments words, bool (*take)(value_o
   return options;
 }
 
-/// The log time of EX and its kin; 0 if there is none of them. `problem` is set to the error text if the number is not one.
+/// Returns the deadline in log time, or 0 if the options have none. Sets `problem` to the error text if the number is invalid.
 int64_t deadline(const machine& m, const value_options& options, std::string_view command, std::string& problem) {
   if (options.expiry_word.empty())
     return 0;
@@ -192,11 +192,11 @@ void getex(machine& m, arguments args, reply answer) {
   answer.bulk(x->value());
   if (expires != 0 && expires <= m.data().now())
     m.data().erase(args[1]);
-  else if (expires != 0 || (options->persist && x->expires() != 0)) // What changes nothing must not end a transaction.
+  else if (expires != 0 || (options->persist && x->expires() != 0)) // A no-op must keep the version, for WATCH.
     m.data().set_expiry(args[1], expires);
 }
 
-// -- several at once ----------------------------------------------------------
+// -- several keys -------------------------------------------------------------
 
 bool pairs_are_sound(machine& m, arguments args, reply answer) {
   if (args.size() % 2 == 0) {
