@@ -70,8 +70,8 @@ client::behavior_type client::make_behavior() {
   return {
     [this](const peer& x) { on_peer(x); },
     [this](status_atom) { return status(); },
-    [this](perform_atom, const operations& x) { return on_asked(x, false); },
-    [this](query_atom, const operations& x) { return on_asked(x, true); },
+    [this](perform_atom, const operations& x) { return on_request(x, false); },
+    [this](query_atom, const operations& x) { return on_request(x, true); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
     [this](const message<schema::Responses>& responses) { on_responses(responses); },
     [this](const message<schema::Answers>& answers) { on_answers(answers); },
@@ -81,7 +81,7 @@ client::behavior_type client::make_behavior() {
 
 void client::on_exit() {
   session_.end(*this);
-  if (auto* to = used_ ? replicas_.find(*used_) : nullptr)
+  if (auto* to = replica_node_ ? replicas_.find(*replica_node_) : nullptr)
     if (auto closing = session_.closing_request())
       send(to->handle, *closing);
   replicas_.clear();
@@ -90,7 +90,7 @@ void client::on_exit() {
 
 // -- operations -------------------------------------------------------------------
 
-client::answer_promise client::on_asked(const operations& x, bool is_query) {
+client::answer_promise client::on_request(const operations& x, bool is_query) {
   auto promise = make_response_promise<message<schema::Replies>>();
   auto why = refusal_of(x, is_query ? session_.read_bytes() : session_.outstanding_bytes());
   if (!why.empty()) {
@@ -104,13 +104,13 @@ client::answer_promise client::on_asked(const operations& x, bool is_query) {
   }
   auto now = clock().now();
   auto pack = [&](auto& to) { to.append(*x); };
-  const ticket whose{++last_asked_, 0};
+  const ticket origin{++last_request_, 0};
   if (is_query && !session_.has_pending_reads())
     query_answered_ = now;
   if (!is_query && session_.waiting() == 0)
     request_answered_ = now;
-  if (is_query ? session_.read_alone(whose, now, pack) : session_.submit(whose, now, pack))
-    asked_.emplace(whose.connection, asked{promise, x->getCount()});
+  if (is_query ? session_.read_alone(origin, now, pack) : session_.submit(origin, now, pack))
+    pending_.emplace(origin.connection, pending_request{promise, x->getCount()});
   else
     refuse(promise, client_fault::not_performed, "too many operations are in flight");
   flush();
@@ -132,25 +132,26 @@ std::string client::refusal_of(const operations& x, size_t outstanding_bytes) co
   return is_allowed(*x) ? "" : "the operations are malformed or contain a close or a keep-alive";
 }
 
-void client::deliver(ticket whose, schema::Reply::Reader reply) {
-  auto found = asked_.find(whose.connection);
-  if (found == asked_.end())
-    return events_.ignored("reply", "no request waits for it (already failed, or a keep-alive)", {{"request", whose.connection}});
+void client::deliver(ticket origin, schema::Reply::Reader reply) {
+  auto found = pending_.find(origin.connection);
+  if (found == pending_.end())
+    return events_.ignored("reply", "no request waits for it (already failed, or a keep-alive)",
+                           {{"request", origin.connection}});
   auto& x = found->second;
   if (!x.replies) {
     x.replies = std::make_unique<builder<schema::Replies>>();
     (*x.replies)->initReplies(x.operations);
   }
-  (*x.replies)->getReplies().setWithCaveats(static_cast<unsigned>(whose.number), reply);
-  if (whose.number + 1 < x.operations)
+  (*x.replies)->getReplies().setWithCaveats(static_cast<unsigned>(origin.number), reply);
+  if (origin.number + 1 < x.operations)
     return;
   auto done = std::move(x);
-  asked_.erase(found);
+  pending_.erase(found);
   done.to.deliver(done.replies->finish());
 }
 
-void client::fail(ticket whose, session_failure what, std::string_view why) {
-  if (auto failed = asked_.extract(whose.connection))
+void client::fail(ticket origin, session_failure what, std::string_view why) {
+  if (auto failed = pending_.extract(origin.connection))
     refuse(failed.mapped().to, fault_of(what), text_of(what, why));
 }
 
@@ -201,7 +202,7 @@ void client::note_answer(caf::actor_clock::time_point& last) {
 // -- replicas -------------------------------------------------------------------
 
 void client::flush() {
-  auto* to = used_ ? replicas_.find(*used_) : nullptr;
+  auto* to = replica_node_ ? replicas_.find(*replica_node_) : nullptr;
   if (!to)
     return;
   auto now = clock().now();
@@ -215,11 +216,11 @@ void client::on_peer(const peer& x) {
   if (x.role != "replica")
     return events_.ignored("peer", "the client uses only replicas", {{"role", x.role}, {"node", node_ref{x.node}}});
   replicas_.renew(x);
-  auto is_beside = x.node == options_.local_node && x.handle;
-  if (used_ && *used_ != x.node && !is_beside)
+  auto is_local = x.node == options_.local_node && x.handle;
+  if (replica_node_ && *replica_node_ != x.node && !is_local)
     return; // The change does not affect the current replica.
-  if (is_beside)
-    used_.reset();
+  if (is_local)
+    replica_node_.reset();
   choose_replica();
   use_replica(x.handle ? "a replica has connected" : "the connection to a replica was lost");
 }
@@ -227,39 +228,39 @@ void client::on_peer(const peer& x) {
 /// Sends all unanswered operations to the chosen replica.
 void client::use_replica(const char* reason) {
   session_.lose_replica(*this);
-  if (!used_)
+  if (!replica_node_)
     return events_.delayed("operations", "no replica is connected");
-  events_.changed("using a replica", reason, {{"replica", node_ref{*used_}}});
+  events_.changed("using a replica", reason, {{"replica", node_ref{*replica_node_}}});
   request_answered_ = query_answered_ = clock().now();
   session_.begin();
   flush();
 }
 
 /// Returns whether the replica has timed out. If so, doubles the timeout for the next replica.
-bool client::gives_up() {
+bool client::check_timeout() {
   auto now = clock().now();
-  auto in_vain = (session_.waiting() > 0 && now - request_answered_ >= replica_timeout_)
+  auto expired = (session_.waiting() > 0 && now - request_answered_ >= replica_timeout_)
                  || (session_.has_pending_reads() && now - query_answered_ >= replica_timeout_);
-  if (in_vain)
+  if (expired)
     replica_timeout_ = std::min(2 * replica_timeout_, std::max(max_replica_timeout, options_.session.replica_timeout));
-  return in_vain;
+  return expired;
 }
 
 /// Chooses the next replica by node id. Without a current replica, prefers the local one.
 void client::choose_replica() {
-  auto before = std::exchange(used_, std::nullopt);
+  auto before = std::exchange(replica_node_, std::nullopt);
   if (replicas_.empty())
     return;
   auto next = std::find_if(replicas_.begin(), replicas_.end(), [&](auto& x) { return before && x.node > *before; });
   auto& chosen = before ? (next == replicas_.end() ? *replicas_.begin() : *next)
                         : *(replicas_.find(options_.local_node) ? replicas_.find(options_.local_node) : &*replicas_.begin());
-  used_ = chosen.node;
+  replica_node_ = chosen.node;
 }
 
 void client::on_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
   send_acks(*this, acks_, options_.local_node);
-  if (gives_up()) {
+  if (check_timeout()) {
     choose_replica();
     use_replica("the previous replica did not answer in time");
   }

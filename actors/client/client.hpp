@@ -65,17 +65,17 @@ private:
   using answer_promise = caf::typed_response_promise<message<schema::Replies>>;
   using operations = message<schema::Operations>;
 
-  struct asked {
+  struct pending_request {
     answer_promise to;
     uint32_t operations;
     std::unique_ptr<builder<schema::Replies>> replies{}; // received so far
   };
 
   // recipient
-  void deliver(ticket whose, schema::Reply::Reader reply) override;
-  void fail(ticket whose, session_failure what, std::string_view why) override;
+  void deliver(ticket origin, schema::Reply::Reader reply) override;
+  void fail(ticket origin, session_failure what, std::string_view why) override;
 
-  answer_promise on_asked(const operations& x, bool is_query);
+  answer_promise on_request(const operations& x, bool is_query);
   std::string refusal_of(const operations& x, size_t outstanding_bytes) const;
   void refuse(answer_promise& promise, client_fault fault, const std::string& reason);
   void on_peer(const peer& x);
@@ -86,7 +86,7 @@ private:
   void on_tick();
   void choose_replica();
   void use_replica(const char* reason);
-  bool gives_up();
+  bool check_timeout();
   void flush();
   void note_ack_offset(uint64_t ack_offset);
   message<schema::RoleStatus> status() const;
@@ -96,10 +96,10 @@ private:
   options options_;
   client_session session_;
   peers<replica_actor> replicas_;
-  std::optional<node_id> used_; // node of the current replica
-  pending_acks acks_;           // to be returned to replicas
-  std::map<uint64_t, asked> asked_;
-  uint64_t last_asked_ = 0;
+  std::optional<node_id> replica_node_; // node of the current replica
+  pending_acks acks_;                   // to be returned to replicas
+  std::map<uint64_t, pending_request> pending_;
+  uint64_t last_request_ = 0;
   // The time of the last answer, or the start of the wait. Kept twice, because a replica may answer only requests or only
   // queries.
   caf::actor_clock::time_point request_answered_{};

@@ -16,28 +16,28 @@ namespace {
 
 // -- this connection --------------------------------------------------------------
 
-void client_id(local_context& of, arguments, resp::writer out) {
-  out.integer(static_cast<int64_t>(of.client.id));
+void client_id(local_context& caller, arguments, resp::writer out) {
+  out.integer(static_cast<int64_t>(caller.client.id));
 }
 
-void client_getname(local_context& of, arguments, resp::writer out) {
-  of.client.name.empty() ? out.nil() : out.bulk(of.client.name);
+void client_getname(local_context& caller, arguments, resp::writer out) {
+  caller.client.name.empty() ? out.nil() : out.bulk(caller.client.name);
 }
 
-void client_setname(local_context& of, arguments args, resp::writer out) {
+void client_setname(local_context& caller, arguments args, resp::writer out) {
   if (auto problem = problem_with_client_text("Client names", args[2]); !problem.empty())
     return out.error(problem);
-  of.client.name = args[2];
+  caller.client.name = args[2];
   out.status("OK");
 }
 
-void client_setinfo(local_context& of, arguments args, resp::writer out) {
+void client_setinfo(local_context& caller, arguments args, resp::writer out) {
   auto is_name = equals_ignoring_case(args[2], "lib-name");
   if (!is_name && !equals_ignoring_case(args[2], "lib-ver"))
     return out.error("ERR Unrecognized option '" + std::string{args[2]} + "'");
   if (auto problem = problem_with_client_text(redis::lower_case(args[2]), args[3]); !problem.empty())
     return out.error(problem);
-  (is_name ? of.client.library_name : of.client.library_version) = args[3];
+  (is_name ? caller.client.library_name : caller.client.library_version) = args[3];
   out.status("OK");
 }
 
@@ -59,24 +59,24 @@ std::string description(const client_view& x, client_state::time_point now) {
                      client.library_name, client.library_version);
 }
 
-void client_info(local_context& of, arguments, resp::writer out) {
-  for (auto& each : of.services.clients())
-    if (each.state.id == of.client.id)
-      return out.verbatim(description(each, of.services.now()));
+void client_info(local_context& caller, arguments, resp::writer out) {
+  for (auto& each : caller.services.clients())
+    if (each.state.id == caller.client.id)
+      return out.verbatim(description(each, caller.services.now()));
   out.verbatim({}); // Another client has just disconnected this one.
 }
 
-void client_list(local_context& of, arguments args, resp::writer out) {
+void client_list(local_context& caller, arguments args, resp::writer out) {
   if (args.size() > 2) // Redis's filters are not supported.
     return out.error(errors::syntax);
   std::map<uint64_t, client_view> by_id;
-  for (auto& each : of.services.clients())
+  for (auto& each : caller.services.clients())
     by_id.emplace(each.state.id, each);
   std::string text;
   for (auto& [id, each] : by_id) {
     if (out.full() || text.size() > reply_limit_bytes)
       break; // An error replaces the reply.
-    text += description(each, of.services.now());
+    text += description(each, caller.services.now());
   }
   out.verbatim(text);
 }
@@ -105,33 +105,33 @@ std::string read_option(kill_filter& filter, std::string_view option, std::strin
 }
 
 /// Disconnects the matching clients of this node, and returns their number.
-int64_t kill(local_context& of, const kill_filter& filter) {
+int64_t kill(local_context& caller, const kill_filter& filter) {
   int64_t count = 0;
-  for (auto& each : of.services.clients()) {
-    auto is_caller = each.state.id == of.client.id;
+  for (auto& each : caller.services.clients()) {
+    auto is_caller = each.state.id == caller.client.id;
     if ((filter.id && static_cast<uint64_t>(*filter.id) != each.state.id)
         || (filter.address && *filter.address != each.state.remote_address) || (is_caller && filter.skips_caller))
       continue;
     ++count;
     if (is_caller)
-      of.closes = true; // After the reply.
+      caller.closes = true; // After the reply.
     else
-      of.services.end_client(each.state.id);
+      caller.services.disconnect_client(each.state.id);
   }
   return count;
 }
 
 /// CLIENT KILL ip:port, or CLIENT KILL with pairs of an option and a value.
-void client_kill(local_context& of, arguments args, resp::writer out) {
+void client_kill(local_context& caller, arguments args, resp::writer out) {
   if (args.size() == 3)
-    return kill(of, {.address = args[2], .skips_caller = false}) > 0 ? out.status("OK") : out.error("ERR No such client");
+    return kill(caller, {.address = args[2], .skips_caller = false}) > 0 ? out.status("OK") : out.error("ERR No such client");
   kill_filter filter;
   for (size_t i = 2; i < args.size(); i += 2) {
     auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1]) : errors::syntax;
     if (!problem.empty())
       return out.error(problem);
   }
-  out.integer(kill(of, filter));
+  out.integer(kill(caller, filter));
 }
 
 } // namespace

@@ -8,32 +8,33 @@ namespace synod {
 
 namespace {
 
-constexpr size_t told_bytes = 128; // of a name or of arguments that an error repeats
+constexpr size_t max_quoted_bytes = 128; // of a name or of arguments that an error repeats
 
 std::string unknown_command(arguments args) {
   std::string list;
-  for (size_t i = 1; i < args.size() && list.size() < told_bytes; ++i)
-    list += "'" + redis::before_nul(args[i].substr(0, told_bytes - list.size())) + "' ";
-  return "ERR unknown command '" + redis::before_nul(args[0].substr(0, told_bytes)) + "', with args beginning with: " + list;
+  for (size_t i = 1; i < args.size() && list.size() < max_quoted_bytes; ++i)
+    list += "'" + redis::before_nul(args[i].substr(0, max_quoted_bytes - list.size())) + "' ";
+  return "ERR unknown command '" + redis::before_nul(args[0].substr(0, max_quoted_bytes))
+         + "', with args beginning with: " + list;
 }
 
-std::string unknown_subcommand(const command_spec& of, std::string_view name) {
-  std::string upper{of.name};
+std::string unknown_subcommand(const command_spec& parent, std::string_view name) {
+  std::string upper{parent.name};
   std::transform(upper.begin(), upper.end(), upper.begin(), [](char x) { return static_cast<char>(std::toupper(x)); });
-  return "ERR unknown subcommand '" + redis::before_nul(name.substr(0, told_bytes)) + "'. Try " + upper + " HELP.";
+  return "ERR unknown subcommand '" + redis::before_nul(name.substr(0, max_quoted_bytes)) + "'. Try " + upper + " HELP.";
 }
 
 } // namespace
 
-command_table::command_table(std::span<const gateway_command> own, std::span<const command_spec> of_machine)
+command_table::command_table(std::span<const gateway_command> own, std::span<const command_spec> machine_commands)
   : all_{own.begin(), own.end()} {
   using kind = gateway_command::kind;
   auto name_of = [](const gateway_command& x) { return std::string_view{x.spec.name}; };
   for (auto& each : all_)
     if (each.how == kind::info
-        && std::none_of(of_machine.begin(), of_machine.end(), [&](auto& x) { return x.name == name_of(each); }))
+        && std::none_of(machine_commands.begin(), machine_commands.end(), [&](auto& x) { return x.name == name_of(each); }))
       each.how = kind::local;
-  for (auto& each : of_machine)
+  for (auto& each : machine_commands)
     all_.push_back({each});
   // The sort is stable, so that `unique` keeps the gateway's command if two have the same name.
   std::stable_sort(all_.begin(), all_.end(), [&](auto& a, auto& b) { return name_of(a) < name_of(b); });

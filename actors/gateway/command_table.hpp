@@ -17,17 +17,17 @@ namespace synod {
 struct local_context;
 
 /// Answers a command without the replicas.
-using local_function = void (*)(local_context& of, arguments args, resp::writer out);
+using local_function = void (*)(local_context& caller, arguments args, resp::writer out);
 
 /// Describes a command: its name and arity, the component that performs it, and the rights that it needs.
 struct gateway_command {
   enum class kind : uint8_t {
-    machine, ///< performed by the state machine
-    local,   ///< answered by the gateway; queued after MULTI
-    at_once, ///< answered by the gateway; never queued, even after MULTI
-    info,    ///< answered by both, if the state machine has a command of this name; otherwise `local`
-    watch,   ///< the connection asks the replica for versions
-    exec,    ///< the connection submits the queued commands
+    machine,   ///< performed by the state machine
+    local,     ///< answered by the gateway; queued after MULTI
+    immediate, ///< answered by the gateway; never queued, even after MULTI
+    info,      ///< answered by both, if the state machine has a command of this name; otherwise `local`
+    watch,     ///< the connection asks the replica for versions
+    exec,      ///< the connection submits the queued commands
   };
 
   /// The requirement in a cluster with users. Commands of the state machine also need the right to read or to write.
@@ -56,7 +56,7 @@ public:
     std::string error;              ///< for an unknown command or a wrong number of arguments; otherwise empty
   };
 
-  command_table(std::span<const gateway_command> own, std::span<const command_spec> of_machine);
+  command_table(std::span<const gateway_command> own, std::span<const command_spec> machine_commands);
   command_table(const command_table&) = delete; // The maps point into `all_`.
   command_table& operator=(const command_table&) = delete;
 

@@ -12,7 +12,7 @@ namespace synod {
 namespace {
 
 /// A web page can make a browser send an HTTP request to a local port. The lines of its body must not be performed as commands.
-bool is_of_browser(std::string_view name) {
+bool is_http(std::string_view name) {
   return (name.size() == 4 && ::strncasecmp(name.data(), "post", 4) == 0)
          || (name.size() == 5 && ::strncasecmp(name.data(), "host:", 5) == 0);
 }
@@ -59,7 +59,7 @@ bool connection::process() {
     return false;
   processing_ = true;
   auto progress = false;
-  while (!closing_ && !blocked() && (have_command_ || take_command())) {
+  while (!closing_ && !blocked() && (have_command_ || parse_command())) {
     if (have_command_) {
       have_command_ = !dispatch(parser_.arguments());
       blocked_ = have_command_;
@@ -71,7 +71,7 @@ bool connection::process() {
 }
 
 /// Parses the next command, and replies to invalid input with an error. Returns false if more bytes are needed.
-bool connection::take_command() {
+bool connection::parse_command() {
   using outcome = resp::parser::outcome;
   parser_.awaits_login(awaits_login());
   switch (parser_.next()) {
@@ -86,12 +86,12 @@ bool connection::take_command() {
       return true;
     case outcome::too_large:
       report_refused("the command exceeds command-limit");
-      say_error(parser_.error());
+      reply_error(parser_.error());
       transaction_.fail();
       return true;
     case outcome::broken:
       report_refused("protocol error, so the connection closes");
-      say_error("ERR " + parser_.error());
+      reply_error("ERR " + parser_.error());
       closing_ = true;
       return true;
   }
@@ -99,24 +99,24 @@ bool connection::take_command() {
 }
 
 void connection::give_up(const char* error) {
-  if (!have_command_ || !waits_for_room_)
+  if (!have_command_ || !waits_for_session_)
     return;
   report_refused("the session was full for longer than request-timeout");
-  waits_for_room_ = false;
+  waits_for_session_ = false;
   have_command_ = false;
   arguments args{parser_.arguments()};
   if (transaction_.open())
     transaction_.discard(); // The command was EXEC, which ends the transaction even if it fails.
   else if (services_.commands().find(args)->how == gateway_command::kind::watch)
     transaction_.watch_failed(args.subspan(1));
-  say_error(error);
+  reply_error(error);
   resume();
 }
 
 // -- dispatching --------------------------------------------------------------
 
 bool connection::dispatch(arguments args) {
-  if (is_of_browser(args[0])) {
+  if (is_http(args[0])) {
     services_.warn("disconnected a client that sent an HTTP request to the Redis port", client_.remote_address);
     closing_ = true;
     return true;
@@ -132,7 +132,7 @@ bool connection::dispatch(arguments args) {
   else
     refuse(found.command, found.error);
   if (done)
-    waits_for_room_ = false;
+    waits_for_session_ = false;
   return done;
 }
 
@@ -165,16 +165,16 @@ void connection::refuse(const gateway_command* command, std::string_view error) 
                                              : "the client lacks a login or a permission");
   if (command && command->how == gateway_command::kind::exec) {
     transaction_.discard(); // EXEC ends the transaction even if it fails.
-    return say_error("EXECABORT Transaction discarded because of: "
-                     + std::string{error.substr(error.starts_with("ERR ") ? 4 : 0)});
+    return reply_error("EXECABORT Transaction discarded because of: "
+                       + std::string{error.substr(error.starts_with("ERR ") ? 4 : 0)});
   }
   transaction_.fail();
-  say_error(error);
+  reply_error(error);
 }
 
 void connection::refuse_without_majority() {
   report_refused("no majority answers");
-  say_error(no_majority);
+  reply_error(no_majority);
 }
 
 bool connection::perform(const gateway_command& command, arguments args) {
@@ -197,7 +197,7 @@ bool connection::perform(const gateway_command& command, arguments args) {
     case gateway_command::kind::local:
       transaction_.open() ? queue(args, command) : answer_locally(command, args);
       return true;
-    case gateway_command::kind::at_once:
+    case gateway_command::kind::immediate:
       answer_locally(command, args);
       return true;
     case gateway_command::kind::watch:
@@ -209,11 +209,11 @@ bool connection::perform(const gateway_command& command, arguments args) {
 }
 
 bool connection::submit(arguments args, const gateway_command& command) {
-  auto as_read = command.spec.access == command_spec::read && decided_under_way_ == 0;
-  if (!as_read && reads_under_way_ > 0)
+  auto as_read = command.spec.access == command_spec::read && logged_in_flight_ == 0;
+  if (!as_read && reads_in_flight_ > 0)
     return false; // Earlier reads must not see the effect of this command.
   if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
-    return wait_for_room();
+    return wait_for_session();
   auto is_info = command.how == gateway_command::kind::info;
   begin_pending(is_info ? kind::info : kind::simple, as_read);
   if (is_info)
@@ -221,42 +221,42 @@ bool connection::submit(arguments args, const gateway_command& command) {
   return true;
 }
 
-bool connection::wait_for_room() {
-  if (!std::exchange(waits_for_room_, true))
+bool connection::wait_for_session() {
+  if (!std::exchange(waits_for_session_, true))
     services_.report_delayed(client_.id, "the session has too much in flight (outstanding-limit)");
   return false;
 }
 
 void connection::queue(arguments args, const gateway_command& command) {
   if (transaction_.queue(args, command))
-    return say_status("QUEUED");
+    return reply_status("QUEUED");
   report_refused("the transaction exceeds command-limit");
-  say_error("ERR the transaction is larger than the limit of " + std::to_string(transaction_.limit_bytes())
-            + " bytes (command-limit)");
+  reply_error("ERR the transaction is larger than the limit of " + std::to_string(transaction_.limit_bytes())
+              + " bytes (command-limit)");
 }
 
 bool connection::watch(arguments keys) {
   if (transaction_.open()) {
-    say_error("ERR WATCH inside MULTI is not allowed");
+    reply_error("ERR WATCH inside MULTI is not allowed");
     return true;
   }
   if (!services_.can_watch() || !services_.has_majority()) {
     report_refused(services_.can_watch() ? "no majority answers" : "the state machine does not support WATCH");
     transaction_.watch_failed(keys);
-    say_error(services_.can_watch() ? no_majority : "ERR WATCH is not supported: the state machine has no key versions");
+    reply_error(services_.can_watch() ? no_majority : "ERR WATCH is not supported: the state machine has no key versions");
     return true;
   }
-  if (!transaction_.has_room_to_watch(keys)) {
+  if (!transaction_.watch_fits_limit(keys)) {
     report_refused("the watched keys exceed command-limit");
     transaction_.watch_failed(keys);
-    say_error("ERR the watched keys are larger than the limit of " + std::to_string(transaction_.limit_bytes())
-              + " bytes (command-limit)");
+    reply_error("ERR the watched keys are larger than the limit of " + std::to_string(transaction_.limit_bytes())
+                + " bytes (command-limit)");
     return true;
   }
-  if (reads_under_way_ > 0)
+  if (reads_in_flight_ > 0)
     return false;
-  if (!services_.submit_versions(next_ticket(), keys, decided_under_way_ > 0))
-    return wait_for_room();
+  if (!services_.submit_versions(next_ticket(), keys, logged_in_flight_ > 0))
+    return wait_for_session();
   transaction_.begin_watch(keys);
   begin_pending(kind::versions, false);
   return true;
@@ -264,7 +264,7 @@ bool connection::watch(arguments keys) {
 
 bool connection::exec() {
   if (!transaction_.open()) {
-    say_error("ERR EXEC without MULTI");
+    reply_error("ERR EXEC without MULTI");
     return true;
   }
   if (!services_.has_majority()) {
@@ -274,13 +274,13 @@ bool connection::exec() {
   }
   if (transaction_.failed()) {
     transaction_.discard();
-    say_error("EXECABORT Transaction discarded because of previous errors.");
+    reply_error("EXECABORT Transaction discarded because of previous errors.");
     return true;
   }
-  if (reads_under_way_ > 0)
+  if (reads_in_flight_ > 0)
     return false;
   if (!services_.submit_transaction(next_ticket(), transaction_))
-    return wait_for_room();
+    return wait_for_session();
   transaction_.begin_execution();
   begin_pending(kind::transaction, false);
   return true;
@@ -293,10 +293,10 @@ void connection::answer_locally(const gateway_command& command, arguments args) 
   auto out = writer_to(bytes);
   perform_locally(command, args, out);
   if (out.full()) {
-    resp::give_back(bytes);
+    resp::clear_and_free(bytes);
     out.error("ERR the reply is larger than the limit of 60 MiB");
   }
-  say(std::move(bytes));
+  enqueue_reply(std::move(bytes));
 }
 
 void connection::perform_locally(const gateway_command& command, arguments args, resp::writer out) {
@@ -306,7 +306,7 @@ void connection::perform_locally(const gateway_command& command, arguments args,
 }
 
 /// Appends a reply to the output, or queues it if earlier replies are pending.
-void connection::say(std::string bytes) {
+void connection::enqueue_reply(std::string bytes) {
   if (bytes.empty())
     return;
   if (pending_.empty()) {
@@ -317,16 +317,16 @@ void connection::say(std::string bytes) {
   }
 }
 
-void connection::say_error(std::string_view text) {
+void connection::reply_error(std::string_view text) {
   std::string bytes;
   writer_to(bytes).error(text);
-  say(std::move(bytes));
+  enqueue_reply(std::move(bytes));
 }
 
-void connection::say_status(std::string_view text) {
+void connection::reply_status(std::string_view text) {
   std::string bytes;
   writer_to(bytes).status(text);
-  say(std::move(bytes));
+  enqueue_reply(std::move(bytes));
 }
 
 } // namespace synod

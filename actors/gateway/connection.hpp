@@ -18,14 +18,14 @@ namespace synod {
 ///   logged too.
 /// - A logged command waits until the reads that bypassed the log are answered.
 ///
-/// Bounds: `resp::parser` and `transaction` limit the input. A new connection may have `first_pending` commands in flight. That
+/// Bounds: `resp::parser` and `transaction` limit the input. A new connection may have `initial_pending` commands in flight. That
 /// number then adapts, up to `max_pending`, so that replies of the recent size add up to `pending_limit_bytes`. Replies are never
 /// dropped. No further command starts while `waiting_limit_bytes` of replies wait here, or while the connection is paused.
 class connection {
 public:
   using time_point = client_state::time_point;
 
-  static constexpr size_t first_pending = 8;
+  static constexpr size_t initial_pending = 8;
   static constexpr size_t max_pending = 1024;
   static constexpr size_t pending_limit_bytes = 4u << 20;
   static constexpr size_t waiting_limit_bytes = 1u << 20;
@@ -43,7 +43,7 @@ public:
   void end_input() { input_ended_ = true; }
   /// Continues with buffered commands. Returns false if there are none, or if they still have to wait.
   bool resume();
-  /// Drops the command that `waits_for_room`, if any, and replies with `error`.
+  /// Drops the command that `waits_for_session`, if any, and replies with `error`.
   void give_up(const char* error);
   /// Accepts the reply to a submitted command. Does nothing if the command was answered already.
   void deliver(uint64_t ticket, schema::Reply::Reader reply);
@@ -70,7 +70,7 @@ public:
   /// Returns the size of the replies that the connection holds, including `output`.
   size_t waiting_bytes() const { return output_.size() + held_bytes_; }
   /// Returns whether the next command waits because the gateway's session has too much in flight.
-  bool waits_for_room() const { return waits_for_room_; }
+  bool waits_for_session() const { return waits_for_session_; }
   /// Returns whether the connection ignores further input, for example after QUIT or a protocol error.
   bool closing() const { return closing_; }
   /// Returns whether the last reply is in `output`. The caller closes the socket after sending it.
@@ -101,7 +101,7 @@ private:
   };
 
   bool process();
-  bool take_command();
+  bool parse_command();
 
   // These return false if the command has to wait.
   bool dispatch(arguments args);
@@ -109,7 +109,7 @@ private:
   bool submit(arguments args, const gateway_command& command);
   bool watch(arguments keys);
   bool exec();
-  bool wait_for_room();
+  bool wait_for_session();
 
   std::string denial_of(const gateway_command& command) const;
   void refuse(const gateway_command* command, std::string_view error);
@@ -121,14 +121,14 @@ private:
 
   ticket next_ticket() const { return {client_.id, next_ticket_}; }
   void begin_pending(kind what, bool as_read);
-  pending_reply* waiting_for(uint64_t ticket);
+  pending_reply* find_unanswered(uint64_t ticket);
   void write_reply(pending_reply& x, schema::Reply::Reader reply);
   void end_pending(pending_reply& x, std::string bytes);
   void note_reply_size(size_t bytes);
   std::string exec_reply(schema::Reply::Reader reply, int version);
-  void say(std::string bytes);
-  void say_error(std::string_view text);
-  void say_status(std::string_view text);
+  void enqueue_reply(std::string bytes);
+  void reply_error(std::string_view text);
+  void reply_status(std::string_view text);
   /// Returns a writer for a local reply, limited to `reply_limit_bytes`.
   resp::writer writer_to(std::string& out) const { return {out, client_.version, reply_limit_bytes}; }
   static resp::writer writer_to(std::string& out, const pending_reply& x) { return {out, x.version}; }
@@ -142,16 +142,16 @@ private:
 
   std::deque<pending_reply> pending_; // with consecutive tickets
   size_t held_bytes_ = 0;             // of complete replies that wait for earlier ones
-  size_t pending_limit_ = first_pending;
-  size_t reply_bytes_ = pending_limit_bytes / first_pending; // moving average of the reply size
+  size_t pending_limit_ = initial_pending;
+  size_t reply_bytes_ = pending_limit_bytes / initial_pending; // moving average of the reply size
   uint64_t next_ticket_ = 1;
-  size_t reads_under_way_ = 0;
-  size_t decided_under_way_ = 0; // includes EXEC and every WATCH
+  size_t reads_in_flight_ = 0;
+  size_t logged_in_flight_ = 0; // includes EXEC and every WATCH
 
   bool have_command_ = false; // a command is parsed and not dispatched
   bool paused_ = false;
   bool blocked_ = false; // the parsed command waits for `resume`
-  bool waits_for_room_ = false;
+  bool waits_for_session_ = false;
   bool closing_ = false;
   bool all_parsed_ = true; // the remaining input is at most an incomplete command
   bool input_ended_ = false;

@@ -8,7 +8,7 @@
 
 namespace synod {
 
-using resp::give_back;
+using resp::clear_and_free;
 
 namespace {
 
@@ -16,9 +16,9 @@ constexpr const char* transaction_reply_too_large =
   "ERR the transaction was performed, its reply is larger than the limit of 60 MiB";
 
 /// Appends the state machine's INFO sections to the gateway's sections in `text`.
-std::string whole_info(std::string text, schema::Reply::Reader of_machine) {
-  if (of_machine.isBulk() && of_machine.getBulk().size() > 0)
-    text.append(text.empty() ? "" : "\r\n").append(view(of_machine.getBulk()));
+std::string whole_info(std::string text, schema::Reply::Reader machine_reply) {
+  if (machine_reply.isBulk() && machine_reply.getBulk().size() > 0)
+    text.append(text.empty() ? "" : "\r\n").append(view(machine_reply.getBulk()));
   return text;
 }
 
@@ -27,13 +27,13 @@ std::string whole_info(std::string text, schema::Reply::Reader of_machine) {
 // -- replies ------------------------------------------------------------------
 
 void connection::begin_pending(kind what, bool as_read) {
-  waits_for_room_ = false;
+  waits_for_session_ = false;
   pending_.push_back({next_ticket_++, what, client_.version, as_read, false, {}});
-  ++(as_read ? reads_under_way_ : decided_under_way_);
+  ++(as_read ? reads_in_flight_ : logged_in_flight_);
 }
 
 /// Returns null if the command was answered already.
-connection::pending_reply* connection::waiting_for(uint64_t ticket) {
+connection::pending_reply* connection::find_unanswered(uint64_t ticket) {
   if (pending_.empty() || ticket < pending_.front().ticket || ticket - pending_.front().ticket >= pending_.size())
     return nullptr;
   auto& x = pending_[ticket - pending_.front().ticket];
@@ -41,7 +41,7 @@ connection::pending_reply* connection::waiting_for(uint64_t ticket) {
 }
 
 void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
-  if (auto* x = waiting_for(ticket))
+  if (auto* x = find_unanswered(ticket))
     write_reply(*x, reply);
 }
 
@@ -71,7 +71,7 @@ void connection::write_reply(pending_reply& x, schema::Reply::Reader reply) {
 }
 
 void connection::deliver_error(uint64_t ticket, std::string_view text) {
-  auto* x = waiting_for(ticket);
+  auto* x = find_unanswered(ticket);
   if (!x)
     return;
   if (x->what == kind::versions)
@@ -88,11 +88,11 @@ void connection::deliver_error(uint64_t ticket, std::string_view text) {
 std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
   std::string bytes;
   resp::writer all{bytes, version, reply_limit_bytes};
-  transaction_.write_reply(reply, all, [&](const transaction::queued& each, schema::Reply::Reader of_machine) {
+  transaction_.write_reply(reply, all, [&](const transaction::queued& each, schema::Reply::Reader machine_reply) {
     std::vector<std::string_view> args{each.args.begin(), each.args.end()};
     auto out = all.in_version(version);
     if (!each.local()) {
-      out.verbatim(whole_info(services_.info(arguments{args}.subspan(1)), of_machine));
+      out.verbatim(whole_info(services_.info(arguments{args}.subspan(1)), machine_reply));
       return version;
     }
     auto before = client_.version;
@@ -102,7 +102,7 @@ std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
     return version;
   });
   if (all.full()) {
-    give_back(bytes);
+    clear_and_free(bytes);
     all.in_version(version).error(transaction_reply_too_large);
   }
   return bytes;
@@ -117,15 +117,15 @@ void connection::note_reply_size(size_t bytes) {
 /// Completes a reply, and moves all complete replies at the front of the queue to the output.
 void connection::end_pending(pending_reply& x, std::string bytes) {
   x.done = true;
-  give_back(x.bytes);
+  clear_and_free(x.bytes);
   x.bytes = std::move(bytes);
   held_bytes_ += x.bytes.size();
   if (x.what == kind::transaction)
     transaction_.end_execution();
-  auto& under_way = x.as_read ? reads_under_way_ : decided_under_way_;
-  check_invariant(under_way > 0, "commands under way", "connection {} has no command in flight but received reply {}", client_.id,
+  auto& in_flight = x.as_read ? reads_in_flight_ : logged_in_flight_;
+  check_invariant(in_flight > 0, "commands under way", "connection {} has no command in flight but received reply {}", client_.id,
                   x.ticket);
-  --under_way;
+  --in_flight;
   while (!pending_.empty() && pending_.front().done) {
     held_bytes_ -= pending_.front().bytes.size();
     output_ += pending_.front().bytes;

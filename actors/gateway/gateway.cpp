@@ -10,7 +10,7 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
-constexpr size_t min_late_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
+constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
 constexpr const char* not_performed =
   "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
 
@@ -45,8 +45,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
     options_{std::move(opts)},
     commands_{local_commands(), options_.machine->commands()},
     replicas_{options_.outstanding_limit_bytes},
-    beside_{pauses_of_beside()},
-    elsewhere_{gateway_tick_interval, options_.request_timeout},
+    local_backoff_{make_local_backoff()},
+    lagging_backoff_{gateway_tick_interval, options_.request_timeout},
     session_{{.timeout = options_.request_timeout,
               .lifetime = options_.session_lifetime,
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
@@ -84,16 +84,16 @@ void gateway::on_exit_message(const caf::exit_msg& x) {
   if (x.reason != caf::exit_reason::normal)
     return quit(x.reason);
   events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
-  ends_at_ = clock().now() + max_end;
+  shutdown_deadline_ = clock().now() + shutdown_timeout;
   for (auto& [id, client] : clients_)
     sockets_->read(id, false);
-  end_when_answered();
+  exit_if_drained();
 }
 
-void gateway::end_when_answered() {
-  if (!ends_at_)
+void gateway::exit_if_drained() {
+  if (!shutdown_deadline_)
     return;
-  auto late = clock().now() >= *ends_at_;
+  auto late = clock().now() >= *shutdown_deadline_;
   if (late)
     session_.end(*this);
   auto has_all = [this](auto& each) { return each.second.state.output().empty() && sockets_->unsent_bytes(each.first) == 0; };
@@ -115,11 +115,11 @@ void gateway::on_exit() {
 // -- sockets --------------------------------------------------------------------
 
 bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) {
-  if (ends_at_) {
+  if (shutdown_deadline_) {
     events_.refused("connection", "the gateway is shutting down", {{"address", remote}});
     return false;
   }
-  make_room_for_client();
+  evict_clients_without_login();
   if (clients_.size() >= options_.max_clients) {
     refusal = "-ERR max number of clients reached\r\n";
     events_.refused("connection", "max-clients is reached", {{"address", remote}, {"clients", clients_.size()}});
@@ -129,12 +129,12 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
   ++connections_;
   if (users_)
     newcomers_.insert(id);
-  clients_.emplace(
-    id, served{connection{id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this}});
+  clients_.emplace(id, client_entry{connection{
+                         id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this}});
   return true;
 }
 
-void gateway::make_room_for_client() {
+void gateway::evict_clients_without_login() {
   while (!newcomers_.empty() && options_.max_clients <= clients_.size()) {
     auto id = newcomers_.extract(newcomers_.begin()).value();
     if (auto& oldest = clients_.at(id).state; oldest.awaits_login()) {
@@ -149,7 +149,7 @@ void gateway::on_bytes(uint64_t id, std::string_view bytes) {
   if (found == clients_.end())
     return events_.ignored("input", "the client is disconnected", {{"client", id}});
   found->second.state.receive(bytes, clock().now());
-  touch(found->second, id);
+  mark_dirty(found->second, id);
 }
 
 void gateway::on_end(uint64_t id) {
@@ -157,7 +157,7 @@ void gateway::on_end(uint64_t id) {
   if (found == clients_.end())
     return events_.ignored("end of input", "the client is disconnected", {{"client", id}});
   found->second.state.end_input();
-  touch(found->second, id);
+  mark_dirty(found->second, id);
 }
 
 void gateway::on_sent(uint64_t id) {
@@ -165,7 +165,7 @@ void gateway::on_sent(uint64_t id) {
   if (found == clients_.end())
     return;
   found->second.state.note_used(clock().now());
-  touch(found->second, id);
+  mark_dirty(found->second, id);
 }
 
 void gateway::on_close(uint64_t id) {
@@ -178,7 +178,7 @@ void gateway::on_close(uint64_t id) {
 }
 
 /// Counts the replies that the client has not read, and pauses the client while it has too many.
-void gateway::count_unread(uint64_t id, served& x) {
+void gateway::count_unread(uint64_t id, client_entry& x) {
   auto unsent = sockets_->unsent_bytes(id);
   if (unsent < std::exchange(x.unsent_bytes, unsent)) // The client has read some.
     x.state.note_used(clock().now());
@@ -197,14 +197,14 @@ void gateway::count_unread(uint64_t id, served& x) {
 
 void gateway::limit_unread() {
   while (unread_bytes_ > options_.unread_limit_bytes) {
-    auto most = std::max_element(clients_.begin(), clients_.end(),
-                                 [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
-    warn("disconnected the client with the most unread replies because unread-limit is exceeded", most->second.state.remote());
-    sockets_->close(most->first);
+    auto largest = std::max_element(clients_.begin(), clients_.end(),
+                                    [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
+    warn("disconnected the client with the most unread replies because unread-limit is exceeded", largest->second.state.remote());
+    sockets_->close(largest->first);
   }
 }
 
-void gateway::touch(served& x, uint64_t id) {
+void gateway::mark_dirty(client_entry& x, uint64_t id) {
   if (!std::exchange(x.dirty, true))
     dirty_.push_back(id);
 }
@@ -212,14 +212,14 @@ void gateway::touch(served& x, uint64_t id) {
 void gateway::on_turn_end() {
   // The loop uses an index, because serving one client may add others to `dirty_`.
   for (size_t i = 0; i < dirty_.size(); ++i)
-    settle(dirty_[i]);
+    serve(dirty_[i]);
   dirty_.clear();
   limit_unread();
   flush();
 }
 
 /// Sends a connection's output, resumes its commands, and decides whether to read from its socket.
-void gateway::settle(uint64_t id) {
+void gateway::serve(uint64_t id) {
   auto found = clients_.find(id);
   if (found == clients_.end())
     return;
@@ -235,12 +235,12 @@ void gateway::settle(uint64_t id) {
   if (x.state.finished()) // `resume` has reached the end of the input.
     send_output(id, x.state);
   else
-    sockets_->read(id, !ends_at_ && !x.state.closing() && !x.state.blocked());
+    sockets_->read(id, !shutdown_deadline_ && !x.state.closing() && !x.state.blocked());
 }
 
 /// Passes the output to the socket, and closes a finished connection. Returns false if it was closed, which destroys `state`.
 bool gateway::send_output(uint64_t id, connection& state) {
-  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_late_bytes))
+  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes))
     sockets_->send(id, state.output());
   if (!clients_.contains(id))
     return false; // A failed send closes the connection.
@@ -251,7 +251,7 @@ bool gateway::send_output(uint64_t id, connection& state) {
 }
 
 void gateway::warn(std::string_view what, const std::string& client) {
-  if (auto line = told_[what].line(std::string{what} + "; address=" + client, clock().now()))
+  if (auto line = warning_throttles_[what].line(std::string{what} + "; address=" + client, clock().now()))
     environment_->log().warn("gateway {}", *line);
 }
 
@@ -265,32 +265,32 @@ void gateway::report_delayed(uint64_t client_id, const char* reason) {
 
 // -- commands -------------------------------------------------------------------
 
-bool gateway::submit(ticket whose, arguments command) {
-  return flush_when_full(session_.submit(whose, clock().now(), [&](auto& to) { to.command(command); }));
+bool gateway::submit(ticket origin, arguments command) {
+  return flush_when_full(session_.submit(origin, clock().now(), [&](auto& to) { to.command(command); }));
 }
 
-bool gateway::submit_transaction(ticket whose, const transaction& whole) {
+bool gateway::submit_transaction(ticket origin, const transaction& whole) {
   std::vector<std::span<const std::string>> commands;
   for (auto& each : whole.commands())
     if (!each.local())
       commands.push_back(each.args);
-  return flush_when_full(session_.submit(whose, clock().now(), [&](auto& to) { to.transaction(whole.watched(), commands); }));
+  return flush_when_full(session_.submit(origin, clock().now(), [&](auto& to) { to.transaction(whole.watched(), commands); }));
 }
 
-bool gateway::submit_read(ticket whose, arguments command) {
-  return flush_when_full(session_.read(whose, clock().now(), [&](auto& to) { to.command(command); }));
+bool gateway::submit_read(ticket origin, arguments command) {
+  return flush_when_full(session_.read(origin, clock().now(), [&](auto& to) { to.command(command); }));
 }
 
-bool gateway::submit_versions(ticket whose, arguments keys, bool decided) {
+bool gateway::submit_versions(ticket origin, arguments keys, bool decided) {
   auto now = clock().now();
   auto pack = [&](auto& to) { to.versions(keys); };
-  return flush_when_full(decided ? session_.submit(whose, now, pack) : session_.read_alone(whose, now, pack));
+  return flush_when_full(decided ? session_.submit(origin, now, pack) : session_.read_alone(origin, now, pack));
 }
 
-bool gateway::flush_when_full(bool taken) {
-  if (taken && session_.full())
+bool gateway::flush_when_full(bool accepted) {
+  if (accepted && session_.full())
     flush();
-  return taken;
+  return accepted;
 }
 
 /// Sends the session's waiting requests and queries. Without a replica they stay in the session.
@@ -306,32 +306,33 @@ void gateway::flush() {
 
 // -- replies --------------------------------------------------------------------
 
-void gateway::deliver(ticket whose, schema::Reply::Reader reply) {
-  if (auto found = clients_.find(whose.connection); found != clients_.end()) {
-    found->second.state.deliver(whose.number, reply);
-    touch(found->second, whose.connection);
+void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
+  if (auto found = clients_.find(origin.connection); found != clients_.end()) {
+    found->second.state.deliver(origin.number, reply);
+    mark_dirty(found->second, origin.connection);
   } else {
-    events_.ignored("reply", "no client waits for it (disconnected, timed out, or a keep-alive)", {{"client", whose.connection}});
+    events_.ignored("reply", "no client waits for it (disconnected, timed out, or a keep-alive)",
+                    {{"client", origin.connection}});
   }
 }
 
-void gateway::fail(ticket whose, session_failure what, std::string_view why) {
-  if (auto found = clients_.find(whose.connection); found != clients_.end()) {
+void gateway::fail(ticket origin, session_failure what, std::string_view why) {
+  if (auto found = clients_.find(origin.connection); found != clients_.end()) {
     auto error = error_of(what, why);
-    report_refused(whose.connection, error.c_str());
-    found->second.state.deliver_error(whose.number, error);
-    touch(found->second, whose.connection);
+    report_refused(origin.connection, error.c_str());
+    found->second.state.deliver_error(origin.number, error);
+    mark_dirty(found->second, origin.connection);
   } else {
-    events_.ignored("failure of a command", "no client waits for it", {{"client", whose.connection}});
+    events_.ignored("failure of a command", "no client waits for it", {{"client", origin.connection}});
   }
 }
 
 void gateway::on_opened(const message<schema::Opened>& opened) {
   if (opened->isBehind())
-    return on_replica_behind();
+    return on_replica_lagging();
   if (opened->isSession()) {
     note_answer();
-    elsewhere_.reset();
+    lagging_backoff_.reset();
   }
   auto previous = session_.session();
   session_.on_opened(opened, clock().now(), *this);
@@ -381,15 +382,15 @@ void gateway::on_tick() {
   auto now = clock().now();
   auto timed_out = session_.timed_out();
   session_.on_tick(now, *this);
-  look_at_replica(now, session_.timed_out() > timed_out);
-  look_at_majority(now, session_.timed_out() > timed_out);
-  ask_replica(now);
+  check_replica(now, session_.timed_out() > timed_out);
+  probe_majority(now, session_.timed_out() > timed_out);
+  poll_replica_status(now);
   give_up_waiting(now);
-  close_silent(now);
+  close_inactive(now);
   renew_users();
   send_acks(*this, acks_, options_.node);
   flush();
-  end_when_answered();
+  exit_if_drained();
 }
 
 void gateway::renew_users() {
@@ -399,33 +400,33 @@ void gateway::renew_users() {
   for (auto& [id, x] : clients_)
     if (!x.state.renew_login(*users_)) {
       warn("disconnected a client because its user or password was deleted", x.state.remote());
-      end_client(id);
+      disconnect_client(id);
     }
 }
 
 /// Retries blocked connections, and fails commands that have waited for a full session for longer than `request_timeout`.
 void gateway::give_up_waiting(time_point now) {
   for (auto& [id, x] : clients_) {
-    if (x.state.blocked() || x.state.waits_for_room())
-      touch(x, id);
-    if (!x.state.waits_for_room() || x.state.paused()) // A paused connection waits for its client instead.
+    if (x.state.blocked() || x.state.waits_for_session())
+      mark_dirty(x, id);
+    if (!x.state.waits_for_session() || x.state.paused()) // A paused connection waits for its client instead.
       x.waits_since.reset();
     else if (!x.waits_since)
       x.waits_since = now;
     else if (now - *x.waits_since > options_.request_timeout)
-      while (x.state.waits_for_room()) // The following commands have waited just as long.
+      while (x.state.waits_for_session()) // The following commands have waited just as long.
         x.state.give_up(not_performed);
   }
 }
 
 /// Disconnects clients that are idle, do not read their replies, or do not log in.
-void gateway::close_silent(time_point now) {
+void gateway::close_inactive(time_point now) {
   std::vector<uint64_t> silent;
   for (auto& [id, x] : clients_) {
     count_unread(id, x);
     auto silence = now - x.state.used();
-    auto idle =
-      options_.idle_timeout.count() > 0 && x.state.pending() == 0 && !x.state.waits_for_room() && silence > options_.idle_timeout;
+    auto idle = options_.idle_timeout.count() > 0 && x.state.pending() == 0 && !x.state.waits_for_session()
+                && silence > options_.idle_timeout;
     auto stuck = x.unsent_bytes > 0 && x.state.paused() && silence >= options_.unread_timeout;
     if (stuck)
       warn("disconnected a client that read no replies within unread-timeout", x.state.remote());

@@ -29,7 +29,7 @@ namespace synod {
 /// to ten times `request_timeout`.
 ///
 /// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers the commands in flight, and
-/// exits. Commands without a reply after `max_end` get an error. Any other reason stops the gateway immediately.
+/// exits. Commands without a reply after `shutdown_timeout` get an error. Any other reason stops the gateway immediately.
 ///
 /// Bounds:
 /// - Connections above `max_clients` are refused. Each `connection` has bounds of its own.
@@ -59,7 +59,7 @@ public:
     std::shared_ptr<const cluster> config{};      ///< for node names in the log; may be null
   };
 
-  static constexpr std::chrono::seconds max_end{1};
+  static constexpr std::chrono::seconds shutdown_timeout{1};
   static constexpr std::chrono::seconds login_timeout{30};
 
   gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts);
@@ -79,8 +79,8 @@ public:
 private:
   using time_point = connection::time_point;
 
-  struct served {
-    explicit served(connection c) : state{std::move(c)} {}
+  struct client_entry {
+    explicit client_entry(connection c) : state{std::move(c)} {}
     connection state;
     bool dirty = false;                      // is in dirty_
     bool ended = false;                      // to be closed at the end of the turn
@@ -98,10 +98,10 @@ private:
   void on_turn_end() override;
 
   // gateway_services
-  bool submit(ticket whose, arguments command) override;
-  bool submit_transaction(ticket whose, const transaction& whole) override;
-  bool submit_read(ticket whose, arguments command) override;
-  bool submit_versions(ticket whose, arguments keys, bool decided) override;
+  bool submit(ticket origin, arguments command) override;
+  bool submit_transaction(ticket origin, const transaction& whole) override;
+  bool submit_read(ticket origin, arguments command) override;
+  bool submit_versions(ticket origin, arguments keys, bool decided) override;
   bool has_majority() const override;
   bool can_watch() const override { return options_.machine->version({}) != state_machine::no_versions; }
   const user_table* users() const override { return users_.get(); }
@@ -114,44 +114,44 @@ private:
   std::string info(arguments sections) const override;
   const std::vector<setting>& settings() const override { return options_.settings; }
   std::vector<client_view> clients() const override;
-  void end_client(uint64_t id) override;
+  void disconnect_client(uint64_t id) override;
 
   // recipient
-  void deliver(ticket whose, schema::Reply::Reader reply) override;
-  void fail(ticket whose, session_failure what, std::string_view why) override;
+  void deliver(ticket origin, schema::Reply::Reader reply) override;
+  void fail(ticket origin, session_failure what, std::string_view why) override;
 
   void on_exit_message(const caf::exit_msg& x);
-  void end_when_answered();
+  void exit_if_drained();
   void on_peer(const peer& x);
   void on_opened(const message<schema::Opened>& opened);
   void on_responses(const message<schema::Responses>& responses);
   void on_answers(const message<schema::Answers>& answers);
   void on_tick();
 
-  void touch(served& x, uint64_t id);
-  void count_unread(uint64_t id, served& x);
-  void settle(uint64_t id);
+  void mark_dirty(client_entry& x, uint64_t id);
+  void count_unread(uint64_t id, client_entry& x);
+  void serve(uint64_t id);
   bool send_output(uint64_t id, connection& state);
-  bool flush_when_full(bool taken);
+  bool flush_when_full(bool accepted);
   void flush();
   /// Returns the backoff for the local replica. The first pause is long enough to try two other replicas.
-  backoff pauses_of_beside() const { return {2 * options_.request_timeout, 10 * options_.request_timeout}; }
+  backoff make_local_backoff() const { return {2 * options_.request_timeout, 10 * options_.request_timeout}; }
   std::string name_of_node(node_id id) const;
   void choose_replica(time_point now);
   void lose_replica(const char* why);
   void leave_replica(const char* why, time_point now);
-  void on_replica_behind();
-  void look_at_replica(time_point now, bool timed_out);
+  void on_replica_lagging();
+  void check_replica(time_point now, bool timed_out);
   static constexpr uint64_t probe_number = UINT64_MAX; // The session uses no such number for a query.
-  void look_at_majority(time_point now, bool timed_out);
-  void ask_replica(time_point now);
+  void probe_majority(time_point now, bool timed_out);
+  void poll_replica_status(time_point now);
   void note_answer(bool to_probe = false);
   void note_ack_offset(uint64_t ack_offset);
   void give_up_waiting(time_point now);
-  void close_silent(time_point now);
+  void close_inactive(time_point now);
   void limit_unread();
   void renew_users();
-  void make_room_for_client();
+  void evict_clients_without_login();
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
@@ -161,7 +161,7 @@ private:
   command_table commands_;
   std::shared_ptr<const user_table> users_ = environment_->users();
 
-  std::unordered_map<uint64_t, served> clients_;
+  std::unordered_map<uint64_t, client_entry> clients_;
   std::set<uint64_t> newcomers_; // clients that may not have logged in; the oldest has the lowest id
   std::vector<uint64_t> dirty_;  // clients to serve at the end of the turn
   size_t unread_bytes_ = 0;      // sum over all clients
@@ -174,18 +174,18 @@ private:
   time_point last_answer_{};                   // from any replica, also to a probe
   std::optional<time_point> unanswered_since_; // start of the silence in which a command timed out; reset by any answer
   time_point probed_{};                        // when the last probe was sent
-  time_point asked_{};                         // when the replica's status was last requested
+  time_point status_requested_{};              // when the replica's status was last requested
   std::string leader_ = "-";                   // name of the active leader's node, for INFO
   int64_t slots_behind_ = 0;
-  backoff beside_;    // until the local replica may be used again
-  backoff elsewhere_; // limits how often the gateway leaves a lagging replica
+  backoff local_backoff_;   // until the local replica may be used again
+  backoff lagging_backoff_; // limits how often the gateway leaves a lagging replica
   client_session session_;
   pending_acks acks_; // to be returned to replicas
 
-  std::map<std::string_view, log_throttle> told_; // by the text of the warning
+  std::map<std::string_view, log_throttle> warning_throttles_; // by the text of the warning
 
   time_point started_{};
-  std::optional<time_point> ends_at_; // set during an orderly shutdown
+  std::optional<time_point> shutdown_deadline_; // set during an orderly shutdown
   uint64_t connections_ = 0;
   uint64_t rejected_ = 0;
 };

@@ -14,7 +14,7 @@ void gateway::on_peer(const peer& x) {
     return events_.ignored("peer", "the gateway uses only replicas", {{"role", x.role}, {"node", node_ref{x.node}}});
   replicas_.renew(x);
   if (x.node == options_.node)
-    beside_ = pauses_of_beside();
+    local_backoff_ = make_local_backoff();
   if (replica_ && x.node == replica_node_)
     lose_replica("the connection to the replica was lost");
   if (!replica_)
@@ -39,13 +39,13 @@ void gateway::lose_replica(const char* why) {
 void gateway::choose_replica(time_point now) {
   if (replicas_.empty())
     return events_.delayed("commands", "no replica is connected");
-  auto* beside = beside_.due(now) ? replicas_.find(options_.node) : nullptr;
+  auto* local_replica = local_backoff_.due(now) ? replicas_.find(options_.node) : nullptr;
   auto next = std::find_if(replicas_.begin(), replicas_.end(), [&](auto& x) { return x.node > replica_node_; });
-  auto& chosen = beside ? *beside : next != replicas_.end() ? *next : *replicas_.begin();
+  auto& chosen = local_replica ? *local_replica : next != replicas_.end() ? *next : *replicas_.begin();
   if (chosen.node != replica_node_)
     environment_->log().info("gateway now uses the replica of {}",
                              chosen.node == options_.node ? "this node" : "node " + name_of_node(chosen.node));
-  events_.changed("using a replica", beside ? "the local replica is preferred" : "it is the next connected replica",
+  events_.changed("using a replica", local_replica ? "the local replica is preferred" : "it is the next connected replica",
                   {{"replica", node_ref{chosen.node}}});
   replica_ = chosen.handle;
   replica_node_ = chosen.node;
@@ -54,11 +54,11 @@ void gateway::choose_replica(time_point now) {
 }
 
 /// Switches replicas if the current one does not answer, or if the local one has become available.
-void gateway::look_at_replica(time_point now, bool timed_out) {
+void gateway::check_replica(time_point now, bool timed_out) {
   auto silent = (timed_out || !has_majority()) && now - answered_ >= options_.request_timeout && replicas_.size() > 1;
-  auto is_beside = replica_node_ == options_.node;
-  auto to_beside = !is_beside && beside_.due(now) && replicas_.find(options_.node) && session_.idle();
-  if (!replica_ || (!silent && !to_beside))
+  auto is_local = replica_node_ == options_.node;
+  auto to_local = !is_local && local_backoff_.due(now) && replicas_.find(options_.node) && session_.idle();
+  if (!replica_ || (!silent && !to_local))
     return;
   leave_replica(silent ? "the replica did not answer within request-timeout" : "the local replica is available", now);
 }
@@ -83,7 +83,7 @@ void gateway::note_answer(bool to_probe) {
 /// Sends a probe (a read of the gateway's own) while commands wait and nothing is answered. Probes distinguish a lost majority
 /// from a cluster that can only read, for example because disks are full. Only probes can detect that a majority is back, because
 /// the commands of clients are refused until then.
-void gateway::look_at_majority(time_point now, bool timed_out) {
+void gateway::probe_majority(time_point now, bool timed_out) {
   constexpr std::chrono::milliseconds interval{500};
   if (timed_out && !unanswered_since_) {
     unanswered_since_ = std::max(last_answer_, now - options_.request_timeout);
@@ -102,11 +102,11 @@ void gateway::look_at_majority(time_point now, bool timed_out) {
 }
 
 /// Requests the replica's status every second, because INFO must reply without waiting for a replica.
-void gateway::ask_replica(time_point now) {
+void gateway::poll_replica_status(time_point now) {
   constexpr std::chrono::seconds interval{1};
-  if (!replica_ || now - asked_ < interval)
+  if (!replica_ || now - status_requested_ < interval)
     return;
-  asked_ = now;
+  status_requested_ = now;
   request(replica_, interval, status_atom_v)
     .then(
       [this](const message<schema::RoleStatus>& status) {
@@ -118,26 +118,26 @@ void gateway::ask_replica(time_point now) {
 
 /// Switches to another replica. Leaving the local replica starts its backoff.
 void gateway::leave_replica(const char* why, time_point now) {
-  auto is_beside = replica_node_ == options_.node;
-  if (is_beside && answered_ - chosen_ > beside_.pause()) // The replica worked for longer than the pause.
-    beside_.reset();
-  if (is_beside)
-    beside_.tried(now);
+  auto is_local = replica_node_ == options_.node;
+  if (is_local && answered_ - chosen_ > local_backoff_.pause()) // The replica worked for longer than the pause.
+    local_backoff_.reset();
+  if (is_local)
+    local_backoff_.tried(now);
   lose_replica(why);
   choose_replica(now);
 }
 
 /// Leaves a replica that reports that it is lagging. All replicas may be lagging, so each switch waits longer than the last.
-void gateway::on_replica_behind() {
+void gateway::on_replica_lagging() {
   auto now = clock().now();
-  auto is_present = replica_ && current_sender() == caf::actor_cast<caf::strong_actor_ptr>(replica_);
-  if (!is_present || session_.session() != 0)
+  auto is_current = replica_ && current_sender() == caf::actor_cast<caf::strong_actor_ptr>(replica_);
+  if (!is_current || session_.session() != 0)
     return events_.ignored("lag report", "it answers an earlier request");
   if (replicas_.size() < 2)
     return events_.ignored("lag report", "no other replica is connected", {{"replica", node_ref{replica_node_}}});
-  if (!elsewhere_.due(now))
+  if (!lagging_backoff_.due(now))
     return events_.ignored("lag report", "the last switch is too recent", {{"replica", node_ref{replica_node_}}});
-  elsewhere_.tried(now);
+  lagging_backoff_.tried(now);
   leave_replica("the replica is lagging", now);
   flush();
 }

@@ -49,17 +49,17 @@ caf::error shadowed_command(const state_machine& machine) {
 namespace {
 
 /// Returns an error if a gateway may send more than a replica accepts. A refusal would fail all commands in flight.
-std::optional<std::string> contradiction(const cluster& config) {
+std::optional<std::string> check_gateway_limits(const cluster& config) {
   if (!config.role_options.contains("replica") || config.nodes_with("gateway").empty())
     return std::nullopt;
   auto& own = config.options_of("gateway");
-  auto under_way = own.bytes("outstanding-limit") + own.bytes("command-limit");
-  auto taken = config.options_of("replica").bytes("waiting-limit");
-  if (under_way <= taken)
+  auto in_flight = own.bytes("outstanding-limit") + own.bytes("command-limit");
+  auto replica_limit = config.options_of("replica").bytes("waiting-limit");
+  if (in_flight <= replica_limit)
     return std::nullopt;
   return fmt::format("outstanding-limit plus command-limit is {} bytes, but [replica] waiting-limit is only {}: a replica "
                      "would refuse its gateway's commands; raise waiting-limit or lower the other two",
-                     under_way, taken);
+                     in_flight, replica_limit);
 }
 
 } // namespace
@@ -78,7 +78,7 @@ role_definition gateway_role() {
            {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
            {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
           spawn_gateway<gateway>,
-          contradiction};
+          check_gateway_limits};
 }
 
 } // namespace synod

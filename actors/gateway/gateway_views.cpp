@@ -61,12 +61,12 @@ std::vector<client_view> gateway::clients() const {
   return all;
 }
 
-void gateway::end_client(uint64_t id) {
+void gateway::disconnect_client(uint64_t id) {
   auto found = clients_.find(id);
   if (found == clients_.end())
     return;
   found->second.ended = true; // Closing is deferred, because the caller may still refer to the connection.
-  touch(found->second, id);
+  mark_dirty(found->second, id);
 }
 
 message<schema::RoleStatus> gateway::status() const {

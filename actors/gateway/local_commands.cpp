@@ -30,34 +30,34 @@ void echo(local_context&, arguments args, resp::writer out) {
 constexpr const char* wrong_password = "WRONGPASS invalid username-password pair or user is disabled.";
 
 /// Returns false if the password is wrong. As in Redis, an earlier login of the connection then stays valid.
-bool log_in(local_context& of, std::string_view user, std::string_view password) {
-  auto* users = of.services.users();
+bool log_in(local_context& caller, std::string_view user, std::string_view password) {
+  auto* users = caller.services.users();
   if (!users)
     return user == client_state::default_user;
   auto accepted = users->authenticate(user, user_table::hash(password));
   if (accepted)
-    of.client.login = accepted;
+    caller.client.login = accepted;
   else
-    of.services.warn("refused a login with a wrong user name or password", of.client.remote_address);
+    caller.services.warn("refused a login with a wrong user name or password", caller.client.remote_address);
   return accepted.has_value();
 }
 
 /// Applies HELLO's options in order. Returns false after writing an error; as in Redis, the earlier options stay in effect.
-bool take_hello_options(local_context& of, arguments options, resp::writer out) {
+bool apply_hello_options(local_context& caller, arguments options, resp::writer out) {
   auto refuse = [&](const std::string& error) {
     out.error(error);
     return false;
   };
   for (size_t i = 0; i < options.size();) {
-    auto follow = options.size() - i - 1;
-    if (equals_ignoring_case(options[i], "auth") && follow >= 2) {
-      if (!log_in(of, options[i + 1], options[i + 2]))
+    auto words_left = options.size() - i - 1;
+    if (equals_ignoring_case(options[i], "auth") && words_left >= 2) {
+      if (!log_in(caller, options[i + 1], options[i + 2]))
         return refuse(wrong_password);
       i += 3;
-    } else if (equals_ignoring_case(options[i], "setname") && follow >= 1) {
+    } else if (equals_ignoring_case(options[i], "setname") && words_left >= 1) {
       if (auto problem = problem_with_client_text("Client names", options[i + 1]); !problem.empty())
         return refuse(problem);
-      of.client.name = options[i + 1];
+      caller.client.name = options[i + 1];
       i += 2;
     } else {
       return refuse("ERR Syntax error in HELLO option '" + redis::before_nul(options[i]) + "'");
@@ -66,8 +66,8 @@ bool take_hello_options(local_context& of, arguments options, resp::writer out) 
   return true;
 }
 
-void hello(local_context& of, arguments args, resp::writer out) {
-  auto& client = of.client;
+void hello(local_context& caller, arguments args, resp::writer out) {
+  auto& client = caller.client;
   auto version = client.version;
   if (args.size() > 1) {
     auto asked = redis::parse_integer(args[1]);
@@ -77,9 +77,9 @@ void hello(local_context& of, arguments args, resp::writer out) {
       return out.error("NOPROTO unsupported protocol version");
     version = static_cast<int>(*asked);
   }
-  if (!take_hello_options(of, args.subspan(std::min<size_t>(args.size(), 2)), out))
+  if (!apply_hello_options(caller, args.subspan(std::min<size_t>(args.size(), 2)), out))
     return;
-  if (of.services.users() && !client.login)
+  if (caller.services.users() && !client.login)
     return out.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
                      "option can be used to authenticate the client and select the RESP protocol version at the same time");
   client.version = version;
@@ -102,20 +102,20 @@ void hello(local_context& of, arguments args, resp::writer out) {
   reply.array(0);
 }
 
-void auth(local_context& of, arguments args, resp::writer out) {
+void auth(local_context& caller, arguments args, resp::writer out) {
   if (args.size() > 3)
     out.error(errors::syntax);
-  else if (args.size() == 2 && !of.services.users())
+  else if (args.size() == 2 && !caller.services.users())
     out.error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration "
               "is correct?");
-  else if (!log_in(of, args.size() == 2 ? client_state::default_user : args[1], args.back()))
+  else if (!log_in(caller, args.size() == 2 ? client_state::default_user : args[1], args.back()))
     out.error(wrong_password);
   else
     out.status("OK");
 }
 
-void acl_whoami(local_context& of, arguments, resp::writer out) {
-  out.bulk(of.client.user());
+void acl_whoami(local_context& caller, arguments, resp::writer out) {
+  out.bulk(caller.client.user());
 }
 
 std::span<const gateway_command> acl_subcommands() {
@@ -131,28 +131,28 @@ void select(local_context&, arguments args, resp::writer out) {
   problem.empty() ? out.status("OK") : out.error(problem);
 }
 
-void quit(local_context& of, arguments, resp::writer out) {
+void quit(local_context& caller, arguments, resp::writer out) {
   out.status("OK");
-  of.closes = true;
+  caller.closes = true;
 }
 
-void reset(local_context& of, arguments, resp::writer out) {
-  of.queue.discard();
-  of.client.version = 2;
-  of.client.name.clear();
-  if (std::exchange(of.client.login, std::nullopt))
-    of.client.without_login_since = of.services.now();
+void reset(local_context& caller, arguments, resp::writer out) {
+  caller.queue.discard();
+  caller.client.version = 2;
+  caller.client.name.clear();
+  if (std::exchange(caller.client.login, std::nullopt))
+    caller.client.without_login_since = caller.services.now();
   out.in_version(2).status("RESET");
 }
 
 // -- server ---------------------------------------------------------------------
 
-void info(local_context& of, arguments args, resp::writer out) {
-  out.verbatim(of.services.info(args.subspan(1)));
+void info(local_context& caller, arguments args, resp::writer out) {
+  out.verbatim(caller.services.info(args.subspan(1)));
 }
 
-void time(local_context& of, arguments, resp::writer out) {
-  auto now = of.services.wall_clock_us();
+void time(local_context& caller, arguments, resp::writer out) {
+  auto now = caller.services.wall_clock_us();
   out.array(2);
   out.bulk(std::to_string(now / 1'000'000));
   out.bulk(std::to_string(now % 1'000'000));
@@ -176,37 +176,37 @@ void write_command(const gateway_command& x, resp::writer out) {
     out.set(0);
 }
 
-void all_commands(local_context& of, arguments, resp::writer out) {
-  out.array(of.services.commands().size());
-  for (auto& each : of.services.commands())
+void all_commands(local_context& caller, arguments, resp::writer out) {
+  out.array(caller.services.commands().size());
+  for (auto& each : caller.services.commands())
     write_command(each, out);
 }
 
-void command_info(local_context& of, arguments args, resp::writer out) {
+void command_info(local_context& caller, arguments args, resp::writer out) {
   constexpr size_t max_names = 512; // Other clients wait meanwhile.
   if (args.size() == 2)
-    return all_commands(of, args, out);
+    return all_commands(caller, args, out);
   if (args.size() - 2 > max_names)
     return out.error("ERR COMMAND INFO takes at most " + std::to_string(max_names) + " names");
   out.array(args.size() - 2);
   for (auto name : args.subspan(2))
-    if (auto* command = of.services.commands().find(name))
+    if (auto* command = caller.services.commands().find(name))
       write_command(*command, out);
     else
       out.nil();
 }
 
-void command_count(local_context& of, arguments, resp::writer out) {
-  out.integer(static_cast<int64_t>(of.services.commands().size()));
+void command_count(local_context& caller, arguments, resp::writer out) {
+  out.integer(static_cast<int64_t>(caller.services.commands().size()));
 }
 
 /// Replies with the settings whose names match one of the patterns. A setting that is named in full keeps the client's spelling.
-void config_get(local_context& of, arguments args, resp::writer out) {
+void config_get(local_context& caller, arguments args, resp::writer out) {
   uint64_t pattern_bytes_left = 1u << 20; // Other clients wait meanwhile.
   std::map<const setting*, std::string_view> matching;
   for (auto each : args.subspan(2)) {
     auto pattern = redis::lower_case(each);
-    for (auto& x : of.services.settings())
+    for (auto& x : caller.services.settings())
       if (redis::matches(pattern, x.name, pattern_bytes_left))
         matching.emplace(&x, redis::equals_ignoring_case(each, x.name) ? each : x.name);
   }
@@ -242,23 +242,23 @@ std::span<const gateway_command> config_subcommands() {
 
 // -- transactions ---------------------------------------------------------------
 
-void multi(local_context& of, arguments, resp::writer out) {
-  if (of.queue.begin())
+void multi(local_context& caller, arguments, resp::writer out) {
+  if (caller.queue.begin())
     out.status("OK");
   else
     out.error("ERR MULTI calls can not be nested");
 }
 
-void discard(local_context& of, arguments, resp::writer out) {
-  if (!of.queue.open())
+void discard(local_context& caller, arguments, resp::writer out) {
+  if (!caller.queue.open())
     return out.error("ERR DISCARD without MULTI");
-  of.queue.discard();
+  caller.queue.discard();
   out.status("OK");
 }
 
 /// In a transaction this has no effect, because EXEC has already cleared the watched keys.
-void unwatch(local_context& of, arguments, resp::writer out) {
-  of.queue.unwatch();
+void unwatch(local_context& caller, arguments, resp::writer out) {
+  caller.queue.unwatch();
   out.status("OK");
 }
 
@@ -275,24 +275,24 @@ std::span<const gateway_command> local_commands() {
     {{"auth", -2, r}, kind::local, auth, nullptr, no_login},
     {{"acl", -2, r}, kind::local, nullptr, acl_subcommands},
     {{"select", 2, r}, kind::local, select},
-    {{"quit", -1, r}, kind::at_once, quit, nullptr, no_login},
-    {{"reset", 1, r}, kind::at_once, reset, nullptr, no_login},
+    {{"quit", -1, r}, kind::immediate, quit, nullptr, no_login},
+    {{"reset", 1, r}, kind::immediate, reset, nullptr, no_login},
     {{"client", -2, r}, kind::local, nullptr, client_subcommands},
     {{"command", -1, r}, kind::local, all_commands, command_subcommands},
     {{"info", -1, r}, kind::info, info},
     {{"config", -2, r}, kind::local, nullptr, config_subcommands},
     {{"time", 1, r}, kind::local, time},
-    {{"multi", 1, r}, kind::at_once, multi},
+    {{"multi", 1, r}, kind::immediate, multi},
     {{"exec", 1, r}, kind::exec},
-    {{"discard", 1, r}, kind::at_once, discard},
+    {{"discard", 1, r}, kind::immediate, discard},
     {{"watch", -2, r, 1, -1, 1}, kind::watch},
     {{"unwatch", 1, r}, kind::local, unwatch},
   };
   return table;
 }
 
-void subcommand_help(local_context& of, arguments args, resp::writer out) {
-  auto subcommands = of.services.commands().find(args.first(1))->subcommands();
+void subcommand_help(local_context& caller, arguments args, resp::writer out) {
+  auto subcommands = caller.services.commands().find(args.first(1))->subcommands();
   out.array(subcommands.size());
   for (auto& each : subcommands) {
     std::string_view name = each.spec.name; // "client|id"

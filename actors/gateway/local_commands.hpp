@@ -21,7 +21,7 @@ std::span<const gateway_command> local_commands();
 std::span<const gateway_command> client_subcommands();
 
 /// HELP of a command with subcommands: replies with their names.
-void subcommand_help(local_context& of, arguments args, resp::writer out);
+void subcommand_help(local_context& caller, arguments args, resp::writer out);
 
 /// Limits a client's name, library name and library version, because CLIENT LIST returns them for all clients.
 constexpr size_t client_text_limit_bytes = 1024;

@@ -33,12 +33,12 @@ constexpr size_t kept_arguments = 1024;
 void parser::feed(std::string_view bytes) {
   // Drop parsed bytes only if no span refers to them. Wait until they fill half of the buffer, so that moving the rest is cheap.
   if (spans_.empty() && position_ >= buffer_.size() - position_)
-    forget_taken();
+    drop_parsed();
   buffer_.append(bytes);
 }
 
 /// Removes the parsed bytes, and frees large buffers unless the current command needs them.
-void parser::forget_taken() {
+void parser::drop_parsed() {
   buffer_.erase(0, position_);
   searched_ -= std::min(searched_, position_);
   position_ = 0;
@@ -46,9 +46,9 @@ void parser::forget_taken() {
     buffer_.shrink_to_fit();
   if (remaining_ > 0 || std::max(spans_.capacity(), arguments_.capacity()) <= kept_arguments)
     return;
-  give_back(arguments_);
-  give_back(unquoted_);
-  give_back(spans_);
+  clear_and_free(arguments_);
+  clear_and_free(unquoted_);
+  clear_and_free(spans_);
 }
 
 parser::outcome parser::fail(std::string text) {
@@ -58,7 +58,7 @@ parser::outcome parser::fail(std::string text) {
 }
 
 /// Reads an inline command without its line end. Returns false if the line is incomplete, and sets `broken_` if it is too long.
-bool parser::take_line(std::string_view& line) {
+bool parser::read_line(std::string_view& line) {
   auto end = buffer_.find('\n', std::max(searched_, position_));
   if (end == std::string::npos) {
     searched_ = buffer_.size();
@@ -74,7 +74,7 @@ bool parser::take_line(std::string_view& line) {
 }
 
 /// Reads a line of the character `first` and a length. Returns `command` if the line was read; `number` is `nullopt` if invalid.
-parser::outcome parser::take_length(char first, std::optional<int64_t>& number, const char* too_long) {
+parser::outcome parser::read_length(char first, std::optional<int64_t>& number, const char* too_long) {
   auto end = buffer_.find('\r', std::max(searched_, position_));
   if (end == std::string::npos || end + 1 == buffer_.size()) {
     searched_ = std::min(end, buffer_.size());
@@ -95,19 +95,19 @@ parser::outcome parser::next() {
   while (remaining_ == 0) {
     spans_.clear();
     if (position_ == buffer_.size()) {
-      forget_taken();
+      drop_parsed();
       return outcome::incomplete;
     }
     if (buffer_[position_] != '*') {
       std::string_view line;
-      if (!take_line(line))
+      if (!read_line(line))
         return broken_ ? outcome::broken : outcome::incomplete;
       if (auto result = next_inline(line); result != outcome::incomplete)
         return result;
       continue;
     }
     std::optional<int64_t> count;
-    if (auto result = take_length('*', count, "Protocol error: too big mbulk count string"); result != outcome::command)
+    if (auto result = read_length('*', count, "Protocol error: too big mbulk count string"); result != outcome::command)
       return result;
     if (!count || *count > max_arguments)
       return fail("Protocol error: invalid multibulk length");
@@ -145,7 +145,7 @@ bool parser::split_inline(std::string_view line) {
         word += line[i++];
         continue;
       }
-      if (!take_quoted(line, i, word))
+      if (!read_quoted(line, i, word))
         return false;
       break;
     }
@@ -153,7 +153,7 @@ bool parser::split_inline(std::string_view line) {
 }
 
 /// Appends the quoted text at `i` to `word`, and moves `i` past it. Returns false unless a closing quote ends the word.
-bool parser::take_quoted(std::string_view line, size_t& i, std::string& word) {
+bool parser::read_quoted(std::string_view line, size_t& i, std::string& word) {
   auto quote = line[i++];
   for (; i < line.size() && line[i] != '\0'; ++i) {
     auto c = line[i];
@@ -191,7 +191,7 @@ parser::outcome parser::read_bulk() {
     }
     if (bulk_bytes_ < 0) {
       std::optional<int64_t> size;
-      if (auto result = take_length('$', size, "Protocol error: too big bulk count string"); result != outcome::command)
+      if (auto result = read_length('$', size, "Protocol error: too big bulk count string"); result != outcome::command)
         return result;
       if (!size || *size < 0 || *size > max_bulk_bytes)
         return fail("Protocol error: invalid bulk length");

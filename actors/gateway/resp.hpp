@@ -54,13 +54,13 @@ public:
 
 private:
   outcome next_inline(std::string_view line);
-  void forget_taken();
+  void drop_parsed();
   outcome read_bulk();
-  bool take_line(std::string_view& line);
-  outcome take_length(char first, std::optional<int64_t>& number, const char* too_long);
+  bool read_line(std::string_view& line);
+  outcome read_length(char first, std::optional<int64_t>& number, const char* too_long);
   outcome fail(std::string text);
   bool split_inline(std::string_view line);
-  static bool take_quoted(std::string_view line, size_t& i, std::string& word);
+  static bool read_quoted(std::string_view line, size_t& i, std::string& word);
 
   limits limits_;
   std::string buffer_;
@@ -81,7 +81,7 @@ private:
 
 /// Clears a string or a vector and frees its memory. Assigning an empty container may keep the capacity.
 template <class T>
-void give_back(T& x) {
+void clear_and_free(T& x) {
   x.clear();
   x.shrink_to_fit();
 }

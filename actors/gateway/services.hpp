@@ -25,12 +25,12 @@ public:
   // The `submit` functions return false and submit nothing if too much is in flight. The connection then retries later.
 
   /// Submits a command to be decided in a slot.
-  virtual bool submit(ticket whose, arguments command) = 0;
-  virtual bool submit_transaction(ticket whose, const transaction& whole) = 0;
+  virtual bool submit(ticket origin, arguments command) = 0;
+  virtual bool submit_transaction(ticket origin, const transaction& whole) = 0;
   /// Submits a read-only command, which needs no slot.
-  virtual bool submit_read(ticket whose, arguments command) = 0;
+  virtual bool submit_read(ticket origin, arguments command) = 0;
   /// Requests the versions of keys. If `decided` is set, the request is decided in a slot, after all earlier commands.
-  virtual bool submit_versions(ticket whose, arguments keys, bool decided) = 0;
+  virtual bool submit_versions(ticket origin, arguments keys, bool decided) = 0;
 
   /// Returns false if requests have been unanswered for some seconds. Connections then refuse commands that need a majority.
   virtual bool has_majority() const = 0;
@@ -53,7 +53,7 @@ public:
   /// Returns the clients of this gateway in any order. The views are valid until a connection changes.
   virtual std::vector<client_view> clients() const = 0;
   /// Disconnects a client at the end of this turn of the event loop.
-  virtual void end_client(uint64_t id) = 0;
+  virtual void disconnect_client(uint64_t id) = 0;
 };
 
 } // namespace synod

@@ -6,7 +6,7 @@
 
 namespace synod {
 
-using resp::give_back;
+using resp::clear_and_free;
 
 namespace {
 
@@ -27,7 +27,7 @@ bool transaction::queue(arguments args, const gateway_command& command) {
   queued_bytes_ += counted_bytes(args);
   if (queued_bytes_ + watched_bytes_ > limit_bytes_) {
     failed_ = true;
-    give_back(queue_);
+    clear_and_free(queue_);
     return false;
   }
   queue_.push_back({{args.begin(), args.end()}, &command});
@@ -36,14 +36,14 @@ bool transaction::queue(arguments args, const gateway_command& command) {
 
 void transaction::discard() {
   open_ = failed_ = false;
-  give_back(queue_);
+  clear_and_free(queue_);
   queued_bytes_ = 0;
   unwatch();
 }
 
 // -- watched keys ---------------------------------------------------------------
 
-bool transaction::has_room_to_watch(arguments keys) const {
+bool transaction::watch_fits_limit(arguments keys) const {
   return watched_bytes_ + counted_bytes(keys) <= limit_bytes_;
 }
 
@@ -64,8 +64,8 @@ void transaction::watched(schema::Reply::Reader versions) {
   auto list = versions.getArray();
   unsigned next = 0;
   for (auto& key : std::exchange(watching_, {})) {
-    auto told = next < list.size() && list[next].isInteger();
-    watch(key, told ? static_cast<uint64_t>(list[next].getInteger()) : no_version);
+    auto has_version = next < list.size() && list[next].isInteger();
+    watch(key, has_version ? static_cast<uint64_t>(list[next].getInteger()) : no_version);
     ++next;
   }
 }
@@ -76,7 +76,7 @@ void transaction::watch_failed() {
 }
 
 void transaction::watch_failed(arguments keys) {
-  if (!has_room_to_watch(keys))
+  if (!watch_fits_limit(keys))
     return watch({}, no_version); // One key with this version is enough to fail EXEC.
   for (auto key : keys)
     watch(key, no_version);
@@ -96,7 +96,7 @@ void transaction::begin_execution() {
   discard();
 }
 
-void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, const answering& answer) const {
+void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, const local_replier& answer) const {
   if (!reply.isArray())
     return out.reply(reply);
   auto replies = reply.getArray();
@@ -117,7 +117,7 @@ void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, con
 
 void transaction::end_execution() {
   executing_ = false;
-  give_back(executed_);
+  clear_and_free(executed_);
 }
 
 } // namespace synod

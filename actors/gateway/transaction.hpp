@@ -47,7 +47,7 @@ public:
   /// Closes the transaction and clears the queue and the watched keys.
   void discard();
 
-  bool has_room_to_watch(arguments keys) const;
+  bool watch_fits_limit(arguments keys) const;
   /// Notes that WATCH has requested the versions of these keys.
   void begin_watch(arguments keys);
   /// Records the requested versions, which are in the order of the keys.
@@ -64,9 +64,9 @@ public:
   /// Notes that EXEC was submitted. Closes the transaction, but keeps its commands for `write_reply`.
   void begin_execution();
   /// Writes the reply to a local command or to INFO. Returns the RESP version for the following replies.
-  using answering = std::function<int(const queued& command, schema::Reply::Reader of_machine)>;
+  using local_replier = std::function<int(const queued& command, schema::Reply::Reader machine_reply)>;
   /// Writes the reply to EXEC: the state machine's replies and those of `answer`, in the order of the commands.
-  void write_reply(schema::Reply::Reader reply, resp::writer out, const answering& answer) const;
+  void write_reply(schema::Reply::Reader reply, resp::writer out, const local_replier& answer) const;
   void end_execution();
 
   size_t limit_bytes() const { return limit_bytes_; }

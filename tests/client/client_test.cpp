@@ -13,33 +13,33 @@ using namespace std::chrono_literals;
 namespace {
 
 /// Sends requests to a client and records the replies and errors.
-class asking : public caf::event_based_actor {
+class requester : public caf::event_based_actor {
 public:
   struct results {
-    std::vector<std::string> told;
+    std::vector<std::string> replies;
     std::vector<std::optional<client_fault>> faults;
   };
 
-  asking(caf::actor_config& config, session_actor of, std::shared_ptr<results> into)
-    : caf::event_based_actor{config}, of_{std::move(of)}, into_{std::move(into)} {}
+  requester(caf::actor_config& config, session_actor of, std::shared_ptr<results> into)
+    : caf::event_based_actor{config}, client_{std::move(of)}, results_{std::move(into)} {}
 
   caf::behavior make_behavior() override {
     return {[this](perform_atom how, const std::vector<std::string>& words) { ask(how, words); },
             [this](query_atom how, const std::vector<std::string>& words) { ask(how, words); }};
   }
-  void on_exit() override { of_ = nullptr; }
+  void on_exit() override { client_ = nullptr; }
 
 private:
   template <class Atom>
   void ask(Atom how, const std::vector<std::string>& words) {
     std::vector<std::string_view> views{words.begin(), words.end()};
-    request(of_, caf::infinite, how, command(views))
-      .then([this](const message<schema::Replies>& x) { into_->told.emplace_back(x->getReplies()[0].getStatus().cStr()); },
-            [this](const caf::error& x) { into_->faults.push_back(fault_of(x)); });
+    request(client_, caf::infinite, how, command(views))
+      .then([this](const message<schema::Replies>& x) { results_->replies.emplace_back(x->getReplies()[0].getStatus().cStr()); },
+            [this](const caf::error& x) { results_->faults.push_back(fault_of(x)); });
   }
 
-  session_actor of_;
-  std::shared_ptr<results> into_;
+  session_actor client_;
+  std::shared_ptr<results> results_;
 };
 
 /// A client, an actor that uses it, and three probes as replicas.
@@ -49,7 +49,7 @@ struct fixture {
     options.local_node = 2;
     options.session.lifetime = 60s;
     subject = in.spawn<client>(host, options);
-    user = caf::actor_cast<caf::actor>(in.spawn<asking>(subject, heard));
+    user = caf::actor_cast<caf::actor>(in.spawn<requester>(subject, outcome));
     in.run();
   }
 
@@ -91,7 +91,7 @@ struct fixture {
   std::shared_ptr<test_environment> host = std::make_shared<test_environment>(in.system);
   probe a{in}, b{in}, c{in};
   session_actor subject;
-  std::shared_ptr<asking::results> heard = std::make_shared<asking::results>();
+  std::shared_ptr<requester::results> outcome = std::make_shared<requester::results>();
   caf::actor user;
 };
 
@@ -109,7 +109,7 @@ TEST_CASE_FIXTURE(fixture, "a client prefers the local replica") {
   CHECK(asked->getCommands().getSession() == 7);
   CHECK(operation_of(asked->getCommands().getOperations(), 0).texts()[0] == "SET");
   respond(b, 7, 1, "OK");
-  CHECK(heard->told == std::vector<std::string>{"OK"});
+  CHECK(outcome->replies == std::vector<std::string>{"OK"});
 }
 
 TEST_CASE_FIXTURE(fixture, "a client sends the same request to the next replica if its replica is silent or lost") {
@@ -127,9 +127,9 @@ TEST_CASE_FIXTURE(fixture, "a client sends the same request to the next replica 
   auto [third] = a->take<message<schema::Request>>();
   CHECK(third.content() == first.content());
   respond(c, 7, 1, "late"); // The reply of an earlier replica is equally valid.
-  CHECK(heard->told == std::vector<std::string>{"late"});
+  CHECK(outcome->replies == std::vector<std::string>{"late"});
   respond(a, 7, 1, "again");
-  CHECK(heard->told.size() == 1);
+  CHECK(outcome->replies.size() == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "queries need no session") {
@@ -143,7 +143,7 @@ TEST_CASE_FIXTURE(fixture, "queries need no session") {
   built->initReplies(1)[0].setStatus("v");
   b.send(subject, built.finish());
   in.pass(50ms);
-  CHECK(heard->told == std::vector<std::string>{"v"});
+  CHECK(outcome->replies == std::vector<std::string>{"v"});
   auto [received] = b->take<message<schema::Received>>();
   CHECK(received->getAckOffset() == 500);
   CHECK_FALSE(b->has<message<schema::Request>>());
@@ -153,7 +153,7 @@ TEST_CASE_FIXTURE(fixture, "requests and queries wait while no replica is connec
   ask(perform_atom_v, {"SET", "k", "v"});
   ask(query_atom_v, {"GET", "k"});
   in.pass(30s);
-  CHECK(heard->faults.empty());
+  CHECK(outcome->faults.empty());
   CHECK(host->reported("client delayed operations: no replica is connected"));
   reach(3, c);
   CHECK(c->has<message<schema::Query>>());
@@ -167,7 +167,7 @@ TEST_CASE_FIXTURE(fixture, "waiting requests get an error when the client exits"
   open(b, 7);
   ask(query_atom_v, {"GET", "k"});
   in.end(caf::actor_cast<caf::actor>(subject));
-  CHECK(heard->faults == std::vector{std::optional{client_fault::outcome_unknown}, std::optional{client_fault::not_read}});
+  CHECK(outcome->faults == std::vector{std::optional{client_fault::outcome_unknown}, std::optional{client_fault::not_read}});
   CHECK(host->reported("client refused request: the client has stopped"));
   CHECK(fault_of(caf::sec::request_timeout) == std::nullopt);
 }

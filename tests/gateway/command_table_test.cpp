@@ -13,13 +13,13 @@ namespace synod::command_table_test {
 
 namespace {
 
-const std::vector<command_spec> of_machine{
+const std::vector<command_spec> machine_commands{
   {"get", 2, command_spec::read}, {"echo", 9, command_spec::write}, {"add", -2, command_spec::write}};
 
 } // namespace
 
 TEST_CASE("a command is found by its name in any case") {
-  command_table table{local_commands(), of_machine};
+  command_table table{local_commands(), machine_commands};
   REQUIRE(table.find("GeT"));
   CHECK(table.find("GeT")->how == gateway_command::kind::machine);
   REQUIRE(table.find("ping"));
@@ -32,19 +32,19 @@ TEST_CASE("a command is found by its name in any case") {
 }
 
 TEST_CASE("the gateway's command wins if the state machine has one with the same name") {
-  command_table table{local_commands(), of_machine};
-  CHECK(table.size() == local_commands().size() + of_machine.size() - 1);
+  command_table table{local_commands(), machine_commands};
+  CHECK(table.size() == local_commands().size() + machine_commands.size() - 1);
   REQUIRE(table.find("echo"));
   CHECK(table.find("echo")->spec.arity == 2);
 }
 
 TEST_CASE("commands are sorted by name") {
-  command_table table{local_commands(), of_machine};
+  command_table table{local_commands(), machine_commands};
   CHECK(std::is_sorted(table.begin(), table.end(), [](auto& a, auto& b) { return std::string_view{a.spec.name} < b.spec.name; }));
 }
 
 TEST_CASE("a positive arity is the exact number of arguments, and a negative one the minimum") {
-  command_table table{{}, of_machine};
+  command_table table{{}, machine_commands};
   CHECK(table.find("get")->spec.accepts_count(2));
   CHECK_FALSE(table.find("get")->spec.accepts_count(3));
   CHECK_FALSE(table.find("add")->spec.accepts_count(1));
@@ -55,7 +55,7 @@ TEST_CASE("a positive arity is the exact number of arguments, and a negative one
 TEST_CASE("every local command has a function or subcommands with functions") {
   auto check = [](const gateway_command& x) {
     auto answers =
-      x.how == gateway_command::kind::local || x.how == gateway_command::kind::at_once || x.how == gateway_command::kind::info;
+      x.how == gateway_command::kind::local || x.how == gateway_command::kind::immediate || x.how == gateway_command::kind::info;
     CHECK_MESSAGE(answers == (x.answer || x.subcommands), x.spec.name);
   };
   for (auto& each : local_commands()) {
@@ -67,7 +67,7 @@ TEST_CASE("every local command has a function or subcommands with functions") {
 }
 
 TEST_CASE("a subcommand is found by two words, and a wrong one gets Redis's error") {
-  command_table table{local_commands(), of_machine};
+  command_table table{local_commands(), machine_commands};
   auto look_up = [&](std::vector<std::string_view> args) { return table.look_up(args); };
   CHECK(look_up({"CLIENT", "Id"}).command == table.find("client|id"));
   CHECK(look_up({"CLIENT", "ID"}).error.empty());
@@ -79,7 +79,7 @@ TEST_CASE("a subcommand is found by two words, and a wrong one gets Redis's erro
 }
 
 TEST_CASE("the error for an unknown command quotes at most 128 bytes of its name and of its arguments") {
-  command_table table{local_commands(), of_machine};
+  command_table table{local_commands(), machine_commands};
   std::string longer(200, 'x');
   std::vector<std::string_view> args{longer, {"a\0b", 3}, longer, "more"};
   auto error = table.look_up(args).error;
@@ -100,7 +100,7 @@ TEST_CASE("a command of the state machine that a local command hides is reported
 }
 
 TEST_CASE("INFO is a local command if the state machine has no INFO") {
-  CHECK(command_table{local_commands(), of_machine}.find("info")->how == gateway_command::kind::local);
+  CHECK(command_table{local_commands(), machine_commands}.find("info")->how == gateway_command::kind::local);
   std::vector<command_spec> with_info{{"info", -1, command_spec::read}};
   CHECK(command_table{local_commands(), with_info}.find("info")->how == gateway_command::kind::info);
 }

@@ -23,31 +23,31 @@ struct test_services : gateway_services {
   bool versions = true;
   struct submitted {
     std::string what;
-    ticket whose;
+    ticket origin;
   };
 
-  bool take(const char* how, ticket whose, arguments args) {
+  bool take(const char* how, ticket origin, arguments args) {
     if (full)
       return false;
     std::string text = how;
     for (auto each : args)
       text += " " + std::string{each};
-    all.push_back({text, whose});
+    all.push_back({text, origin});
     return true;
   }
 
-  bool submit(ticket whose, arguments args) override { return take("decide", whose, args); }
-  bool submit_read(ticket whose, arguments args) override { return take("read", whose, args); }
-  bool submit_versions(ticket whose, arguments keys, bool decided) override {
-    return take(decided ? "decide-versions" : "versions", whose, keys);
+  bool submit(ticket origin, arguments args) override { return take("decide", origin, args); }
+  bool submit_read(ticket origin, arguments args) override { return take("read", origin, args); }
+  bool submit_versions(ticket origin, arguments keys, bool decided) override {
+    return take(decided ? "decide-versions" : "versions", origin, keys);
   }
-  bool submit_transaction(ticket whose, const transaction& whole) override {
+  bool submit_transaction(ticket origin, const transaction& whole) override {
     auto count = std::count_if(whole.commands().begin(), whole.commands().end(), [](auto& each) { return !each.local(); });
     std::string text = std::to_string(count) + " commands";
     for (auto& [key, version] : whole.watched())
       text += " " + key + "@" + std::to_string(version);
     std::string_view one = text;
-    return take("transaction", whose, {&one, 1});
+    return take("transaction", origin, {&one, 1});
   }
   const command_table& commands() const override { return table; }
   int64_t wall_clock_us() const override { return 1'234'567; }
@@ -56,18 +56,18 @@ struct test_services : gateway_services {
   void report_delayed(uint64_t, const char*) override {}
   client_state::time_point now() const override { return client_state::time_point{} + std::chrono::seconds{70}; }
   std::string info(arguments sections) const override { return sections.empty() ? information : ""; }
-  const std::vector<setting>& settings() const override { return told; }
+  const std::vector<setting>& settings() const override { return known_settings; }
   std::vector<client_view> clients() const override {
     std::vector<client_view> all;
     for (auto* each : connections)
       all.push_back(each->view());
     return all;
   }
-  void end_client(uint64_t id) override { ended.push_back(id); }
+  void disconnect_client(uint64_t id) override { ended.push_back(id); }
 
   key_value::machine machine{{}, 1};
   command_table table{local_commands(), machine.commands()};
-  std::vector<setting> told{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}};
+  std::vector<setting> known_settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}};
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;
   std::vector<submitted> all;
@@ -93,7 +93,7 @@ struct connection_fixture {
     for (unsigned i = 0; i < list.size(); ++i)
       list[i].setInteger(numbers[i]);
     auto built = reply.finish();
-    subject.deliver(services_.all[index].whose.number, *built);
+    subject.deliver(services_.all[index].origin.number, *built);
     subject.resume();
   }
   void answer_bulk(size_t index, std::string_view bytes) {
@@ -104,7 +104,7 @@ struct connection_fixture {
   void give(size_t index, Write write) {
     builder<schema::Reply> reply;
     write(*reply);
-    subject.deliver(services_.all[index].whose.number, *reply.finish());
+    subject.deliver(services_.all[index].origin.number, *reply.finish());
   }
   std::string submitted(size_t index) const { return index < services_.all.size() ? services_.all[index].what : "nothing"; }
 

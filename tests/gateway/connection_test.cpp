@@ -27,7 +27,7 @@ TEST_CASE_FIXTURE(fixture, "a reply uses the RESP version that applied when its 
     builder<schema::Reply> nothing;
     nothing->setNil();
     auto built = nothing.finish();
-    subject.deliver(services_.all[index].whose.number, *built);
+    subject.deliver(services_.all[index].origin.number, *built);
   }
   auto all = out();
   CHECK(all.starts_with("$-1\r\n%"));
@@ -93,13 +93,13 @@ TEST_CASE_FIXTURE(fixture, "INFO combines the sections of gateway and state mach
   CHECK(submitted(2) == "transaction 1 commands");
   builder<schema::Reply> reply;
   reply->initArray(1)[0].setBulk(as_data("# Keyspace\r\n"));
-  subject.deliver(services_.all[2].whose.number, *reply.finish());
+  subject.deliver(services_.all[2].origin.number, *reply.finish());
   CHECK(out() == "*2\r\n+PONG\r\n$24\r\n# Server\r\n\r\n# Keyspace\r\n\r\n");
 }
 
 TEST_CASE_FIXTURE(fixture, "INFO returns the gateway's sections if the read fails") {
   say("INFO");
-  subject.deliver_error(services_.all[0].whose.number, "TIMEOUT no answer");
+  subject.deliver_error(services_.all[0].origin.number, "TIMEOUT no answer");
   CHECK(out() == "$10\r\n# Server\r\n\r\n");
 }
 
@@ -148,7 +148,7 @@ TEST_CASE_FIXTURE(fixture, "a paused connection starts no command, but writes th
 TEST_CASE_FIXTURE(fixture, "a command waits while the session is full, until it is submitted or given up") {
   services_.full = true;
   CHECK(say("SET a 1").empty());
-  CHECK(subject.waits_for_room());
+  CHECK(subject.waits_for_session());
   subject.give_up("TRYAGAIN later");
   CHECK(out() == "-TRYAGAIN later\r\n");
   CHECK(say("SET a 2").empty());
@@ -159,7 +159,7 @@ TEST_CASE_FIXTURE(fixture, "a command waits while the session is full, until it 
 
 TEST_CASE_FIXTURE(fixture, "a half-closed connection finishes only after all complete commands are answered") {
   std::string all;
-  constexpr size_t count = connection::first_pending + 36;
+  constexpr size_t count = connection::initial_pending + 36;
   for (size_t i = 0; i < count; ++i)
     all += "INCR n\r\n";
   subject.receive(all + "INCR", {});
@@ -171,7 +171,7 @@ TEST_CASE_FIXTURE(fixture, "a half-closed connection finishes only after all com
       CHECK_FALSE(subject.finished());
       builder<schema::Reply> reply;
       reply->setInteger(1);
-      subject.deliver(services_.all[answered].whose.number, *reply.finish());
+      subject.deliver(services_.all[answered].origin.number, *reply.finish());
     }
     if (answered < count)
       CHECK_FALSE(subject.finished());
@@ -228,7 +228,7 @@ TEST_CASE("a local reply above the limit is replaced by an error") {
   say("MULTI\r\n" + echo(reply_limit_bytes / 2) + echo(reply_limit_bytes / 2) + "CLIENT SETNAME me\r\nCLIENT LIST\r\nEXEC\r\n");
   builder<schema::Reply> reply;
   reply->initArray(0);
-  subject.deliver(services.all.back().whose.number, *reply.finish());
+  subject.deliver(services.all.back().origin.number, *reply.finish());
   CHECK(say("CLIENT GETNAME\r\n")
         == "-ERR the transaction was performed, its reply is larger than the limit of 60 MiB\r\n$2\r\nme\r\n");
 }

@@ -107,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "an EXEC that is given up ends its transaction") {
   CHECK(say("SET a 1").find("QUEUED") != std::string::npos);
   services_.full = true;
   CHECK(say("EXEC").empty());
-  REQUIRE(subject.waits_for_room());
+  REQUIRE(subject.waits_for_session());
   subject.give_up("TRYAGAIN later");
   CHECK(out() == "-TRYAGAIN later\r\n");
   services_.full = false;
@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(fixture, "after a failed WATCH, EXEC carries a version that no
   const std::string never = "@18446744073709551615";
   SUBCASE("WATCH got an error") {
     say("WATCH k other");
-    subject.deliver_error(services_.all[0].whose.number, "TRYAGAIN later");
+    subject.deliver_error(services_.all[0].origin.number, "TRYAGAIN later");
     CHECK(out() == "-TRYAGAIN later\r\n");
     say("MULTI\r\nSET k 1\r\nEXEC");
     CHECK(submitted(1) == "transaction 1 commands k" + never + " other" + never);
@@ -128,7 +128,7 @@ TEST_CASE_FIXTURE(fixture, "after a failed WATCH, EXEC carries a version that no
   SUBCASE("the session was full") {
     services_.full = true;
     say("WATCH k");
-    REQUIRE(subject.waits_for_room());
+    REQUIRE(subject.waits_for_session());
     subject.give_up("TRYAGAIN later");
     services_.full = false;
     say("MULTI\r\nSET k 1\r\nEXEC");
@@ -136,7 +136,7 @@ TEST_CASE_FIXTURE(fixture, "after a failed WATCH, EXEC carries a version that no
   }
   SUBCASE("UNWATCH clears the failure") {
     say("WATCH k");
-    subject.deliver_error(services_.all[0].whose.number, "TRYAGAIN later");
+    subject.deliver_error(services_.all[0].origin.number, "TRYAGAIN later");
     say("UNWATCH\r\nMULTI\r\nSET k 1\r\nEXEC");
     CHECK(submitted(1) == "transaction 1 commands");
   }
@@ -151,27 +151,27 @@ TEST_CASE_FIXTURE(fixture, "the reply to WATCH is OK for any number of versions"
 }
 
 TEST_CASE_FIXTURE(fixture, "the limit for a transaction's reply includes the gateway's own text") {
-  connection roomy{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_};
+  connection large_limit{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_};
   auto reply_to = [&](int commands) {
     std::string text = "MULTI\r\n";
     for (int i = 0; i < commands; ++i)
       text += "INFO\r\n";
-    roomy.receive(text + "EXEC\r\n", {});
-    roomy.output().clear();
+    large_limit.receive(text + "EXEC\r\n", {});
+    large_limit.output().clear();
     builder<schema::Reply> of_machine;
     for (auto each : of_machine->initArray(static_cast<unsigned>(commands)))
       each.setBulk(as_data(""));
     auto built = of_machine.finish();
-    roomy.deliver(services_.all.back().whose.number, *built);
-    return std::exchange(roomy.output(), {});
+    large_limit.deliver(services_.all.back().origin.number, *built);
+    return std::exchange(large_limit.output(), {});
   };
   services_.information = std::string(1u << 20, 'x');
   CHECK(reply_to(59).size() > 59u << 20);
   auto refused = reply_to(100);
   CHECK(refused.starts_with("-ERR the transaction was performed, its reply is larger"));
   CHECK(refused.size() < 200);
-  roomy.receive("PING\r\n", {});
-  CHECK(roomy.output() == "+PONG\r\n");
+  large_limit.receive("PING\r\n", {});
+  CHECK(large_limit.output() == "+PONG\r\n");
 }
 
 } // namespace synod::connection_transaction_test

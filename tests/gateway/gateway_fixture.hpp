@@ -53,10 +53,10 @@ public:
   }
   void turn_end() { events_->on_turn_end(); }
   std::string take(uint64_t id) { return std::exchange(sent[id], {}); }
-  /// Lets the client read up to `most` bytes, and returns them.
-  std::string client_reads(uint64_t id, size_t most) {
+  /// Lets the client read up to `max_bytes` bytes, and returns them.
+  std::string client_reads(uint64_t id, size_t max_bytes) {
     auto before = unsent_bytes(id);
-    auto bytes = sent[id].substr(0, most);
+    auto bytes = sent[id].substr(0, max_bytes);
     sent[id].erase(0, bytes.size());
     if (before > 0 && unsent_bytes(id) == 0) // The write is done.
       events_->on_sent(id);
@@ -149,8 +149,8 @@ struct gateway_fixture {
   std::shared_ptr<test_environment> environment_ = std::make_shared<test_environment>(in.system);
   std::shared_ptr<test_sockets> clients = std::make_shared<test_sockets>();
   gateway_actor subject;
-  probe beside{in};
-  probe apart{in};
+  probe local_replica{in};
+  probe remote_replica{in};
 };
 
 } // namespace synod::test

@@ -8,19 +8,19 @@ using namespace synod::test;
 using fixture = gateway_fixture;
 
 TEST_CASE_FIXTURE(fixture, "a command goes to the replica in the session, and its reply to the client") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\nSET b 2\r\n");
-  auto [request] = beside->take<message<schema::Request>>();
+  auto [request] = local_replica->take<message<schema::Request>>();
   CHECK(request->getCommands().getSession() == 77);
   CHECK(request->getCommands().getFirstCid() == 1);
   CHECK(request->getCommands().getOperations().getCount() == 2);
-  respond(beside, 77, 1, "first");
-  respond(beside, 77, 2, "second");
+  respond(local_replica, 77, 1, "first");
+  respond(local_replica, 77, 2, "second");
   CHECK(clients->take(5) == "+first\r\n+second\r\n");
   CHECK_FALSE(environment_->reported("command")); // The normal path has no events.
-  respond(beside, 76, 1, "late");
+  respond(local_replica, 76, 1, "late");
   CHECK(environment_->reported("ignored responses: they belong to an earlier session; session=76"));
 }
 
@@ -33,27 +33,27 @@ TEST_CASE_FIXTURE(fixture, "events about refused commands contain no input of th
 }
 
 TEST_CASE_FIXTURE(fixture, "a read goes to the replica as a query") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "GET a\r\n");
-  auto [query] = beside->take<message<schema::Query>>();
+  auto [query] = local_replica->take<message<schema::Query>>();
   builder<schema::Answers> answers;
   answers->setNumber(query->getNumber());
   answers->setAnswered(1);
   answers->initReplies(1)[0].setInteger(3);
-  beside.send(subject, answers.finish());
+  local_replica.send(subject, answers.finish());
   in.run();
   clients->turn_end();
   CHECK(clients->take(5) == ":3\r\n");
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway switches to another replica when its replica is lost") {
-  reach(apart, 0);
-  CHECK(apart->has<message<schema::Request>>());
-  open(apart, 70);
-  reach(beside, 1); // The session stays where it is.
-  CHECK_FALSE(beside->has<message<schema::Request>>());
+  reach(remote_replica, 0);
+  CHECK(remote_replica->has<message<schema::Request>>());
+  open(remote_replica, 70);
+  reach(local_replica, 1); // The session stays where it is.
+  CHECK_FALSE(local_replica->has<message<schema::Request>>());
   clients->connect(5);
   receive(5, "SET a 1\r\n");
   caf::anon_send(subject, peer{0, "replica", nullptr});
@@ -61,18 +61,18 @@ TEST_CASE_FIXTURE(fixture, "the gateway switches to another replica when its rep
   clients->turn_end();
   CHECK(clients->take(5).substr(0, 8) == "-UNKNOWN");
   CHECK(environment_->logged().find("the connection to the replica was lost") != std::string::npos);
-  open(beside, 77);
+  open(local_replica, 77);
   receive(5, "SET a 1\r\n");
-  CHECK(beside->has<message<schema::Request>>());
+  CHECK(local_replica->has<message<schema::Request>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that answers nothing while commands wait") {
-  reach(beside, 1);
-  reach(apart, 2);
-  open(beside, 77);
+  reach(local_replica, 1);
+  reach(remote_replica, 2);
+  open(local_replica, 77);
   clients->connect(5);
   in.pass(std::chrono::seconds{20}); // Silence is no failure while nothing is requested.
-  CHECK_FALSE(apart->has<message<schema::Request>>());
+  CHECK_FALSE(remote_replica->has<message<schema::Request>>());
   std::string command = "SET a 1\r\n", error = "-UNKNOWN no majority";
   SUBCASE("commands") {}
   SUBCASE("reads") {
@@ -81,35 +81,35 @@ TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that answers nothing wh
   }
   receive(5, command);
   in.pass(std::chrono::milliseconds{4800});
-  CHECK_FALSE(apart->has<message<schema::Request>>());
+  CHECK_FALSE(remote_replica->has<message<schema::Request>>());
   in.pass(std::chrono::milliseconds{300});
   clients->turn_end();
   CHECK(clients->take(5).starts_with(error));
   CHECK(environment_->logged().find("the replica did not answer") != std::string::npos);
-  open(apart, 70);
-  while (apart->has<message<schema::Request>>()) // Repeated requests to open a session.
-    apart->take<message<schema::Request>>();
+  open(remote_replica, 70);
+  while (remote_replica->has<message<schema::Request>>()) // Repeated requests to open a session.
+    remote_replica->take<message<schema::Request>>();
   receive(5, "SET a 2\r\n");
-  CHECK(std::get<0>(apart->take<message<schema::Request>>())->getCommands().getSession() == 70);
+  CHECK(std::get<0>(remote_replica->take<message<schema::Request>>())->getCommands().getSession() == 70);
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that opens no session, and gives the next one the full timeout") {
-  reach(beside, 1);
-  reach(apart, 2);
+  reach(local_replica, 1);
+  reach(remote_replica, 2);
   clients->connect(5);
   in.pass(std::chrono::seconds{20});
   receive(5, "SET a 1\r\n");
   in.pass(std::chrono::milliseconds{100});
   receive(5, "SET a 2\r\n");
   in.pass(std::chrono::milliseconds{5000});
-  CHECK(apart->has<message<schema::Request>>());
-  auto asked = beside->count<message<schema::Request>>();
+  CHECK(remote_replica->has<message<schema::Request>>());
+  auto asked = local_replica->count<message<schema::Request>>();
   in.pass(std::chrono::milliseconds{4500}); // The second command times out unsent, which causes no further switch.
-  CHECK(beside->count<message<schema::Request>>() == asked);
+  CHECK(local_replica->count<message<schema::Request>>() == asked);
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway leaves a lagging replica and sends the waiting commands to the next one") {
-  auto tell_behind = [&](probe& replica) {
+  auto report_lag = [&](probe& replica) {
     auto [asked] = replica->take<message<schema::Request>>();
     builder<schema::Opened> opened;
     opened->setNumber(asked->getOpen().getNumber());
@@ -117,38 +117,38 @@ TEST_CASE_FIXTURE(fixture, "the gateway leaves a lagging replica and sends the w
     replica.send(subject, opened.finish());
     in.run();
   };
-  reach(beside, 1);
+  reach(local_replica, 1);
   clients->connect(5);
   clients->connect(6);
   receive(5, "GET a\r\n");
   receive(6, "SET a 1\r\n");
-  tell_behind(beside);
+  report_lag(local_replica);
   CHECK(environment_->reported("ignored lag report: no other replica is connected"));
-  reach(apart, 2);
-  CHECK_FALSE(apart->has<message<schema::Request>>());
+  reach(remote_replica, 2);
+  CHECK_FALSE(remote_replica->has<message<schema::Request>>());
   in.pass(std::chrono::milliseconds{100});
-  tell_behind(beside);
+  report_lag(local_replica);
   CHECK(environment_->logged().find("the replica is lagging") != std::string::npos);
-  CHECK(apart->has<message<schema::Query>>());
-  tell_behind(apart);
+  CHECK(remote_replica->has<message<schema::Query>>());
+  report_lag(remote_replica);
   CHECK(environment_->reported("ignored lag report: the last switch is too recent"));
-  beside->inbox.clear();
+  local_replica->inbox.clear();
   in.pass(std::chrono::milliseconds{100});
-  CHECK_FALSE(beside->has<message<schema::Request>>());
-  open(apart, 70);
-  CHECK(std::get<0>(apart->take<message<schema::Request>>())->getCommands().getSession() == 70);
+  CHECK_FALSE(local_replica->has<message<schema::Request>>());
+  open(remote_replica, 70);
+  CHECK(std::get<0>(remote_replica->take<message<schema::Request>>())->getCommands().getSession() == 70);
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway keeps a replica that answers some commands, or that is the only one") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   SUBCASE("the replica answers one command") {
-    reach(apart, 2);
+    reach(remote_replica, 2);
     in.pass(std::chrono::seconds{20});
     receive(5, "SET a 1\r\nSET a 2\r\n");
     in.pass(std::chrono::seconds{3});
-    respond(beside, 77, 1, "OK");
+    respond(local_replica, 77, 1, "OK");
   }
   SUBCASE("there is no other replica") {
     receive(5, "SET a 1\r\n");
@@ -157,44 +157,44 @@ TEST_CASE_FIXTURE(fixture, "the gateway keeps a replica that answers some comman
   in.pass(std::chrono::seconds{3});
   clients->turn_end();
   CHECK(clients->take(5).find("-UNKNOWN no majority") != std::string::npos);
-  CHECK_FALSE(apart->has<message<schema::Request>>());
+  CHECK_FALSE(remote_replica->has<message<schema::Request>>());
   receive(5, "SET a 3\r\n");
-  CHECK(beside->has<message<schema::Request>>());
+  CHECK(local_replica->has<message<schema::Request>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway switches to the local replica when nothing is in flight") {
-  reach(apart, 0);
-  open(apart, 70);
+  reach(remote_replica, 0);
+  open(remote_replica, 70);
   clients->connect(5);
   receive(5, "SET a 1\r\n");
-  reach(beside, 1);
+  reach(local_replica, 1);
   in.pass(std::chrono::milliseconds{200});
-  CHECK_FALSE(beside->has<message<schema::Request>>());
-  respond(apart, 70, 1, "OK");
+  CHECK_FALSE(local_replica->has<message<schema::Request>>());
+  respond(remote_replica, 70, 1, "OK");
   CHECK(clients->take(5) == "+OK\r\n");
   in.pass(std::chrono::milliseconds{200});
-  open(beside, 77);
+  open(local_replica, 77);
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway retries the local replica after a backoff that grows with each failure") {
-  reach(beside, 1);
-  reach(apart, 2);
-  open(beside, 77);
+  reach(local_replica, 1);
+  reach(remote_replica, 2);
+  open(local_replica, 77);
   auto forget_requests = [](probe& of) {
     while (of->has<message<schema::Request>>())
       of->take<message<schema::Request>>();
   };
   auto left_for = [&](std::chrono::seconds pause) {
-    forget_requests(apart);
+    forget_requests(remote_replica);
     clients->connect(5); // Reconnects after an idle timeout.
     receive(5, "SET a 1\r\n");
     in.pass(std::chrono::milliseconds{5100});
-    open(apart, 70);
-    forget_requests(beside);
+    open(remote_replica, 70);
+    forget_requests(local_replica);
     in.pass(pause - std::chrono::seconds{1});
-    CHECK_FALSE(beside->has<message<schema::Request>>());
+    CHECK_FALSE(local_replica->has<message<schema::Request>>());
     in.pass(std::chrono::seconds{1});
-    open(beside, 78);
+    open(local_replica, 78);
   };
   left_for(std::chrono::seconds{10});
   in.pass(std::chrono::seconds{45}); // Idle time does not reset the backoff.
@@ -203,7 +203,7 @@ TEST_CASE_FIXTURE(fixture, "the gateway retries the local replica after a backof
     in.pass(std::chrono::seconds{1});
     clients->connect(5);
     receive(5, "SET a 1\r\n");
-    respond(beside, 78, cid, "OK");
+    respond(local_replica, 78, cid, "OK");
   }
   left_for(std::chrono::seconds{10});
 }
@@ -230,26 +230,26 @@ TEST_CASE_FIXTURE(fixture, "repeated warnings about clients are throttled and co
 }
 
 TEST_CASE_FIXTURE(fixture, "ack offsets return to their replica at the next tick, or immediately after many bytes") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\nSET b 2\r\nSET c 3\r\n");
-  respond(beside, 77, 1, "OK");
+  respond(local_replica, 77, 1, "OK");
   in.pass(std::chrono::milliseconds{100});
-  CHECK_FALSE(beside->has<message<schema::Received>>()); // The response had no ack offset.
-  respond(beside, 77, 2, "OK", 1000);
-  CHECK_FALSE(beside->has<message<schema::Received>>());
+  CHECK_FALSE(local_replica->has<message<schema::Received>>()); // The response had no ack offset.
+  respond(local_replica, 77, 2, "OK", 1000);
+  CHECK_FALSE(local_replica->has<message<schema::Received>>());
   in.pass(std::chrono::milliseconds{100});
-  auto [received] = beside->take<message<schema::Received>>();
+  auto [received] = local_replica->take<message<schema::Received>>();
   CHECK(received->getAckOffset() == 1000);
   CHECK(received->getNode() == 1);
-  respond(beside, 77, 3, "OK", 3'000'000);
-  CHECK(std::get<0>(beside->take<message<schema::Received>>())->getAckOffset() == 3'000'000);
+  respond(local_replica, 77, 3, "OK", 3'000'000);
+  CHECK(std::get<0>(local_replica->take<message<schema::Received>>())->getAckOffset() == 3'000'000);
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway does not read from a client while its command waits") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "WATCH a\r\n");
   CHECK(clients->reading[5]);
@@ -259,16 +259,16 @@ TEST_CASE_FIXTURE(fixture, "the gateway does not read from a client while its co
   versions->setNumber(1);
   versions->setAnswered(1);
   versions->initReplies(1)[0].initArray(1)[0].setInteger(7);
-  beside.send(subject, versions.finish());
+  local_replica.send(subject, versions.finish());
   in.run();
   clients->turn_end();
   CHECK(clients->reading[5]);
 }
 
 TEST_CASE_FIXTURE(fixture, "an unanswered request to open a session is repeated") {
-  reach(beside, 1);
+  reach(local_replica, 1);
   in.pass(std::chrono::milliseconds{200});
-  CHECK(beside->count<message<schema::Request>>() == 2);
+  CHECK(local_replica->count<message<schema::Request>>() == 2);
 }
 
 TEST_CASE_FIXTURE(fixture, "local commands continue while the socket accepts their replies") {
@@ -293,25 +293,25 @@ TEST_CASE_FIXTURE(fixture, "CLIENT KILL disconnects another client of the same g
 }
 
 TEST_CASE_FIXTURE(fixture, "reads continue after a write has timed out, if probes are answered") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\n");
   for (int i = 0; i < 52; ++i) {
     in.pass(std::chrono::milliseconds{100});
-    while (beside->has<message<schema::Query>>())
-      answer(beside, std::get<0>(beside->take<message<schema::Query>>())->getNumber());
+    while (local_replica->has<message<schema::Query>>())
+      answer(local_replica, std::get<0>(local_replica->take<message<schema::Query>>())->getNumber());
   }
   clients->turn_end();
   CHECK(clients->take(5).starts_with("-UNKNOWN"));
   receive(5, "GET a\r\n");
   CHECK(clients->take(5).empty());
-  CHECK(beside->has<message<schema::Query>>());
+  CHECK(local_replica->has<message<schema::Query>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, until a probe is answered") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\n");
   in.pass(std::chrono::milliseconds{5200});
@@ -321,14 +321,14 @@ TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, unti
   CHECK(clients->take(5) == "-TRYAGAIN no majority answers: the command was not performed\r\n");
   CHECK(environment_->reported("refused command: no majority answers; client=5"));
   message<schema::Query> probe;
-  while (beside->has<message<schema::Query>>())
-    probe = std::get<0>(beside->take<message<schema::Query>>());
+  while (local_replica->has<message<schema::Query>>())
+    probe = std::get<0>(local_replica->take<message<schema::Query>>());
   REQUIRE(probe);
-  answer(beside, probe->getNumber());
+  answer(local_replica, probe->getNumber());
   CHECK(environment_->reported("is now in contact with a majority"));
   receive(5, "GET a\r\n");
   CHECK(clients->take(5).empty());
-  CHECK(beside->has<message<schema::Query>>());
+  CHECK(local_replica->has<message<schema::Query>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "a client that reads is not idle") {
@@ -350,8 +350,8 @@ TEST_CASE_FIXTURE(fixture, "a client above max-clients is refused") {
 }
 
 TEST_CASE_FIXTURE(fixture, "only a client that is idle for longer than idle-timeout is disconnected") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   in.pass(std::chrono::seconds{30});
   clients->connect(6);
@@ -361,15 +361,15 @@ TEST_CASE_FIXTURE(fixture, "only a client that is idle for longer than idle-time
 }
 
 TEST_CASE_FIXTURE(fixture, "commands that wait too long for a full session fail together, and the connection stays usable") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   std::string all;
   for (int i = 0; i < 100; ++i)
     all += "SET a " + std::string(900, 'x') + "\r\n";
   receive(5, all);
-  respond_to_all(beside, 77, 1, 8); // The replies are small, so more commands may be in flight.
-  respond_to_all(beside, 77, 9, 20);
+  respond_to_all(local_replica, 77, 1, 8); // The replies are small, so more commands may be in flight.
+  respond_to_all(local_replica, 77, 9, 20);
   clients->connect(6);
   receive(6, "SET b 1\r\nSET b 2\r\nPING\r\n");
   CHECK(clients->take(6).empty());
@@ -379,23 +379,23 @@ TEST_CASE_FIXTURE(fixture, "commands that wait too long for a full session fail 
   CHECK(clients->take(6).empty()); // The timeout has not expired.
   in.pass(std::chrono::milliseconds{400});
   clients->turn_end();
-  auto told = clients->take(6);
-  CHECK(std::count(told.begin(), told.end(), '\n') == 3);
-  CHECK(told.find("-TRYAGAIN") == 0);
-  CHECK(told.find("+PONG") != std::string::npos);
+  auto replies = clients->take(6);
+  CHECK(std::count(replies.begin(), replies.end(), '\n') == 3);
+  CHECK(replies.find("-TRYAGAIN") == 0);
+  CHECK(replies.find("+PONG") != std::string::npos);
   receive(6, "PING\r\n");
   CHECK(clients->take(6) == "+PONG\r\n");
 }
 
 TEST_CASE_FIXTURE(fixture, "a half-closed client gets its replies and is then disconnected") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\nPING\r\n");
   clients->end(5);
   in.run();
   CHECK(clients->closed.empty());
-  respond(beside, 77, 1, "done");
+  respond(local_replica, 77, 1, "done");
   CHECK(clients->take(5) == "+done\r\n+PONG\r\n");
   CHECK(clients->closed.contains(5));
   clients->connect(6);
@@ -405,17 +405,17 @@ TEST_CASE_FIXTURE(fixture, "a half-closed client gets its replies and is then di
 }
 
 TEST_CASE_FIXTURE(fixture, "a half-closed client is disconnected even if it had the maximum of commands in flight") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   std::string all;
-  for (size_t i = 0; i < connection::first_pending; ++i)
+  for (size_t i = 0; i < connection::initial_pending; ++i)
     all += "SET a 1\r\n";
   receive(5, all);
   clients->end(5);
   in.run();
-  respond_to_all(beside, 77, 1, connection::first_pending);
-  CHECK(clients->take(5).size() == 5 * connection::first_pending);
+  respond_to_all(local_replica, 77, 1, connection::initial_pending);
+  CHECK(clients->take(5).size() == 5 * connection::initial_pending);
   CHECK(clients->closed.contains(5));
 }
 
@@ -436,8 +436,8 @@ TEST_CASE_FIXTURE(fixture, "a gateway that exits stops its sockets") {
 }
 
 TEST_CASE_FIXTURE(fixture, "during an orderly shutdown the gateway stops reading and answers the commands in flight") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\n");
   caf::anon_send_exit(subject, caf::exit_reason::normal);
@@ -445,25 +445,25 @@ TEST_CASE_FIXTURE(fixture, "during an orderly shutdown the gateway stops reading
   CHECK_FALSE(clients->stopped);
   CHECK_FALSE(clients->reading[5]);
   SUBCASE("it exits when all commands are answered") {
-    respond(beside, 77, 1, "done");
+    respond(local_replica, 77, 1, "done");
     CHECK(clients->take(5) == "+done\r\n");
     CHECK_FALSE(clients->reading[5]);
     in.pass(std::chrono::milliseconds{200});
   }
   SUBCASE("it exits after the shutdown timeout") {
-    in.pass(gateway::max_end + std::chrono::milliseconds{200});
+    in.pass(gateway::shutdown_timeout + std::chrono::milliseconds{200});
     CHECK(clients->take(5).starts_with("-UNKNOWN"));
   }
   CHECK(clients->stopped);
 }
 
 TEST_CASE_FIXTURE(fixture, "unanswered reads get an error at shutdown") {
-  reach(beside, 1);
-  open(beside, 77);
+  reach(local_replica, 1);
+  open(local_replica, 77);
   clients->connect(5);
   receive(5, "GET a\r\n");
   caf::anon_send_exit(subject, caf::exit_reason::normal);
-  in.pass(gateway::max_end + std::chrono::milliseconds{200});
+  in.pass(gateway::shutdown_timeout + std::chrono::milliseconds{200});
   CHECK(clients->take(5).starts_with("-TIMEOUT"));
   CHECK(clients->stopped);
 }

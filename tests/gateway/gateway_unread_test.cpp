@@ -14,21 +14,21 @@ namespace {
 /// Clients that read values of `value_bytes`, and sockets with a buffer of 100 bytes.
 struct unread_fixture : gateway_fixture {
   unread_fixture() {
-    reach(beside, 1);
-    open(beside, 77);
+    reach(local_replica, 1);
+    open(local_replica, 77);
     clients->buffer_bytes = 100;
   }
 
-  void ask(uint64_t client, size_t gets, const std::string& behind = "") {
+  void ask(uint64_t client, size_t gets, const std::string& suffix = "") {
     std::string text;
     for (size_t i = 0; i < gets; ++i)
       text += "GET a\r\n";
-    receive(client, text + behind);
+    receive(client, text + suffix);
   }
 
   void answer_all() {
-    while (beside->has<message<schema::Query>>()) {
-      auto [query] = beside->take<message<schema::Query>>();
+    while (local_replica->has<message<schema::Query>>()) {
+      auto [query] = local_replica->take<message<schema::Query>>();
       builder<schema::Answers> answers;
       answers->setNumber(query->getNumber());
       answers->setAnswered(query->getOperations().getCount());
@@ -37,7 +37,7 @@ struct unread_fixture : gateway_fixture {
         each.setBulk(as_data(value));
         ++answered;
       }
-      beside.send(subject, answers.finish());
+      local_replica.send(subject, answers.finish());
       in.run();
       clients->turn_end();
       max_unread = std::max(max_unread, unread());

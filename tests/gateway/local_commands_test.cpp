@@ -113,13 +113,13 @@ TEST_CASE_FIXTURE(fixture, "the error for an unknown subcommand names HELP, whic
 }
 
 TEST_CASE_FIXTURE(fixture, "COMMAND INFO has a limit, because other clients wait meanwhile") {
-  connection roomy{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_};
+  connection large_limit{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_};
   auto ask = [&](int names) {
     std::string text = "COMMAND INFO";
     for (int i = 0; i < names; ++i)
       text += " x";
-    roomy.receive(text + "\r\n", {});
-    return std::exchange(roomy.output(), {});
+    large_limit.receive(text + "\r\n", {});
+    return std::exchange(large_limit.output(), {});
   };
   CHECK(ask(512).starts_with("*512\r\n"));
   CHECK(ask(513) == "-ERR COMMAND INFO takes at most 512 names\r\n");

@@ -16,11 +16,11 @@ namespace {
 using command = std::vector<std::string>;
 
 /// Feeds `bytes` in chunks and returns the commands. An error is returned as {"error", text}.
-std::vector<command> parse(const std::string& bytes, size_t piece = SIZE_MAX, size_t limit = 1000) {
+std::vector<command> parse(const std::string& bytes, size_t chunk_bytes = SIZE_MAX, size_t limit = 1000) {
   parser subject{{limit}};
   std::vector<command> found;
   for (size_t i = 0; i < bytes.size();) {
-    auto size = std::min(piece, bytes.size() - i);
+    auto size = std::min(chunk_bytes, bytes.size() - i);
     subject.feed(std::string_view{bytes}.substr(i, size));
     i += size;
     for (auto next = subject.next(); next != parser::outcome::incomplete; next = subject.next()) {
@@ -54,8 +54,8 @@ TEST_CASE("commands are parsed for every chunk size") {
   std::string bytes;
   for (auto& each : sent)
     bytes += array(each);
-  for (size_t piece = 1; piece <= bytes.size(); ++piece)
-    CHECK(parse(bytes, piece) == sent);
+  for (size_t chunk_bytes = 1; chunk_bytes <= bytes.size(); ++chunk_bytes)
+    CHECK(parse(bytes, chunk_bytes) == sent);
 }
 
 TEST_CASE("inline commands are split at blanks, with quotes as in redis-cli") {
@@ -95,8 +95,8 @@ TEST_CASE("empty and negative arrays are skipped") {
 
 TEST_CASE("a command above the limit is skipped, and the next command is parsed") {
   auto bytes = array({"SET", "k", std::string(5000, 'x')}) + array({"PING"});
-  for (size_t piece : {size_t{1}, size_t{100}, bytes.size()}) {
-    auto found = parse(bytes, piece);
+  for (size_t chunk_bytes : {size_t{1}, size_t{100}, bytes.size()}) {
+    auto found = parse(bytes, chunk_bytes);
     REQUIRE(found.size() == 2);
     CHECK(found[0][1].find("larger than the limit of 1000 bytes") != std::string::npos);
     CHECK(found[1] == command{"PING"});

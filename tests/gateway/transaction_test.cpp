@@ -13,8 +13,8 @@ struct fixture {
   }
   void watch(std::vector<std::string_view> keys, std::vector<int64_t> versions) {
     subject.begin_watch(keys);
-    auto told = list(versions);
-    subject.watched(*told);
+    auto replies = list(versions);
+    subject.watched(*replies);
   }
   message<schema::Reply> list(const std::vector<int64_t>& numbers) {
     builder<schema::Reply> reply;
@@ -84,9 +84,9 @@ TEST_CASE_FIXTURE(fixture, "a transaction above its limit fails and keeps nothin
 TEST_CASE_FIXTURE(fixture, "watched keys and queued commands share the limit") {
   std::string long_key(200, 'k');
   std::vector<std::string_view> keys{long_key};
-  REQUIRE(subject.has_room_to_watch(keys));
+  REQUIRE(subject.watch_fits_limit(keys));
   watch(keys, {1});
-  CHECK_FALSE(subject.has_room_to_watch(keys));
+  CHECK_FALSE(subject.watch_fits_limit(keys));
   subject.begin();
   CHECK(queue({"SET", "a", "1"}));
   CHECK_FALSE(queue({"SET", "a", "1"}));

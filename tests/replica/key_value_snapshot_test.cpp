@@ -16,22 +16,22 @@ struct fixture : test::key_value_fixture {
 
   static std::string written(const key_value::machine& x) {
     std::string all;
-    x.snapshot([&](std::string_view piece) { all += piece; });
+    x.snapshot([&](std::string_view chunk) { all += chunk; });
     return all;
   }
 
   /// Reads the remaining chunks, restores all chunks into a new machine, and returns that machine's serialized state.
   std::string restored(snapshot_source& source) {
-    for (auto piece = source.next(); !piece.empty(); piece = source.next())
-      pieces.emplace_back(piece);
+    for (auto chunk = source.next(); !chunk.empty(); chunk = source.next())
+      chunks.emplace_back(chunk);
     key_value::machine other{{1000, 64 << 20}, 2};
     size_t next = 0;
-    auto problem = other.restore([&] { return next < pieces.size() ? pieces[next++] : std::string{}; });
+    auto problem = other.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; });
     CHECK_FALSE(problem);
     return written(other);
   }
 
-  void tell_one(snapshot_source& source) { pieces.emplace_back(source.next()); }
+  void read_chunk(snapshot_source& source) { chunks.emplace_back(source.next()); }
 
   /// Adds enough data for a snapshot of many chunks.
   void fill() {
@@ -41,7 +41,7 @@ struct fixture : test::key_value_fixture {
       set(i, std::string(100, 'x'));
   }
 
-  std::vector<std::string> pieces;
+  std::vector<std::string> chunks;
 };
 
 } // namespace
@@ -53,8 +53,8 @@ TEST_CASE_FIXTURE(fixture, "changes after the start of a snapshot do not affect 
   auto source = subject.begin_snapshot();
   SUBCASE("before the first chunk") {}
   SUBCASE("in the middle") {
-    tell_one(*source);
-    tell_one(*source);
+    read_chunk(*source);
+    read_chunk(*source);
   }
   for (int i = 0; i < 10'000; i += 3)
     set(i, "changed");
@@ -84,12 +84,12 @@ TEST_CASE_FIXTURE(fixture, "clearing the store, even twice, does not affect a ru
   fill();
   auto then = written(subject);
   auto source = subject.begin_snapshot();
-  tell_one(*source);
+  read_chunk(*source);
   set(3, "changed");
   run({"FLUSHALL"});
   set(4, "new");
   set(5, "new");
-  tell_one(*source);
+  read_chunk(*source);
   run({"FLUSHDB"});
   set(4, "newer");
   CHECK(restored(*source) == then);
@@ -128,10 +128,10 @@ TEST_CASE_FIXTURE(fixture, "a new snapshot can start after the previous one was 
 TEST_CASE_FIXTURE(fixture, "snapshot chunks are small") {
   fill();
   auto source = subject.begin_snapshot();
-  size_t pieces_told = 0;
-  for (auto piece = source->next(); !piece.empty(); piece = source->next(), ++pieces_told)
-    CHECK(piece.size() < 2 * snapshot_piece_bytes);
-  CHECK(pieces_told > 5);
+  size_t chunk_count = 0;
+  for (auto chunk = source->next(); !chunk.empty(); chunk = source->next(), ++chunk_count)
+    CHECK(chunk.size() < 2 * snapshot_piece_bytes);
+  CHECK(chunk_count > 5);
 }
 
 TEST_CASE_FIXTURE(fixture, "random commands between chunks do not affect a snapshot") {
@@ -166,10 +166,10 @@ TEST_CASE_FIXTURE(fixture, "random commands between chunks do not affect a snaps
     };
     change(5000);
     auto then = written(subject);
-    pieces.clear();
+    chunks.clear();
     auto source = subject.begin_snapshot();
-    for (auto piece = source->next(); !piece.empty(); piece = source->next()) {
-      pieces.emplace_back(piece);
+    for (auto chunk = source->next(); !chunk.empty(); chunk = source->next()) {
+      chunks.emplace_back(chunk);
       change(static_cast<int>(random() % 500));
     }
     INFO("seed ", seed);

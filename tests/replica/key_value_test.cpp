@@ -307,19 +307,19 @@ TEST_CASE_FIXTURE(fixture, "a full store refuses only commands that may grow it"
 TEST_CASE_FIXTURE(fixture, "an entry has little unused capacity after its value shrinks or grows") {
   auto& r = *this;
   auto held = [&] { return subject.data().find("k")->held_bytes(); };
-  auto room = [](size_t bytes) { return bytes + bytes / 4 + 64; };
+  auto capacity = [](size_t bytes) { return bytes + bytes / 4 + 64; };
   auto set = [&](size_t size) { run({"SET", "k", std::string(size, 'x')}); };
   set(900);
   r("SET k y");
-  CHECK(held() <= room(16));
+  CHECK(held() <= capacity(16));
   CHECK(r("GET k") == "$y");
   set(400);
   r("APPEND k y");
-  CHECK(held() <= room(401 + 401 / 8));
+  CHECK(held() <= capacity(401 + 401 / 8));
   CHECK(r("GETRANGE k 398 500") == "$xxy");
   set(400);
   r("SETRANGE k 420 y");
-  CHECK(held() <= room(421 + 421 / 8));
+  CHECK(held() <= capacity(421 + 421 / 8));
   CHECK(r("GETRANGE k 399 500") == "$x" + std::string(20, '\0') + "y");
   auto with = subject.data().bytes();
   set(421);

@@ -92,11 +92,11 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the same state") {
     run({"SET", "key:" + std::to_string(i), std::string(static_cast<size_t>(i % 900), 'x'), "PX", std::to_string(100 + i)});
   run({"SET", "gone", "x"});
   run({"DEL", "gone"});
-  std::vector<std::string> pieces;
-  subject.snapshot([&](std::string_view piece) { pieces.emplace_back(piece); });
+  std::vector<std::string> chunks;
+  subject.snapshot([&](std::string_view chunk) { chunks.emplace_back(chunk); });
   key_value::machine other{{1000, 1 << 20}, 2};
   size_t next = 0;
-  CHECK_FALSE(other.restore([&] { return next < pieces.size() ? pieces[next++] : std::string{}; }));
+  CHECK_FALSE(other.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; }));
   CHECK(other.data().size() == subject.data().size());
   CHECK(other.data().bytes() == subject.data().bytes());
   CHECK(other.next_deadline() == subject.next_deadline());
@@ -109,11 +109,11 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the same state") {
 TEST_CASE_FIXTURE(fixture, "a snapshot is the same bytes on every host") {
   at(258);
   run({"SET", "k", "v"});
-  std::string piece;
-  subject.snapshot([&](std::string_view each) { piece += each; });
+  std::string chunk;
+  subject.snapshot([&](std::string_view each) { chunk += each; });
   using namespace std::string_literals;
   auto number = [](char low, char next = 0) { return std::string{low, next, 0, 0, 0, 0, 0, 0}; };
-  CHECK(piece
+  CHECK(chunk
         == "synkv\0\0\1"s + number(2, 1) + number(1) + number(0) + number(1) + "k" + number(1) + "v" + number(0) + number(1));
 }
 
@@ -123,10 +123,10 @@ TEST_CASE_FIXTURE(fixture, "a damaged or incomplete snapshot is refused and leav
   run({"SET", "two", "22"});
   run({"DEL", "two"});
   std::string whole;
-  subject.snapshot([&](std::string_view piece) { whole += piece; });
-  auto restore = [](key_value::machine& into, const std::string& piece) {
+  subject.snapshot([&](std::string_view chunk) { whole += chunk; });
+  auto restore = [](key_value::machine& into, const std::string& chunk) {
     size_t next = 0;
-    return into.restore([&] { return next++ ? std::string{} : piece; });
+    return into.restore([&] { return next++ ? std::string{} : chunk; });
   };
   key_value::machine other{{1000, 1 << 20}, 2};
   CHECK_FALSE(restore(other, whole));

@@ -12,11 +12,11 @@ void entry_deleter::operator()(entry* x) const {
   std::free(x);
 }
 
-entry_ptr entry::make(std::string_view key, size_t value_room, bool may_expire) {
+entry_ptr entry::make(std::string_view key, size_t value_capacity, bool may_expire) {
   auto is_long = key.size() >= long_key;
   auto rest = (is_long ? long_key : static_cast<uint32_t>(key.size())) << key_shift | (may_expire ? expiry_bit : 0);
   auto before = sizeof(entry) + (is_long ? sizeof(uint32_t) : 0) + (may_expire ? sizeof(int64_t) : 0);
-  auto* memory = std::malloc(before + key.size() + value_room);
+  auto* memory = std::malloc(before + key.size() + value_capacity);
   if (!memory)
     throw std::bad_alloc{};
   entry_ptr made{new (memory) entry{rest}};

@@ -23,7 +23,7 @@ public:
   static constexpr uint64_t max_version = (uint64_t{1} << 48) - 1;
 
   /// Returns an entry with an empty value. `may_expire` reserves space for a deadline. Throws `std::bad_alloc`.
-  static entry_ptr make(std::string_view key, size_t value_room, bool may_expire);
+  static entry_ptr make(std::string_view key, size_t value_capacity, bool may_expire);
   entry(const entry&) = delete;
   entry& operator=(const entry&) = delete;
 

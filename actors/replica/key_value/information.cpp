@@ -23,13 +23,13 @@ std::string readable(size_t bytes) {
   return text.data();
 }
 
-void tell_memory(const machine& m, std::string& text) {
-  auto used = m.data().bytes(), most = m.bounds().store_bytes;
+void append_memory(const machine& m, std::string& text) {
+  auto used = m.data().bytes(), limit = m.bounds().store_bytes;
   text += "# Memory\r\nused_memory:" + std::to_string(used) + "\r\nused_memory_human:" + readable(used) + "\r\nmaxmemory:"
-          + std::to_string(most) + "\r\nmaxmemory_human:" + readable(most) + "\r\nmaxmemory_policy:noeviction\r\n";
+          + std::to_string(limit) + "\r\nmaxmemory_human:" + readable(limit) + "\r\nmaxmemory_policy:noeviction\r\n";
 }
 
-void tell_keyspace(const machine& m, std::string& text) {
+void append_keyspace(const machine& m, std::string& text) {
   text += "# Keyspace\r\n";
   if (m.data().size() > 0)
     text += "db0:keys=" + std::to_string(m.data().size()) + ",expires=" + std::to_string(m.data().expiring())
@@ -40,11 +40,11 @@ void tell_keyspace(const machine& m, std::string& text) {
 void info(const machine& m, arguments args, reply answer) {
   std::string text;
   if (wants_section(args.subspan(1), "memory"))
-    tell_memory(m, text);
+    append_memory(m, text);
   if (wants_section(args.subspan(1), "keyspace")) {
     if (!text.empty())
       text += "\r\n";
-    tell_keyspace(m, text);
+    append_keyspace(m, text);
   }
   answer.bulk(text);
 }

@@ -129,12 +129,12 @@ void answer_keys(const std::vector<std::string_view>& found, reply answer) {
 
 void keys(const machine& m, arguments args, reply answer) {
   std::vector<std::string_view> found;
-  search fitting{args[1]};
+  search matcher{args[1]};
   each_key(m.data(), [&](std::string_view key) {
-    if (!fitting.given_up() && fitting.finds(key))
+    if (!matcher.given_up() && matcher.finds(key))
       found.push_back(key);
   });
-  fitting.given_up() ? answer.error(search::takes_too_long) : answer_keys(found, answer);
+  matcher.given_up() ? answer.error(search::takes_too_long) : answer_keys(found, answer);
 }
 
 /// The cursor is the index of the next shard, so it is valid on every replica. A reply always covers whole shards.
@@ -164,16 +164,16 @@ void scan(const machine& m, arguments args, reply answer) {
     }
   }
   std::vector<std::string_view> found;
-  int64_t looked_at = 0;
-  search fitting{pattern};
+  int64_t visited = 0;
+  search matcher{pattern};
   auto cursor = *begin;
-  for (; cursor < store::shard_count && looked_at < count; ++cursor)
+  for (; cursor < store::shard_count && visited < count; ++cursor)
     for (auto* x : store::sorted(m.data().at(cursor))) {
-      ++looked_at;
-      if (strings && !m.data().expired(*x) && !fitting.given_up() && fitting.finds(x->key()))
+      ++visited;
+      if (strings && !m.data().expired(*x) && !matcher.given_up() && matcher.finds(x->key()))
         found.push_back(x->key());
     }
-  if (fitting.given_up())
+  if (matcher.given_up())
     return answer.error(search::takes_too_long);
   answer.array(2);
   answer.element(0).bulk(cursor >= store::shard_count ? "0" : std::to_string(cursor));
@@ -288,10 +288,10 @@ void persist(machine& m, arguments args, reply answer) {
 constexpr int64_t no_key = -2, no_expiry = -1;
 
 /// Replies with the converted deadline, or with `no_key` or `no_expiry`.
-template <class Tell>
-void answer_deadline(const machine& m, arguments args, reply answer, Tell tell) {
+template <class Convert>
+void answer_deadline(const machine& m, arguments args, reply answer, Convert convert) {
   auto* x = m.data().find(args[1]);
-  answer.integer(!x ? no_key : x->expires() == 0 ? no_expiry : tell(x->expires()));
+  answer.integer(!x ? no_key : x->expires() == 0 ? no_expiry : convert(x->expires()));
 }
 
 void ttl(const machine& m, arguments args, reply answer) {

@@ -77,44 +77,46 @@ std::string head_of(const store& data) {
 /// entry changes in a shard that is still unwritten, the snapshot saves a serialized copy.
 ///
 /// Bound: one copy of each entry that changes during the snapshot. After FLUSHALL, the snapshot owns all unwritten shards.
-class store_at_a_moment final : public snapshot_source, private store::watcher {
+class copy_on_write_snapshot final : public snapshot_source, private store::watcher {
 public:
-  explicit store_at_a_moment(store& of) : store_{of}, last_version_{of.last_version()}, head_{head_of(of)} { store_.watch(this); }
-  ~store_at_a_moment() override { store_.watch(nullptr); }
+  explicit copy_on_write_snapshot(store& of) : store_{of}, last_version_{of.last_version()}, head_{head_of(of)} {
+    store_.watch(this);
+  }
+  ~copy_on_write_snapshot() override { store_.watch(nullptr); }
 
   std::string_view next() override {
-    piece_ = std::exchange(head_, {});
-    for (; told_ < store::shard_count && piece_.size() < snapshot_piece_bytes; ++told_) {
-      tell(cleared_.empty() ? store_.at(told_) : cleared_[told_]);
+    chunk_ = std::exchange(head_, {});
+    for (; next_shard_ < store::shard_count && chunk_.size() < snapshot_piece_bytes; ++next_shard_) {
+      write_shard(cleared_.empty() ? store_.at(next_shard_) : cleared_[next_shard_]);
       if (!cleared_.empty())
-        store::shard{}.swap(cleared_[told_]);
+        store::shard{}.swap(cleared_[next_shard_]);
     }
-    for (; !kept_.empty() && piece_.size() < snapshot_piece_bytes; kept_.pop_front()) {
-      piece_ += kept_.front();
-      kept_bytes_ -= kept_.front().size();
+    for (; !saved_.empty() && chunk_.size() < snapshot_piece_bytes; saved_.pop_front()) {
+      chunk_ += saved_.front();
+      saved_bytes_ -= saved_.front().size();
     }
-    return piece_;
+    return chunk_;
   }
 
-  size_t held_bytes() const override { return kept_bytes_ + cleared_shard_bytes_ * (store::shard_count - told_); }
+  size_t held_bytes() const override { return saved_bytes_ + cleared_shard_bytes_ * (store::shard_count - next_shard_); }
 
 private:
-  bool is_of_then(const entry& x) const { return x.version() <= last_version_; }
+  bool is_unchanged(const entry& x) const { return x.version() <= last_version_; }
 
-  void tell(const store::shard& all) {
+  void write_shard(const store::shard& all) {
     for (auto* each : store::sorted(all))
-      if (is_of_then(*each))
-        put_entry(piece_, *each);
+      if (is_unchanged(*each))
+        put_entry(chunk_, *each);
   }
 
   void before_change(size_t shard_index, const entry& x) override {
-    if (shard_index < told_ || !cleared_.empty() || !is_of_then(x))
+    if (shard_index < next_shard_ || !cleared_.empty() || !is_unchanged(x))
       return;
-    if (kept_.empty() || kept_.back().size() >= kept_piece_bytes)
-      kept_.emplace_back().reserve(kept_piece_bytes);
-    auto before = kept_.back().size();
-    put_entry(kept_.back(), x);
-    kept_bytes_ += kept_.back().size() - before;
+    if (saved_.empty() || saved_.back().size() >= saved_block_bytes)
+      saved_.emplace_back().reserve(saved_block_bytes);
+    auto before = saved_.back().size();
+    put_entry(saved_.back(), x);
+    saved_bytes_ += saved_.back().size() - before;
   }
 
   void before_clear(store::shards& all) override {
@@ -122,42 +124,42 @@ private:
       return;
     cleared_.resize(store::shard_count);
     cleared_shard_bytes_ = store_.bytes() / store::shard_count;
-    for (auto i = told_; i < store::shard_count; ++i)
+    for (auto i = next_shard_; i < store::shard_count; ++i)
       cleared_[i].swap(all[i]);
   }
 
-  static constexpr size_t kept_piece_bytes = 64u << 10;
+  static constexpr size_t saved_block_bytes = 64u << 10;
 
   store& store_;
   uint64_t last_version_;
   std::string head_;
-  size_t told_ = 0;              // the shards before it are written
-  std::deque<std::string> kept_; // entries that were serialized before they changed
-  size_t kept_bytes_ = 0;
+  size_t next_shard_ = 0;         // the shards before it are written
+  std::deque<std::string> saved_; // entries that were serialized before they changed
+  size_t saved_bytes_ = 0;
   size_t cleared_shard_bytes_ = 0;    // average size of a shard in `cleared_`
   std::vector<store::shard> cleared_; // the unwritten shards, once the store was cleared; otherwise empty
-  std::string piece_;
+  std::string chunk_;
 };
 
 } // namespace
 
 /// Writes entries ordered by shard and key, so that equal stores produce equal bytes on every host.
 void machine::snapshot(const std::function<void(std::string_view)>& write) const {
-  auto piece = head_of(data_);
+  auto chunk = head_of(data_);
   for (size_t i = 0; i < store::shard_count; ++i) {
     for (auto* each : store::sorted(data_.at(i))) {
-      put_entry(piece, *each);
-      if (piece.size() >= snapshot_piece_bytes) {
-        write(piece);
-        piece.clear();
+      put_entry(chunk, *each);
+      if (chunk.size() >= snapshot_piece_bytes) {
+        write(chunk);
+        chunk.clear();
       }
     }
   }
-  write(piece);
+  write(chunk);
 }
 
 std::unique_ptr<snapshot_source> machine::begin_snapshot() {
-  return std::make_unique<store_at_a_moment>(data_);
+  return std::make_unique<copy_on_write_snapshot>(data_);
 }
 
 bool machine::restore_head(std::string_view& rest) {
@@ -181,17 +183,17 @@ bool machine::restore_head(std::string_view& rest) {
 
 std::optional<std::string> machine::restore(const std::function<std::string()>& read) {
   data_.clear();
-  if (auto problem = restore_pieces(read)) {
+  if (auto problem = restore_chunks(read)) {
     data_.clear(); // Leave no partial state.
     return problem;
   }
   return std::nullopt;
 }
 
-std::optional<std::string> machine::restore_pieces(const std::function<std::string()>& read) {
+std::optional<std::string> machine::restore_chunks(const std::function<std::string()>& read) {
   bool first = true;
-  for (auto piece = read(); !piece.empty(); piece = read()) {
-    std::string_view rest{piece};
+  for (auto chunk = read(); !chunk.empty(); chunk = read()) {
+    std::string_view rest{chunk};
     if (std::exchange(first, false) && !restore_head(rest))
       return "the snapshot's header is damaged or is not format 1 of the key-value state machine";
     while (!rest.empty()) {

@@ -29,12 +29,12 @@ public:
   static constexpr size_t expiries_per_batch = 10000;
 
   /// A lookup key that equals no entry. Looking it up prefetches the entries that may have this hash.
-  struct likely {
+  struct prefetch_key {
     size_t hash;
   };
   struct hash {
     using is_transparent = void;
-    size_t operator()(likely x) const { return x.hash; }
+    size_t operator()(prefetch_key x) const { return x.hash; }
     size_t operator()(std::string_view key) const;
     size_t operator()(const entry_ptr& x) const { return operator()(x->key()); }
   };
@@ -42,7 +42,7 @@ public:
     using is_transparent = void;
     bool operator()(const entry_ptr& a, const entry_ptr& b) const { return a->key() == b->key(); }
     bool operator()(const entry_ptr& a, std::string_view b) const { return a->key() == b; }
-    bool operator()(const entry_ptr& x, likely) const;
+    bool operator()(const entry_ptr& x, prefetch_key) const;
   };
   /// Shards are small, so rehashing one causes no long pause. The order of entries differs between hosts and between runs.
   using shard = absl::flat_hash_set<entry_ptr, hash, same_key>;
@@ -59,7 +59,7 @@ public:
     ~watcher() = default;
   };
   /// Sets the watcher, or removes it if null. The watcher must stay alive until it is removed.
-  void watch(watcher* who) { watcher_ = who; }
+  void watch(watcher* observer) { watcher_ = observer; }
 
   /// Advances log time and removes up to `expiries_per_batch` expired keys.
   void advance(int64_t now);
@@ -104,19 +104,19 @@ public:
 
 private:
   /// The result of a lookup. `position` is the end of the shard if the key is not stored.
-  struct place {
+  struct location {
     size_t shard_index;
-    shard::const_iterator found;
+    shard::const_iterator position;
   };
   static size_t shard_of(size_t hash) { return hash >> 50; } // the upper 14 bits
-  place look_up(std::string_view key) const;
-  bool is_there(const place& x) const { return x.found != shards_[x.shard_index].end(); }
-  void remove(const place& x);
-  void before_change(const place& x) {
+  location look_up(std::string_view key) const;
+  bool is_stored(const location& x) const { return x.position != shards_[x.shard_index].end(); }
+  void remove(const location& x);
+  void before_change(const location& x) {
     if (watcher_)
-      watcher_->before_change(x.shard_index, **x.found);
+      watcher_->before_change(x.shard_index, **x.position);
   }
-  entry& fit(const place& x, size_t value_bytes, size_t room, int64_t expires);
+  entry& fit(const location& x, size_t value_bytes, size_t capacity, int64_t expires);
 
   shards shards_;
   std::array<uint64_t, shard_count> removals_{};             // never equal to the version of a live key

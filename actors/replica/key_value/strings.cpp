@@ -198,7 +198,7 @@ void getex(machine& m, arguments args, reply answer) {
 
 // -- several keys -------------------------------------------------------------
 
-bool pairs_are_sound(machine& m, arguments args, reply answer) {
+bool check_pairs(machine& m, arguments args, reply answer) {
   if (args.size() % 2 == 0) {
     answer.error(errors::wrong_arity(args[0]));
     return false;
@@ -210,7 +210,7 @@ bool pairs_are_sound(machine& m, arguments args, reply answer) {
 }
 
 void mset(machine& m, arguments args, reply answer) {
-  if (!pairs_are_sound(m, args, answer))
+  if (!check_pairs(m, args, answer))
     return;
   for (size_t i = 1; i < args.size(); i += 2)
     m.data().put(args[i], args[i + 1], 0);
@@ -218,7 +218,7 @@ void mset(machine& m, arguments args, reply answer) {
 }
 
 void msetnx(machine& m, arguments args, reply answer) {
-  if (!pairs_are_sound(m, args, answer))
+  if (!check_pairs(m, args, answer))
     return;
   for (size_t i = 1; i < args.size(); i += 2)
     if (m.data().find(args[i]))
