@@ -77,7 +77,7 @@ void transaction::watch_failed() {
 
 void transaction::watch_failed(arguments keys) {
   if (!watch_fits_limit(keys))
-    return watch({}, no_version); // One key with this version is enough to fail EXEC.
+    return watch({}, no_version); // A single key with this version is enough to fail EXEC.
   for (auto key : keys)
     watch(key, no_version);
 }
