@@ -2,11 +2,11 @@
 
 namespace synod::simulation {
 
-void client_endpoint::enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) {
-  auto from = what->sender;
-  auto number = what->mid.request_id().integer_value();
-  auto content = what->move_content_to_message();
-  take_(number, content);
+void client_endpoint::enqueue(caf::mailbox_element_ptr element, caf::execution_unit*) {
+  auto from = element->sender;
+  auto number = element->mid.request_id().integer_value();
+  auto content = element->move_content_to_message();
+  on_message_(number, content);
   if (content.match_elements<message<schema::Responses>>())
     send_ack(from, content.get_as<message<schema::Responses>>(0)->getAckOffset());
   else if (content.match_elements<message<schema::Answers>>())
@@ -21,10 +21,11 @@ void client_endpoint::send_ack(const caf::strong_actor_ptr& to, uint64_t ack_off
   send_as_client(caf::actor_cast<caf::actor>(this), to, received.finish());
 }
 
-caf::actor make_client_endpoint(timeline& in, client_endpoint::handler take) {
+caf::actor make_client_endpoint(timeline& time, client_endpoint::handler on_message) {
   caf::actor_config config;
-  auto& system = in.system();
-  return caf::make_actor<client_endpoint, caf::actor>(system.next_actor_id(), system.node(), &system, config, std::move(take));
+  auto& system = time.system();
+  return caf::make_actor<client_endpoint, caf::actor>(system.next_actor_id(), system.node(), &system, config,
+                                                      std::move(on_message));
 }
 
 } // namespace synod::simulation

@@ -17,17 +17,18 @@ class client_endpoint : public caf::monitorable_actor {
 public:
   using handler = std::function<void(uint64_t number, const caf::message&)>;
 
-  client_endpoint(caf::actor_config& config, handler take) : caf::monitorable_actor{config}, take_{std::move(take)} {}
+  client_endpoint(caf::actor_config& config, handler on_message)
+    : caf::monitorable_actor{config}, on_message_{std::move(on_message)} {}
 
-  void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override;
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit*) override;
 
 private:
   void send_ack(const caf::strong_actor_ptr& to, uint64_t ack_offset);
 
-  handler take_;
+  handler on_message_;
 };
 
-caf::actor make_client_endpoint(timeline& in, client_endpoint::handler take);
+caf::actor make_client_endpoint(timeline& time, client_endpoint::handler on_message);
 
 /// Sends a message to `replica` with `client` as the sender.
 template <class... Ts>

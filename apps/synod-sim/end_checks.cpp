@@ -21,25 +21,25 @@ uint64_t sum_of(const operation& x) {
 }
 
 /// Counts identical writes. The built-in workload sends each write once; a user's workload may repeat writes.
-struct asked_times {
-  uint64_t asked = 0; // excluding withdrawn operations
-  uint64_t told = 0;  // as performed
+struct write_counts {
+  uint64_t sent = 0;         // excluding withdrawn operations
+  uint64_t acknowledged = 0; // as performed
   std::vector<std::string> replies;
 };
 
-bool told(const operation& x) {
+bool is_acknowledged(const operation& x) {
   return x.returned != operation::never && !x.withdrawn && x.reply != "none";
 }
 
-std::unordered_map<uint64_t, asked_times> count(const history& all) {
-  std::unordered_map<uint64_t, asked_times> counts;
+std::unordered_map<uint64_t, write_counts> count(const history& all) {
+  std::unordered_map<uint64_t, write_counts> counts;
   for (auto& x : all) {
     if (is_read(x))
       continue;
     auto& same = counts[sum_of(x)];
-    same.asked += !x.withdrawn;
-    same.told += told(x);
-    if (told(x) && x.reply)
+    same.sent += !x.withdrawn;
+    same.acknowledged += is_acknowledged(x);
+    if (is_acknowledged(x) && x.reply)
       same.replies.push_back(*x.reply);
   }
   return counts;
@@ -54,20 +54,20 @@ bool check_once(history& all, invariants& checks) {
       continue;
     auto& same = counts[sum_of(x)];
     auto found = checks.expected().find(sum_of(x));
-    if (found.times > same.asked) {
+    if (found.times > same.sent) {
       checks.fail("exactly-once", fmt::format("performed {} times{}: {}", found.times,
                                               x.withdrawn ? " although it was rejected" : "", describe(x)));
       return false;
     }
-    if (found.times < same.told) {
+    if (found.times < same.acknowledged) {
       checks.fail("exactly-once", fmt::format("a write was acknowledged but {} performed: {}",
                                               found.times == 0 ? "not" : "less often", describe(x)));
       return false;
     }
-    if (same.asked != 1)
+    if (same.sent != 1)
       continue; // Identical writes cannot be matched to their positions.
-    x.place = found.place;
-    if (x.place != 0)
+    x.position = found.position;
+    if (x.position != 0)
       x.earliest_log_time = x.latest_log_time = found.log_time;
   }
   return true;
@@ -79,12 +79,12 @@ bool check_order(const record_book& book, invariants& checks, bool are_unique) {
   std::vector<const operation*> performed;
   for (auto& all : book.groups)
     for (auto& x : all)
-      if (x.place != 0 && x.stream != 0 && (are_unique || told(x)))
+      if (x.position != 0 && x.stream != 0 && (are_unique || is_acknowledged(x)))
         performed.push_back(&x);
   auto key = [](const operation* x) { return std::tuple{x->client, x->stream, x->number}; };
   std::sort(performed.begin(), performed.end(), [&](auto* a, auto* b) { return key(a) < key(b); });
   auto wrong = std::adjacent_find(performed.begin(), performed.end(), [](auto* a, auto* b) {
-    return a->client == b->client && a->stream == b->stream && a->place >= b->place;
+    return a->client == b->client && a->stream == b->stream && a->position >= b->position;
   });
   if (wrong == performed.end())
     return true;
@@ -96,16 +96,16 @@ bool check_order(const record_book& book, invariants& checks, bool are_unique) {
 /// Returns whether the command certainly changes `key`. Commands that depend on the key's existence do not count.
 bool changes(const std::vector<std::string>& command, const std::string& key, const operation& x) {
   auto& name = command.front();
-  auto names_it = std::find(command.begin() + 1, command.end(), key) != command.end();
+  auto mentions_key = std::find(command.begin() + 1, command.end(), key) != command.end();
   if (name == "INCRBY") // The value may not have been a number.
-    return names_it && x.what == operation::kind::command && x.reply && !x.reply->starts_with("ERR");
+    return mentions_key && x.what == operation::kind::command && x.reply && !x.reply->starts_with("ERR");
   auto sure =
     name == "GETSET" || name == "APPEND" || name == "SETRANGE" || name == "MSET" || (name == "SET" && command.size() == 3);
-  return names_it && sure;
+  return mentions_key && sure;
 }
 
 /// Returns the log time at which `command` makes `key` expire, or 0 if it sets no expiry.
-int64_t end_of(const std::vector<std::string>& command, const std::string& key, int64_t log_time) {
+int64_t expiry_time_of(const std::vector<std::string>& command, const std::string& key, int64_t log_time) {
   if (command.size() < 3 || command[1] != key)
     return 0;
   if (command.front() == "PSETEX" || command.front() == "PEXPIRE")
@@ -119,29 +119,29 @@ int64_t end_of(const std::vector<std::string>& command, const std::string& key, 
 }
 
 /// Returns whether `other` may have changed a key while the transaction `x` watched it.
-bool may_disturb(const operation& other, const operation& x) {
+bool may_conflict(const operation& other, const operation& x) {
   auto& watch = *x.watched;
-  auto names_it = [&](auto& command) {
+  auto mentions_key = [&](auto& command) {
     return std::any_of(command.begin() + 1, command.end(),
                        [&](auto& word) { return std::find(watch.keys.begin(), watch.keys.end(), word) != watch.keys.end(); });
   };
   if (&other == &x || is_read(other) || other.reply == "none"
-      || std::none_of(other.commands.begin(), other.commands.end(), names_it))
+      || std::none_of(other.commands.begin(), other.commands.end(), mentions_key))
     return false;
   for (auto& command : other.commands)
     for (auto& key : watch.keys)
-      if (auto ends = other.place != 0 ? end_of(command, key, other.latest_log_time) : 0;
+      if (auto ends = other.position != 0 ? expiry_time_of(command, key, other.latest_log_time) : 0;
           ends > watch.earliest_log_time && ends <= x.latest_log_time)
         return true;
   auto in_order = other.client == x.client && other.stream == x.stream && other.returned != operation::never;
   if (in_order && (other.number > x.number || (watch.in_stream && other.number < watch.number)))
     return false;
-  return other.called <= x.returned && other.returned >= watch.asked;
+  return other.called <= x.returned && other.returned >= watch.called;
 }
 
 /// Returns whether `other` certainly changed a key while the transaction `x` watched it.
-bool has_disturbed(const operation& other, const operation& x) {
-  if (other.place == 0 || other.place >= x.place || other.called <= x.watched->answered)
+bool certainly_conflicts(const operation& other, const operation& x) {
+  if (other.position == 0 || other.position >= x.position || other.called <= x.watched->returned)
     return false;
   return std::any_of(other.commands.begin(), other.commands.end(), [&](auto& command) {
     return std::any_of(x.watched->keys.begin(), x.watched->keys.end(), [&](auto& key) { return changes(command, key, other); });
@@ -155,13 +155,13 @@ bool check_watches(const history& all, invariants& checks) {
       continue;
     auto performed = x.reply != "none";
     auto wrong =
-      performed ? std::find_if(all.begin(), all.end(), [&](auto& other) { return has_disturbed(other, x); }) : all.end();
+      performed ? std::find_if(all.begin(), all.end(), [&](auto& other) { return certainly_conflicts(other, x); }) : all.end();
     if (wrong != all.end()) {
       checks.fail("watch",
                   fmt::format("performed although a watched key was changed:\n    {}\n    {}", describe(*wrong), describe(x)));
       return false;
     }
-    if (!performed && std::none_of(all.begin(), all.end(), [&](auto& other) { return may_disturb(other, x); })) {
+    if (!performed && std::none_of(all.begin(), all.end(), [&](auto& other) { return may_conflict(other, x); })) {
       checks.fail("watch", fmt::format("not performed although no watched key was changed: {}", describe(x)));
       return false;
     }
@@ -170,18 +170,18 @@ bool check_watches(const history& all, invariants& checks) {
 }
 
 /// Returns whether the operation had no observable effect.
-bool tells_nothing(const operation& x) {
-  return x.withdrawn || (x.place == 0 && x.returned == operation::never);
+bool has_no_effect(const operation& x) {
+  return x.withdrawn || (x.position == 0 && x.returned == operation::never);
 }
 
 /// Checks the replies against the reference: a read in some state between its call and return, a write in the decided order. This
 /// implies linearizability, because a write is decided after its call and before its return.
 bool check_replies(const history& all, invariants& checks) {
   for (auto& x : all)
-    if (is_read(x) && x.returned != operation::never && !x.withdrawn && !x.possible.contains(x.reply.value_or(""))) {
+    if (is_read(x) && x.returned != operation::never && !x.withdrawn && !x.valid_replies.contains(x.reply.value_or(""))) {
       checks.fail("linearizability",
                   fmt::format("a read returned an impossible reply; the states between call and return give {}: {}",
-                              fmt::join(x.possible, " or "), describe(x)));
+                              fmt::join(x.valid_replies, " or "), describe(x)));
       return false;
     }
   for (auto& [sum, same] : count(all)) {
@@ -201,8 +201,8 @@ bool check_replies(const history& all, invariants& checks) {
   return true;
 }
 
-void check_of_user(const workload& of_user, const history& all, invariants& checks) {
-  if (!check_replies(all, checks) || !of_user.check)
+void check_user_workload(const workload& user_workload, const history& all, invariants& checks) {
+  if (!check_replies(all, checks) || !user_workload.check)
     return;
   std::vector<asked_command> asked;
   for (auto& x : all)
@@ -210,22 +210,22 @@ void check_of_user(const workload& of_user, const history& all, invariants& chec
       auto known = x.returned != operation::never;
       asked.push_back({x.commands.front(), x.client, x.called, known ? std::optional{x.returned} : std::nullopt, x.reply});
     }
-  if (auto problem = of_user.check(checks.expected().machine(), asked))
+  if (auto problem = user_workload.check(checks.expected().machine(), asked))
     checks.fail("workload", *problem);
 }
 
 } // namespace
 
-void check_histories(record_book& book, invariants& checks, const workload* of_user, uint64_t& undecided) {
+void check_histories(record_book& book, invariants& checks, const workload* user_workload, uint64_t& undecided) {
   for (auto& all : book.groups)
     if (!check_once(all, checks))
       return;
-  if (!check_order(book, checks, !of_user))
+  if (!check_order(book, checks, !user_workload))
     return;
-  if (of_user)
-    return check_of_user(*of_user, book.groups.front(), checks);
+  if (user_workload)
+    return check_user_workload(*user_workload, book.groups.front(), checks);
   for (auto& all : book.groups) {
-    std::erase_if(all, tells_nothing);
+    std::erase_if(all, has_no_effect);
     for (auto& x : all)
       x.latest_log_time = std::min(x.latest_log_time, checks.latest_time());
     if (!check_watches(all, checks))

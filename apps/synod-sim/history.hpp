@@ -20,8 +20,8 @@ struct operation {
   static constexpr duration never = duration::max();
 
   operation() = default;
-  operation(uint32_t by, kind is, std::vector<std::vector<std::string>> asked)
-    : client{by}, what{is}, commands{std::move(asked)} {}
+  operation(uint32_t client_index, kind type, std::vector<std::vector<std::string>> command_list)
+    : client{client_index}, what{type}, commands{std::move(command_list)} {}
 
   uint32_t client = 0;
   uint64_t stream = 0; ///< the client's session or connection; 0: no order is guaranteed
@@ -29,14 +29,14 @@ struct operation {
   kind what = kind::command;
   std::vector<std::vector<std::string>> commands; ///< one command, or all commands of the transaction
   std::optional<bool> reads;                      ///< user's workload only: whether the command is read-only
-  std::set<std::string> possible;                 ///< user's workload only: the valid replies to this read
+  std::set<std::string> valid_replies;            ///< user's workload only: the valid replies to this read
   /// For a transaction with WATCH: the value that GET returned for the key of the first command after WATCH.
   std::optional<std::string> expects;
   /// The keys that a transaction watches. The other fields describe the GET that was sent together with WATCH.
   struct watch {
     std::vector<std::string> keys;
-    duration asked{0};
-    duration answered{0};
+    duration called{0};
+    duration returned{0};
     uint64_t number = 0;
     bool in_stream = false; ///< WATCH is ordered after the earlier operations of the stream
     int64_t earliest_log_time = 0;
@@ -46,7 +46,7 @@ struct operation {
   duration called{0};
   duration returned = never;        ///< `never`: unknown outcome; the operation may take effect at any later time
   std::optional<std::string> reply; ///< `nullopt`: the reply is unknown
-  uint64_t place = 0; ///< in the decided order, from 1; 0: unknown. The linearizability search uses it only as a hint.
+  uint64_t position = 0; ///< in the decided order, from 1; 0: unknown. The linearizability search uses it only as a hint.
   // Bounds of the log time at which the operation took effect, in milliseconds since 1970. The lower bound is the log time at the
   // call. The upper bound is the latest time proposed before the return. For a write, both are the log time of its slot.
   int64_t earliest_log_time = 0;
@@ -54,12 +54,12 @@ struct operation {
 };
 
 /// Returns whether all commands of the operation are read-only.
-inline bool is_read(const operation& x) {
-  auto looks = [](auto& command) {
+inline bool is_read(const operation& op) {
+  auto is_read_only = [](auto& command) {
     constexpr const char* names[] = {"GET", "MGET", "STRLEN", "EXISTS", "GETRANGE"};
     return std::find(std::begin(names), std::end(names), command.front()) != std::end(names);
   };
-  return x.reads ? *x.reads : std::all_of(x.commands.begin(), x.commands.end(), looks);
+  return op.reads ? *op.reads : std::all_of(op.commands.begin(), op.commands.end(), is_read_only);
 }
 
 /// Operations in the order of their calls.
@@ -77,6 +77,6 @@ struct record_book {
 std::string reply_text(schema::Reply::Reader reply);
 
 /// Formats an operation with its client, times and reply.
-std::string describe(const operation& x);
+std::string describe(const operation& op);
 
 } // namespace synod::simulation

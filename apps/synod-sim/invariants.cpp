@@ -7,7 +7,7 @@ namespace synod::simulation {
 
 namespace {
 
-constexpr int64_t clocks_differ_ms = 5;
+constexpr int64_t clock_tolerance_ms = 5;
 
 /// Returns the element at `index`, or null if it is not a message of schema S.
 template <class S>
@@ -20,47 +20,49 @@ const message<S>* as(const caf::message& content, size_t index = 0) {
 /// Checks the calls from a replica to its state machine.
 class invariants::machine_observer : public observed_machine::observer {
 public:
-  machine_observer(invariants& of, uint32_t node, uint64_t process) : of_{of}, node_{node}, process_{process} {}
+  machine_observer(invariants& checks, uint32_t node, uint64_t machine_id)
+    : checks_{checks}, node_{node}, machine_id_{machine_id} {}
 
   void on_begin_batch(int64_t now, uint64_t slot) override {
-    auto& view = of_.replicas_[node_];
-    if (view.later_process == process_)
-      of_.go_on_with_later(node_, slot);
-    if (view.process != process_)
+    auto& view = checks_.replicas_[node_];
+    if (view.restored_id == machine_id_)
+      checks_.switch_to_restored(node_, slot);
+    if (view.machine_id != machine_id_)
       return; // The process was killed, so its actions have no effect.
-    of_.settle(node_);
+    checks_.check_performed_slot(node_);
     // R2
     if (slot != view.next_slot && view.next_slot != 0)
-      of_.fail("R2", fmt::format("replica {} performed slot {}, but the next slot is {}", of_.name(node_), slot, view.next_slot));
-    if (slot % reference::digest_every == 0 && view.machine && of_.reference_.slot_out() > slot
-        && digest(*view.machine) != of_.reference_.digest_at(slot))
-      of_.fail("one state",
-               fmt::format("replica {}: the state before slot {} differs from the reference", of_.name(node_), slot));
+      checks_.fail(
+        "R2", fmt::format("replica {} performed slot {}, but the next slot is {}", checks_.name(node_), slot, view.next_slot));
+    if (slot % reference::digest_every == 0 && view.machine && checks_.reference_.slot_out() > slot
+        && digest(*view.machine) != checks_.reference_.digest_at(slot))
+      checks_.fail("one state",
+                   fmt::format("replica {}: the state before slot {} differs from the reference", checks_.name(node_), slot));
     view.next_slot = slot + 1;
-    view.present = performed_slot{slot, now, 0, 0};
+    view.current_slot = performed_slot{slot, now, 0, 0};
   }
 
   void on_apply(arguments command) override {
-    auto& view = of_.replicas_[node_];
-    if (view.process == process_ && view.present)
-      view.present->add(command);
+    auto& view = checks_.replicas_[node_];
+    if (view.machine_id == machine_id_ && view.current_slot)
+      view.current_slot->add(command);
   }
 
   void on_restore() override {
-    auto& view = of_.replicas_[node_];
-    if (view.process == process_)
+    auto& view = checks_.replicas_[node_];
+    if (view.machine_id == machine_id_)
       view.next_slot = 0;
   }
 
 private:
-  invariants& of_;
+  invariants& checks_;
   uint32_t node_;
-  uint64_t process_;
+  uint64_t machine_id_;
 };
 
-invariants::invariants(timeline& in, trace& told, int64_t true_time_ms, const cluster& all, reference expected)
-  : timeline_{in},
-    trace_{told},
+invariants::invariants(timeline& time, trace& tracer, int64_t true_time_ms, const cluster& all, reference expected)
+  : timeline_{time},
+    trace_{tracer},
     reference_{std::move(expected)},
     acceptors_(all.nodes.size()),
     leaders_(all.nodes.size()),
@@ -111,12 +113,12 @@ void invariants::leaves(uint32_t node) {
 void invariants::fail(std::string invariant, std::string what) {
   if (broken_)
     return;
-  trace_.say(timeline_.now(), "BROKEN: {}: {}", invariant, what);
-  trace_.end(); // Later events are only consequences of the violation.
+  trace_.record(timeline_.now(), "BROKEN: {}: {}", invariant, what);
+  trace_.stop(); // Later events are only consequences of the violation.
   broken_ = violation{std::move(invariant), std::move(what)};
 }
 
-void invariants::begin(uint32_t node, const acceptor* a, const leader* l, const replica* r, const gateway* g) {
+void invariants::on_start(uint32_t node, const acceptor* a, const leader* l, const replica* r, const gateway* g) {
   gateways_[node] = g;
   leaders_[node] = {l, false, l ? l->own_ballot() : ballot{}};
   if (r)
@@ -125,22 +127,22 @@ void invariants::begin(uint32_t node, const acceptor* a, const leader* l, const 
     return;
   auto& view = acceptors_[node];
   view.role = a;
-  view.touched.clear();
+  view.pending_slots.clear();
   view.accepts = a->accepts();
   view.first_kept = 1;
-  check_collected(node, a->accepted().first_kept());
+  check_truncation(node, a->accepted().first_kept());
   view.promised = a->promised();
-  if (view.told && a->promised() < *view.told)
-    fail("A1", fmt::format("acceptor {} had promised ballot {}, but has {} after a restart", name(node), to_string(*view.told),
-                           to_string(a->promised())));
+  if (view.reported_ballot && a->promised() < *view.reported_ballot)
+    fail("A1", fmt::format("acceptor {} had promised ballot {}, but has {} after a restart", name(node),
+                           to_string(*view.reported_ballot), to_string(a->promised())));
   for (slot_number slot = 1; slot <= view.accepted.size(); ++slot)
-    look_at_entry(node, slot, true);
+    check_entry(node, slot, true);
   for (auto& [slot, entry] : a->accepted().entries())
-    if (slot > view.accepted.size() || !view.accepted[slot - 1].there)
-      look_at_entry(node, slot, true);
+    if (slot > view.accepted.size() || !view.accepted[slot - 1].exists)
+      check_entry(node, slot, true);
 }
 
-void invariants::end(uint32_t node) {
+void invariants::on_stop(uint32_t node) {
   acceptors_[node].role = nullptr;
   leaders_[node] = {};
   replicas_[node] = {};
@@ -154,28 +156,28 @@ void invariants::lost_disk(uint32_t node) {
 
 std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_ptr<state_machine> machine) {
   auto observed =
-    std::make_unique<observed_machine>(std::move(machine), std::make_shared<machine_observer>(*this, node, ++processes_));
+    std::make_unique<observed_machine>(std::move(machine), std::make_shared<machine_observer>(*this, node, ++machine_count_));
   auto& view = replicas_[node];
   if (view.role) {
-    view.later_process = processes_;
-    view.later = observed.get();
+    view.restored_id = machine_count_;
+    view.restored = observed.get();
   } else {
     view = {};
-    view.process = processes_;
+    view.machine_id = machine_count_;
     view.machine = observed.get();
   }
   return observed;
 }
 
 /// Records that a replica has installed a snapshot from another replica and continues at `slot`.
-void invariants::go_on_with_later(uint32_t node, slot_number slot) {
-  settle(node);
+void invariants::switch_to_restored(uint32_t node, slot_number slot) {
+  check_performed_slot(node);
   auto& view = replicas_[node];
-  view.process = std::exchange(view.later_process, 0);
-  view.machine = std::exchange(view.later, nullptr);
+  view.machine_id = std::exchange(view.restored_id, 0);
+  view.machine = std::exchange(view.restored, nullptr);
   view.next_slot = slot;
-  view.present.reset();
-  trace_.say(timeline_.now(), "replica {} continues from a snapshot at slot {}", name(node), slot);
+  view.current_slot.reset();
+  trace_.record(timeline_.now(), "replica {} continues from a snapshot at slot {}", name(node), slot);
 }
 
 // -- messages -----------------------------------------------------------------
@@ -188,18 +190,18 @@ void invariants::on_send(uint32_t from, const caf::message& content) {
   } else if (auto* p2b = as<schema::P2b>(content)) {
     on_promised(from, ballot_of((*p2b)->getBallot()));
     for (auto slot : (*p2b)->getSlots()) {
-      on_told(from, slot, ballot_of((*p2b)->getBallot()));
-      acceptors_[from].highest_told = std::max(acceptors_[from].highest_told, slot);
+      on_vote(from, slot, ballot_of((*p2b)->getBallot()));
+      acceptors_[from].highest_voted = std::max(acceptors_[from].highest_voted, slot);
     }
   } else if (auto* p1b = as<schema::P1b>(content)) {
     on_promised(from, ballot_of((*p1b)->getBallot()));
     for (auto encoded : (*p1b)->getPvalues()) {
       borrowed<schema::Pvalue> pvalue{words_of(encoded)};
-      on_told(from, pvalue->getSlot(), ballot_of(pvalue->getBallot()));
+      on_vote(from, pvalue->getSlot(), ballot_of(pvalue->getBallot()));
     }
   } else if (auto* learned = as<schema::Learned>(content)) {
     for (auto x : (*learned)->getAccepted())
-      on_told(from, x.getSlot(), ballot_of(x.getBallot()));
+      on_vote(from, x.getSlot(), ballot_of(x.getBallot()));
   } else if (auto* highest = as<schema::Highest>(content)) {
     on_highest(from, (*highest)->getSlot());
   } else if (auto* leased = as<schema::Leased>(content)) {
@@ -212,13 +214,13 @@ void invariants::on_send(uint32_t from, const caf::message& content) {
     else if (content.match_element<decision_atom>(0) && content.size() == 3)
       on_decision(from, *pvalue);
   } else if (auto* forwarded = as<schema::Request>(content, 1)) {
-    max_message_ = std::max<uint64_t>(max_message_, forwarded->size_bytes());
+    max_message_bytes_ = std::max<uint64_t>(max_message_bytes_, forwarded->size_bytes());
   }
 }
 
 void invariants::on_arrival(uint32_t to, const caf::message& content) {
   if (auto* pvalue = as<schema::Pvalue>(content, 1); pvalue && content.match_element<p2a_atom>(0))
-    acceptors_[to].touched.push_back((*pvalue)->getSlot());
+    acceptors_[to].pending_slots.push_back((*pvalue)->getSlot());
   else if (auto* p1b = as<schema::P1b>(content))
     on_p1b(to, *p1b);
 }
@@ -230,19 +232,19 @@ invariants::slot_view& invariants::view_of(slot_number slot) {
 }
 
 void invariants::on_propose(const message<schema::Pvalue>& pvalue) {
-  auto& asked = view_of(pvalue->getSlot()).asked_ms;
-  if (asked == 0)
-    asked = true_time_now();
+  auto& first_ms = view_of(pvalue->getSlot()).proposed_ms;
+  if (first_ms == 0)
+    first_ms = true_time_now();
 }
 
 /// Checks that a lease holder knows every chosen slot, except slots of configurations newer than the one it reports.
-void invariants::on_leased(uint32_t from, const message<schema::Leased>& told) {
-  for (auto slot = told->getFreeSlot(); told->getUntil() > 0 && slot <= slots_.size(); ++slot) {
+void invariants::on_leased(uint32_t from, const message<schema::Leased>& leased) {
+  for (auto slot = leased->getFreeSlot(); leased->getUntil() > 0 && slot <= slots_.size(); ++slot) {
     auto& view = view_of(slot);
-    if (view.chosen == SIZE_MAX || view.values[view.chosen].pvalue->getConfiguration() > told->getConfiguration())
+    if (view.chosen == SIZE_MAX || view.values[view.chosen].pvalue->getConfiguration() > leased->getConfiguration())
       continue;
     fail("lease", fmt::format("leader {} holds the lease and reports slots from {} as free, but {} is chosen", name(from),
-                              told->getFreeSlot(), describe(*view.values[view.chosen].pvalue)));
+                              leased->getFreeSlot(), describe(*view.values[view.chosen].pvalue)));
   }
 }
 
@@ -252,7 +254,7 @@ void invariants::on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue) {
   auto under = ballot_of(pvalue->getBallot());
   auto sum = fingerprint(pvalue->getValue());
   auto& view = view_of(slot);
-  max_message_ = std::max<uint64_t>(max_message_, pvalue.size_bytes());
+  max_message_bytes_ = std::max<uint64_t>(max_message_bytes_, pvalue.size_bytes());
   for (auto& known : view.values)
     if (known.under == under) {
       if (known.fingerprint != sum)
@@ -278,11 +280,11 @@ void invariants::check_promises(uint32_t from, const message<schema::Pvalue>& pv
   auto& candidate = candidates_[ballot_of(pvalue->getBallot())];
   if (slot < candidate.first_slot || candidate.checked == members.number())
     return;
-  uint64_t told = 0;
+  uint64_t promisers = 0;
   for (size_t i = 0; i < ids_.size(); ++i)
-    if (auto found = candidate.told.find(ids_[i]); found != candidate.told.end() && found->second == 0)
-      told |= uint64_t{1} << i;
-  if (!is_majority(members, told))
+    if (auto found = candidate.next_p1b_slot.find(ids_[i]); found != candidate.next_p1b_slot.end() && found->second == 0)
+      promisers |= uint64_t{1} << i;
+  if (!is_majority(members, promisers))
     fail("adopted", fmt::format("leader {} proposed {} without a complete p1b from a majority of configuration {}", name(from),
                                 describe(*pvalue), members.number()));
   candidate.checked = members.number();
@@ -293,8 +295,8 @@ void invariants::check_time(uint32_t from, const schema::Pvalue::Reader& pvalue,
   auto now = true_time_now();
   auto time = pvalue.getValue().getTime();
   if (view.values.empty() && time > 0) // A leader's no-op has no time.
-    last_asked_ms_ = std::max(last_asked_ms_, view.asked_ms);
-  if (time > now + clocks_differ_ms)
+    last_proposed_ms_ = std::max(last_proposed_ms_, view.proposed_ms);
+  if (time > now + clock_tolerance_ms)
     fail("log time", fmt::format("leader {} proposed slot {} with time {}, but the true time is {}", name(from), pvalue.getSlot(),
                                  time, now));
 }
@@ -317,21 +319,22 @@ void invariants::check_against_chosen(slot_number, const slot_view& view, const 
 void invariants::on_p1a(uint32_t from, const message<schema::P1a>& request) {
   if (request->getEndSlot() != 0)
     return; // An active leader decides slots again; this is not an election.
-  auto asked = ballot_of(request->getBallot());
-  auto [known, fresh] = candidates_.try_emplace(asked, candidacy{request->getScout(), request->getFirstSlot(), {}});
+  auto requested = ballot_of(request->getBallot());
+  auto [known, fresh] = candidates_.try_emplace(requested, candidacy{request->getScout(), request->getFirstSlot(), {}});
   if (known->second.scout != request->getScout())
-    fail("C1", fmt::format("leader {} started a second election with ballot {}", name(from), to_string(asked)));
+    fail("C1", fmt::format("leader {} started a second election with ballot {}", name(from), to_string(requested)));
 }
 
 /// Tracks the p1b chunks that a candidate has received. Ignores duplicates and answers to other scouts.
 void invariants::on_p1b(uint32_t to, const message<schema::P1b>& answer) {
-  auto* asker = leaders_[to].role;
+  auto* candidate = leaders_[to].role;
   auto known = candidates_.find(ballot_of(answer->getBallot()));
-  if (!asker || known == candidates_.end() || asker->own_ballot() != known->first || answer->getScout() != known->second.scout)
+  if (!candidate || known == candidates_.end() || candidate->own_ballot() != known->first
+      || answer->getScout() != known->second.scout)
     return;
-  auto& told = known->second.told.try_emplace(answer->getAcceptor(), known->second.first_slot).first->second;
-  if (told == answer->getFirstSlot())
-    told = answer->getNextSlot();
+  auto& next_slot = known->second.next_p1b_slot.try_emplace(answer->getAcceptor(), known->second.first_slot).first->second;
+  if (next_slot == answer->getFirstSlot())
+    next_slot = answer->getNextSlot();
 }
 
 /// Checks that a promise is durable before it is sent.
@@ -340,15 +343,15 @@ void invariants::on_promised(uint32_t acceptor, ballot promised) {
   if (view.role && promised > view.role->promised_durably())
     fail("stable storage", fmt::format("acceptor {} promised ballot {}, but only {} is durable", name(acceptor),
                                        to_string(promised), to_string(view.role->promised_durably())));
-  view.told = view.told ? std::max(*view.told, promised) : promised;
+  view.reported_ballot = view.reported_ballot ? std::max(*view.reported_ballot, promised) : promised;
 }
 
 /// Checks the highest slot that an acceptor reports for a read: it must cover all votes and be durable.
 void invariants::on_highest(uint32_t acceptor, slot_number highest) {
   auto& view = acceptors_[acceptor];
-  if (highest < view.highest_told)
+  if (highest < view.highest_voted)
     fail("stable storage", fmt::format("acceptor {} reported highest slot {} for a read, but has voted for slot {}",
-                                       name(acceptor), highest, view.highest_told));
+                                       name(acceptor), highest, view.highest_voted));
   if (view.role && highest > view.role->accepted().highest_durable())
     fail("stable storage", fmt::format("acceptor {} reported highest slot {} for a read, but only {} is durable", name(acceptor),
                                        highest, view.role->accepted().highest_durable()));
@@ -371,14 +374,14 @@ void invariants::check_durable(uint32_t acceptor, slot_number slot, ballot under
 }
 
 /// Counts a vote that an acceptor has reported. From now on, the acceptor must not forget the vote.
-void invariants::on_told(uint32_t acceptor, slot_number slot, ballot under) {
+void invariants::on_vote(uint32_t acceptor, slot_number slot, ballot under) {
   check_durable(acceptor, slot, under);
   auto& accepted = acceptors_[acceptor].accepted;
   if (accepted.size() < slot)
     accepted.resize(slot);
-  auto& mine = accepted[slot - 1];
-  mine.told_under = mine.told ? std::max(mine.told_under, under) : under;
-  mine.told = true;
+  auto& entry = accepted[slot - 1];
+  entry.reported_under = entry.reported ? std::max(entry.reported_under, under) : under;
+  entry.reported = true;
   auto& view = view_of(slot);
   auto found = std::find_if(view.values.begin(), view.values.end(), [&](auto& x) { return x.under == under; });
   if (found == view.values.end())
@@ -389,7 +392,7 @@ void invariants::on_told(uint32_t acceptor, slot_number slot, ballot under) {
     return;
   if (view.chosen == SIZE_MAX) {
     view.chosen = static_cast<size_t>(found - view.values.begin());
-    trace_.say(timeline_.now(), "chosen: {}", describe(*found->pvalue));
+    trace_.record(timeline_.now(), "chosen: {}", describe(*found->pvalue));
     for (auto& other : view.values)
       check_against_chosen(slot, view, other);
     while (reference_.slot_out() <= slots_.size() && view_of(reference_.slot_out()).chosen != SIZE_MAX) {

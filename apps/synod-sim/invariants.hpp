@@ -40,11 +40,11 @@ struct violation {
 class invariants {
 public:
   /// `true_time_ms` is the correct wall-clock time at the start of the run.
-  invariants(timeline& in, trace& told, int64_t true_time_ms, const cluster& all, reference expected);
+  invariants(timeline& time, trace& tracer, int64_t true_time_ms, const cluster& all, reference expected);
 
   // Start and stop checking the roles of a process. Roles that the node does not have are null.
-  void begin(uint32_t node, const acceptor* a, const leader* l, const replica* r, const gateway* g);
-  void end(uint32_t node);
+  void on_start(uint32_t node, const acceptor* a, const leader* l, const replica* r, const gateway* g);
+  void on_stop(uint32_t node);
   /// Forgets the promises and votes of the node's acceptor, and excludes the node from `check_end`.
   void lost_disk(uint32_t node);
   /// Checks that a removed node may leave the cluster now.
@@ -53,7 +53,7 @@ public:
   void on_send(uint32_t from, const caf::message& content);
   void on_arrival(uint32_t to, const caf::message& content);
   /// Checks the roles of a process after one of its steps.
-  void look(uint32_t node);
+  void check_roles(uint32_t node);
 
   /// Wraps a replica's new state machine, so that everything it performs is compared with the reference.
   std::unique_ptr<state_machine> observe(uint32_t node, std::unique_ptr<state_machine> machine);
@@ -76,28 +76,28 @@ private:
   struct accepted_entry {
     ballot under;
     record_position where;
-    bool there = false;
-    bool told = false;
-    ballot told_under;
+    bool exists = false;
+    bool reported = false;
+    ballot reported_under;
   };
 
   struct acceptor_view {
     const acceptor* role = nullptr;
-    ballot promised;              // at the previous check
-    std::optional<ballot> told;   // the highest ballot sent in a p1b or p2b
-    slot_number highest_told = 0; // in any p2b
+    ballot promised;                       // at the previous check
+    std::optional<ballot> reported_ballot; // the highest ballot sent in a p1b or p2b
+    slot_number highest_voted = 0;         // in any p2b
     std::vector<accepted_entry> accepted;
     uint64_t accepts = 0;
     slot_number first_kept = 1;
-    std::deque<slot_number> touched; // slots of the p2a messages that may still be in the mailbox, oldest first
+    std::deque<slot_number> pending_slots; // slots of the p2a messages that may still be in the mailbox, oldest first
   };
 
   /// The progress of phase 1 for one ballot.
   struct candidacy {
     uint64_t scout = 0;
     slot_number first_slot = 0;
-    std::map<node_id, slot_number> told; // by acceptor: first slot of the next p1b chunk; 0: complete
-    uint64_t checked = UINT64_MAX;       // number of the configuration whose majority was verified
+    std::map<node_id, slot_number> next_p1b_slot; // by acceptor: first slot of the next p1b chunk; 0: complete
+    uint64_t checked = UINT64_MAX;                // number of the configuration whose majority was verified
   };
 
   struct leader_view {
@@ -108,14 +108,14 @@ private:
 
   struct replica_view {
     const replica* role = nullptr;
-    uint64_t process = 0; // distinguishes the state machine from the node's earlier ones
+    uint64_t machine_id = 0; // distinguishes the state machine from the node's earlier ones
     slot_number slot_out = 1;
     const observed_machine* machine = nullptr;
-    std::optional<performed_slot> present;
+    std::optional<performed_slot> current_slot;
     slot_number next_slot = 1; // 0: unknown, because a snapshot was just restored
     // A second state machine, into which a fetched snapshot is restored. Replaces `machine` when the replica first uses it.
-    uint64_t later_process = 0;
-    const observed_machine* later = nullptr;
+    uint64_t restored_id = 0;
+    const observed_machine* restored = nullptr;
   };
 
   /// The value proposed for a slot under one ballot.
@@ -128,36 +128,36 @@ private:
   struct slot_view {
     std::vector<proposed> values;
     size_t chosen = SIZE_MAX; // index into `values`; SIZE_MAX: none
-    int64_t asked_ms = 0;     // true time of the first proposal by a replica
+    int64_t proposed_ms = 0;  // true time of the first proposal by a replica
   };
 
   slot_view& view_of(slot_number slot);
   void on_propose(const message<schema::Pvalue>& pvalue);
   void on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue);
-  void on_told(uint32_t acceptor, slot_number slot, ballot under);
+  void on_vote(uint32_t acceptor, slot_number slot, ballot under);
   void on_p1a(uint32_t from, const message<schema::P1a>& request);
   void on_p1b(uint32_t to, const message<schema::P1b>& answer);
   void on_promised(uint32_t acceptor, ballot promised);
   void on_highest(uint32_t acceptor, slot_number highest);
-  void on_leased(uint32_t from, const message<schema::Leased>& told);
+  void on_leased(uint32_t from, const message<schema::Leased>& leased);
   void check_durable(uint32_t acceptor, slot_number slot, ballot under);
   void on_decision(uint32_t from, const message<schema::Pvalue>& pvalue);
   void check_time(uint32_t from, const schema::Pvalue::Reader& pvalue, const slot_view& view);
   int64_t true_time_now() const;
   void check_against_chosen(slot_number slot, const slot_view& view, const proposed& later);
-  void look_at_acceptor(uint32_t node);
-  bool look_at_entry(uint32_t node, slot_number slot, bool restarted);
-  void look_at_leader(uint32_t node);
-  void look_at_replica(uint32_t node);
-  void look_at_gateway(uint32_t node);
-  void go_on_with_later(uint32_t node, slot_number slot);
-  void check_collected(uint32_t node, slot_number first_kept);
-  void settle(uint32_t node);
+  void check_acceptor(uint32_t node);
+  bool check_entry(uint32_t node, slot_number slot, bool restarted);
+  void check_leader(uint32_t node);
+  void check_replica(uint32_t node);
+  void check_gateway(uint32_t node);
+  void switch_to_restored(uint32_t node, slot_number slot);
+  void check_truncation(uint32_t node, slot_number first_kept);
+  void check_performed_slot(uint32_t node);
   bool is_majority(const configuration& members, uint64_t voters) const;
   size_t durable_needed(const configuration& members) const;
   size_t holders(const configuration& members, slot_number below) const;
   void check_promises(uint32_t from, const message<schema::Pvalue>& pvalue);
-  void bound(uint32_t node, const char* what, uint64_t is, uint64_t limit);
+  void check_bound(uint32_t node, const char* what, uint64_t value, uint64_t limit);
   const std::string& name(uint32_t node) const { return names_[node]; }
 
   timeline& timeline_;
@@ -171,15 +171,15 @@ private:
   std::vector<leader_view> leaders_;
   std::vector<const gateway*> gateways_;
   std::vector<replica_view> replicas_;
-  slot_number collected_ = 1;        // truncation below this slot has been verified as safe
+  slot_number truncated_below_ = 1;  // truncation below this slot has been verified as safe
   std::vector<slot_number> durable_; // by node: slot_out of the replica's latest durable snapshot
   std::set<uint32_t> without_disk_;  // nodes that have lost their disk
   std::vector<slot_view> slots_;     // index: slot - 1
   int64_t true_time_ms_;
   int64_t latest_time_ = 0;
-  int64_t last_asked_ms_ = 0; // the latest `proposed_ms` of a slot for which a leader sent a batch
-  uint64_t max_message_ = 0;  // bytes of the largest p2a or forwarded request
-  uint64_t processes_ = 0;    // number of state machines observed so far
+  int64_t last_proposed_ms_ = 0;   // the latest `proposed_ms` of a slot for which a leader sent a batch
+  uint64_t max_message_bytes_ = 0; // bytes of the largest p2a or forwarded request
+  uint64_t machine_count_ = 0;     // number of state machines observed so far
   std::optional<violation> broken_;
 };
 

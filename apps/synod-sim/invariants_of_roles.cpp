@@ -13,48 +13,48 @@ constexpr uint64_t max_probes = 30;
 
 } // namespace
 
-void invariants::look(uint32_t node) {
+void invariants::check_roles(uint32_t node) {
   if (acceptors_[node].role)
-    look_at_acceptor(node);
+    check_acceptor(node);
   if (leaders_[node].role)
-    look_at_leader(node);
+    check_leader(node);
   if (replicas_[node].role)
-    look_at_replica(node);
+    check_replica(node);
   if (gateways_[node])
-    look_at_gateway(node);
+    check_gateway(node);
 }
 
-void invariants::look_at_acceptor(uint32_t node) {
+void invariants::check_acceptor(uint32_t node) {
   auto& view = acceptors_[node];
   auto& role = *view.role;
   if (role.promised() != view.promised) {
     if (role.promised() < view.promised)
       fail("A1", fmt::format("acceptor {} went back from ballot {} to {}", name(node), to_string(view.promised),
                              to_string(role.promised())));
-    trace_.say(timeline_.now(), "acceptor {} promises {}", name(node), to_string(role.promised()));
+    trace_.record(timeline_.now(), "acceptor {} promises {}", name(node), to_string(role.promised()));
     view.promised = role.promised();
   }
-  if (!view.touched.empty()) {
+  if (!view.pending_slots.empty()) {
     // A step handles one message, so the p2a messages before the accepted one were handled in earlier steps.
     auto accepted = std::exchange(view.accepts, role.accepts()) != role.accepts();
-    while (accepted && !view.touched.empty()) {
-      auto slot = view.touched.front();
-      view.touched.pop_front();
-      accepted = !look_at_entry(node, slot, false);
+    while (accepted && !view.pending_slots.empty()) {
+      auto slot = view.pending_slots.front();
+      view.pending_slots.pop_front();
+      accepted = !check_entry(node, slot, false);
     }
     if (const_cast<acceptor&>(role).mailbox().blocked()) // The mailbox is empty.
-      view.touched.clear();
+      view.pending_slots.clear();
   }
   if (role.accepted().first_kept() != view.first_kept)
-    check_collected(node, role.accepted().first_kept());
-  bound(node, "durable values in the acceptor's memory, bytes",
-        role.accepted().cached_bytes() - role.accepted().not_durable_bytes(), role.accepted().cache_limit_bytes());
-  bound(node, "unacknowledged bytes from the acceptor to a replica", role.max_unacknowledged_bytes(),
-        role.limits().peer_limit_bytes + max_probes * (role.limits().piece_bytes + max_message_));
+    check_truncation(node, role.accepted().first_kept());
+  check_bound(node, "durable values in the acceptor's memory, bytes",
+              role.accepted().cached_bytes() - role.accepted().not_durable_bytes(), role.accepted().cache_limit_bytes());
+  check_bound(node, "unacknowledged bytes from the acceptor to a replica", role.max_unacknowledged_bytes(),
+              role.limits().peer_limit_bytes + max_probes * (role.limits().piece_bytes + max_message_bytes_));
 }
 
 /// Checks that enough replicas durably hold the slots that an acceptor has truncated.
-void invariants::check_collected(uint32_t node, slot_number first_kept) {
+void invariants::check_truncation(uint32_t node, slot_number first_kept) {
   auto& view = acceptors_[node];
   if (first_kept < view.first_kept)
     fail("collected", fmt::format("acceptor {} keeps slots from {}, but had truncated the slots below {}", name(node), first_kept,
@@ -64,17 +64,17 @@ void invariants::check_collected(uint32_t node, slot_number first_kept) {
   auto& latest = reference_.latest();
   auto& before = reference_.for_slot(std::max<slot_number>(1, reference_.latest_from() - 1));
   auto enough = [&](const configuration& x) { return holders(x, first_kept) >= durable_needed(x); };
-  if (first_kept > collected_ && !enough(latest) && !enough(before))
+  if (first_kept > truncated_below_ && !enough(latest) && !enough(before))
     fail("collected", fmt::format("acceptor {} truncated slots below {}, which only {} replicas hold durably", name(node),
                                   first_kept, holders(latest, first_kept)));
-  collected_ = std::max(collected_, first_kept);
+  truncated_below_ = std::max(truncated_below_, first_kept);
   if (first_kept != view.first_kept)
-    trace_.say(timeline_.now(), "acceptor {} truncated slots below {}", name(node), first_kept);
+    trace_.record(timeline_.now(), "acceptor {} truncated slots below {}", name(node), first_kept);
   view.first_kept = first_kept;
 }
 
 /// Compares an acceptor's entry for a slot with the previous one. Returns whether the entry is new or was read at a restart.
-bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) {
+bool invariants::check_entry(uint32_t node, slot_number slot, bool restarted) {
   auto& view = acceptors_[node];
   auto* found = view.role->accepted().find(slot);
   if (view.accepted.size() < slot)
@@ -85,29 +85,29 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
     return false;
   }
   if (!found) {
-    if (known.told)
+    if (known.reported)
       fail("A3", fmt::format("acceptor {} lost slot {}, which it had reported under ballot {}", name(node), slot,
-                             to_string(known.told_under)));
-    else if (known.there && !restarted)
+                             to_string(known.reported_under)));
+    else if (known.exists && !restarted)
       fail("A3",
            fmt::format("acceptor {} has dropped slot {}, accepted under ballot {}", name(node), slot, to_string(known.under)));
-    known.there = false;
+    known.exists = false;
     return false;
   }
   auto& entry = *found;
-  if (known.told && entry.under < known.told_under)
+  if (known.reported && entry.under < known.reported_under)
     fail("A3", fmt::format("acceptor {} has slot {} under ballot {}, but had reported ballot {}", name(node), slot,
-                           to_string(entry.under), to_string(known.told_under)));
-  auto renewed = !known.there || entry.where != known.where;
+                           to_string(entry.under), to_string(known.reported_under)));
+  auto renewed = !known.exists || entry.where != known.where;
   if (!restarted && !renewed)
     return false;
-  if (!restarted && known.there && entry.under < known.under)
+  if (!restarted && known.exists && entry.under < known.under)
     fail("A3", fmt::format("acceptor {} went back from ballot {} to {} for slot {}", name(node), to_string(known.under),
                            to_string(entry.under), slot));
   if (!restarted && entry.under != view.role->promised())
     fail("A2", fmt::format("acceptor {} accepted slot {} under ballot {} while it has promised {}", name(node), slot,
                            to_string(entry.under), to_string(view.role->promised())));
-  known.there = true;
+  known.exists = true;
   known.under = entry.under;
   known.where = entry.where;
   if (!entry.pvalue)
@@ -118,16 +118,16 @@ bool invariants::look_at_entry(uint32_t node, slot_number slot, bool restarted) 
       fail("A4", fmt::format("acceptor {} accepted {}, but {} was proposed", name(node), describe(*entry.pvalue),
                              describe(*each.pvalue)));
   if (!restarted)
-    trace_.say(timeline_.now(), "acceptor {} accepts {}", name(node), describe(*entry.pvalue));
+    trace_.record(timeline_.now(), "acceptor {} accepts {}", name(node), describe(*entry.pvalue));
   return true;
 }
 
-void invariants::look_at_leader(uint32_t node) {
+void invariants::check_leader(uint32_t node) {
   auto& view = leaders_[node];
   auto& role = *view.role;
-  bound(node, "unacknowledged bytes from the leader to a peer", role.max_unacknowledged_bytes(),
-        role.limits().peer_limit_bytes + max_probes * max_message_);
-  bound(node, "the leader's proposals", role.proposals(), role.limits().max_proposals());
+  check_bound(node, "unacknowledged bytes from the leader to a peer", role.max_unacknowledged_bytes(),
+              role.limits().peer_limit_bytes + max_probes * max_message_bytes_);
+  check_bound(node, "the leader's proposals", role.proposals(), role.limits().max_proposals());
   if (role.leads() == view.active && role.own_ballot() == view.own)
     return;
   if (role.own_ballot() < view.own)
@@ -141,12 +141,12 @@ void invariants::look_at_leader(uint32_t node) {
     fail("C1", fmt::format("leader {} becomes active under ballot {} for a second time", name(node), to_string(view.own)));
 }
 
-void invariants::look_at_replica(uint32_t node) {
+void invariants::check_replica(uint32_t node) {
   auto& view = replicas_[node];
   auto& role = *view.role;
-  if (view.later && role.performed().state().machine.get() == view.later)
-    go_on_with_later(node, role.slot_out());
-  settle(node);
+  if (view.restored && role.performed().state().machine.get() == view.restored)
+    switch_to_restored(node, role.slot_out());
+  check_performed_slot(node);
   auto& limits = role.limits();
   if (auto* latest = role.snapshots().latest())
     durable_[node] = std::max(durable_[node], latest->slot_out);
@@ -156,7 +156,7 @@ void invariants::look_at_replica(uint32_t node) {
     if (role.slot_out() < view.slot_out)
       fail("R4", fmt::format("replica {} went back from slot_out {} to {}", name(node), view.slot_out, role.slot_out()));
     view.slot_out = role.slot_out();
-    trace_.say(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
+    trace_.record(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
     if (view.next_slot != view.slot_out)
       fail("R3", fmt::format("replica {} has slot_out {}, but performed the slots below {}", name(node), view.slot_out,
                              view.next_slot));
@@ -165,53 +165,53 @@ void invariants::look_at_replica(uint32_t node) {
   if (last_proposed >= role.slot_out() + limits.window)
     fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
                            role.slot_out(), limits.window));
-  bound(node, "unacknowledged bytes from the replica to a peer", role.max_unacknowledged_bytes(),
-        limits.peer_limit_bytes + max_probes * max_message_);
-  bound(node, "requests of clients, bytes", role.requests().client_bytes(), limits.waiting_limit_bytes);
-  bound(node, "requests, bytes", role.requests().bytes(),
-        2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, max_message_));
-  bound(node, "pending reads, bytes", role.reads().bytes(), limits.waiting_limit_bytes);
+  check_bound(node, "unacknowledged bytes from the replica to a peer", role.max_unacknowledged_bytes(),
+              limits.peer_limit_bytes + max_probes * max_message_bytes_);
+  check_bound(node, "requests of clients, bytes", role.requests().client_bytes(), limits.waiting_limit_bytes);
+  check_bound(node, "requests, bytes", role.requests().bytes(),
+              2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, max_message_bytes_));
+  check_bound(node, "pending reads, bytes", role.reads().bytes(), limits.waiting_limit_bytes);
   auto ahead = limits.ahead();
-  bound(node, "decisions ahead of slot_out", role.ahead().all().size(), ahead.slots);
-  bound(node, "decisions ahead of slot_out, bytes", role.ahead().bytes(), ahead.bytes + max_message_);
+  check_bound(node, "decisions ahead of slot_out", role.ahead().all().size(), ahead.slots);
+  check_bound(node, "decisions ahead of slot_out, bytes", role.ahead().bytes(), ahead.bytes + max_message_bytes_);
   // Refusals and errors may exceed each limit by one message. The bound is loose enough to include them.
-  bound(node, "unacknowledged bytes from the replica to a client", role.max_owed_to_a_client(),
-        10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);
+  check_bound(node, "unacknowledged bytes from the replica to a client", role.max_owed_to_a_client(),
+              10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);
 }
 
-void invariants::look_at_gateway(uint32_t node) {
+void invariants::check_gateway(uint32_t node) {
   auto& limits = gateways_[node]->limits();
   // One command may exceed the limit, and its encoding is larger than its arguments.
-  bound(node, "the gateway's commands in flight, bytes", gateways_[node]->outstanding_bytes(),
-        limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
+  check_bound(node, "the gateway's commands in flight, bytes", gateways_[node]->outstanding_bytes(),
+              limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
   // The limit is enforced at the end of each turn.
-  bound(node, "replies that clients have not read, bytes", gateways_[node]->unread_bytes(),
-        2 * limits.unread_limit_bytes + message_limit_bytes);
-  bound(node, "the gateway's reads in flight, bytes", gateways_[node]->read_bytes(),
-        limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
+  check_bound(node, "replies that clients have not read, bytes", gateways_[node]->unread_bytes(),
+              2 * limits.unread_limit_bytes + message_limit_bytes);
+  check_bound(node, "the gateway's reads in flight, bytes", gateways_[node]->read_bytes(),
+              limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
 }
 
 /// Compares the slot that a replica has just performed with the reference.
-void invariants::settle(uint32_t node) {
-  auto present = std::exchange(replicas_[node].present, std::nullopt);
-  if (!present)
+void invariants::check_performed_slot(uint32_t node) {
+  auto current_slot = std::exchange(replicas_[node].current_slot, std::nullopt);
+  if (!current_slot)
     return;
-  if (present->slot >= reference_.slot_out())
+  if (current_slot->slot >= reference_.slot_out())
     return fail("R1", fmt::format("replica {} performs slot {}, for which no majority of acceptors has accepted a value",
-                                  name(node), present->slot));
-  auto& wanted = reference_.at(present->slot);
-  if (present->log_time != wanted.log_time)
-    fail("R3", fmt::format("replica {} performed slot {} at log time {}, expected {}", name(node), present->slot,
-                           present->log_time, wanted.log_time));
-  else if (!(*present == wanted))
+                                  name(node), current_slot->slot));
+  auto& wanted = reference_.at(current_slot->slot);
+  if (current_slot->log_time != wanted.log_time)
+    fail("R3", fmt::format("replica {} performed slot {} at log time {}, expected {}", name(node), current_slot->slot,
+                           current_slot->log_time, wanted.log_time));
+  else if (!(*current_slot == wanted))
     fail("R3", fmt::format("replica {} performed {} commands for slot {} that differ from the {} commands of the reference",
-                           name(node), present->commands, present->slot, wanted.commands));
+                           name(node), current_slot->commands, current_slot->slot, wanted.commands));
 }
 
 void invariants::check_end() {
-  constexpr int64_t max_behind_ms = 2'000; // A log clock that lags more jumps forward.
-  if (auto behind = last_asked_ms_ - latest_time_; behind > max_behind_ms)
-    fail("log time", fmt::format("log time lags the true time by {} ms although all clocks were corrected", behind));
+  constexpr int64_t max_lag_ms = 2'000; // A log clock that lags more jumps forward.
+  if (auto lag_ms = last_proposed_ms_ - latest_time_; lag_ms > max_lag_ms)
+    fail("log time", fmt::format("log time lags the true time by {} ms although all clocks were corrected", lag_ms));
   std::set<uint64_t> session_sums;
   for (uint32_t node = 0; node < replicas_.size(); ++node) {
     auto& view = replicas_[node];
@@ -233,9 +233,9 @@ void invariants::check_end() {
   }
 }
 
-void invariants::bound(uint32_t node, const char* what, uint64_t is, uint64_t limit) {
-  if (is > limit)
-    fail("bounds", fmt::format("limit exceeded: {}: node={} value={} limit={}", what, name(node), is, limit));
+void invariants::check_bound(uint32_t node, const char* what, uint64_t value, uint64_t limit) {
+  if (value > limit)
+    fail("bounds", fmt::format("limit exceeded: {}: node={} value={} limit={}", what, name(node), value, limit));
 }
 
 } // namespace synod::simulation

@@ -36,35 +36,36 @@ bool changes_nothing(const operation& x) {
 class search {
 public:
   search(const history& all, bool as_decided, size_t max_steps)
-    : all_{all}, as_decided_{as_decided}, max_steps_{max_steps}, behind_(all.size(), none), done_(all.size(), false) {
+    : all_{all}, as_decided_{as_decided}, max_steps_{max_steps}, predecessor_(all.size(), none), done_(all.size(), false) {
     for (size_t i = 0; i < all.size(); ++i)
-      if (all[i].place != 0)
+      if (all[i].position != 0)
         decided_.push_back(i);
-    std::sort(decided_.begin(), decided_.end(), [&](auto a, auto b) { return all[a].place < all[b].place; });
-    note_streams();
-    left_ = static_cast<size_t>(std::count_if(all.begin(), all.end(), [](auto& x) { return x.returned != operation::never; }));
+    std::sort(decided_.begin(), decided_.end(), [&](auto a, auto b) { return all[a].position < all[b].position; });
+    link_streams();
+    remaining_ =
+      static_cast<size_t>(std::count_if(all.begin(), all.end(), [](auto& x) { return x.returned != operation::never; }));
   }
 
   verdict run() {
     std::vector<frame> stack;
     stack.push_back(begin_frame(model{}));
-    while (left_ > 0) {
+    while (remaining_ > 0) {
       if (steps_ > max_steps_)
         return {verdict::kind::undecided, explain(), steps_};
       auto* next = next_choice(stack.back());
       if (next) {
-        take(next->index);
+        mark_done(next->index);
         auto state = next->state;
         stack.push_back(begin_frame(std::move(state)));
         continue;
       }
       if (stack.size() > deepest_.size())
         remember(stack);
-      std::for_each(stack.back().taken.begin(), stack.back().taken.end(), [this](size_t index) { put_back(index); });
+      std::for_each(stack.back().taken.begin(), stack.back().taken.end(), [this](size_t index) { undo(index); });
       stack.pop_back();
       if (stack.empty())
         return {verdict::kind::broken, explain(), steps_};
-      put_back(stack.back().choices[stack.back().next - 1].index);
+      undo(stack.back().choices[stack.back().next - 1].index);
     }
     return {verdict::kind::linearizable, {}, steps_};
   }
@@ -87,14 +88,14 @@ private:
 
   /// Links each operation to its predecessor in the stream, because pipelined operations also take effect in order. Unanswered
   /// operations have no such constraint.
-  void note_streams() {
+  void link_streams() {
     std::map<std::pair<uint32_t, uint64_t>, size_t> last;
     for (size_t i = 0; i < all_.size(); ++i) {
       if (all_[i].stream == 0 || all_[i].returned == operation::never)
         continue;
       auto [before, first] = last.try_emplace({all_[i].client, all_[i].stream}, i);
       if (!first)
-        behind_[i] = std::exchange(before->second, i);
+        predecessor_[i] = std::exchange(before->second, i);
     }
   }
 
@@ -122,7 +123,7 @@ private:
       for (auto& state : x.state.after(all_[i], i)) {
         auto text = state.text();
         if (changes_nothing(all_[i]) && text == here) {
-          take(i);
+          mark_done(i);
           x.taken.push_back(i);
           return true;
         }
@@ -130,7 +131,7 @@ private:
       }
     }
     std::stable_sort(x.choices.begin(), x.choices.end(),
-                     [this](auto& a, auto& b) { return all_[a.index].place < all_[b.index].place; });
+                     [this](auto& a, auto& b) { return all_[a.index].position < all_[b.index].position; });
     return false;
   }
 
@@ -138,7 +139,7 @@ private:
     while (x.next < x.choices.size()) {
       auto& candidate = x.choices[x.next++];
       auto sum = hash_of(candidate.text.data(), candidate.text.size(), 1);
-      auto set = with(candidate.index);
+      auto set = done_hash_with(candidate.index);
       auto log_time = candidate.state.log_time();
       auto [known, fresh] = seen_.try_emplace({sum.first ^ set.first, sum.second ^ set.second}, log_time);
       if (fresh || std::exchange(known->second, std::min(known->second, log_time)) > log_time)
@@ -148,28 +149,28 @@ private:
   }
 
   bool is_in_turn(size_t index) const {
-    if (behind_[index] != none && !done_[behind_[index]])
+    if (predecessor_[index] != none && !done_[predecessor_[index]])
       return false;
-    return !as_decided_ || all_[index].place == 0 || decided_[decided_done_] == index;
+    return !as_decided_ || all_[index].position == 0 || decided_[decided_done_] == index;
   }
 
-  hash with(size_t index) const {
+  hash done_hash_with(size_t index) const {
     auto sum = hash_of(&index, sizeof index, 2);
     return {done_sum_.first ^ sum.first, done_sum_.second ^ sum.second};
   }
 
-  void take(size_t index) {
+  void mark_done(size_t index) {
     done_[index] = true;
-    done_sum_ = with(index);
-    left_ -= all_[index].returned != operation::never;
-    decided_done_ += all_[index].place != 0;
+    done_sum_ = done_hash_with(index);
+    remaining_ -= all_[index].returned != operation::never;
+    decided_done_ += all_[index].position != 0;
   }
 
-  void put_back(size_t index) {
+  void undo(size_t index) {
     done_[index] = false;
-    done_sum_ = with(index);
-    left_ += all_[index].returned != operation::never;
-    decided_done_ -= all_[index].place != 0;
+    done_sum_ = done_hash_with(index);
+    remaining_ += all_[index].returned != operation::never;
+    decided_done_ -= all_[index].position != 0;
     first_ = std::min(first_, index);
   }
 
@@ -204,9 +205,9 @@ private:
   std::vector<size_t> decided_; // indexes in the decided order
   size_t decided_done_ = 0;
   size_t max_steps_;
-  std::vector<size_t> behind_; // the previous operation in the same stream
+  std::vector<size_t> predecessor_; // the previous operation in the same stream
   std::vector<bool> done_;
-  size_t left_ = 0; // remaining operations that have a return
+  size_t remaining_ = 0; // remaining operations that have a return
   size_t first_ = 0;
   hash done_sum_{0, 0};
   std::unordered_map<hash, int64_t, hash_of_hash> seen_; // earliest log time of each visited (state, done set)

@@ -35,17 +35,17 @@ model::value* model::find(const std::string& key) {
   return nullptr;
 }
 
-std::vector<model> model::after(const operation& x, size_t index) const {
-  auto earliest = std::max(now_, x.earliest_log_time);
-  if (earliest > x.latest_log_time)
+std::vector<model> model::after(const operation& op, size_t index) const {
+  auto earliest = std::max(now_, op.earliest_log_time);
+  if (earliest > op.latest_log_time)
     return {};
   std::vector<int64_t> log_times{earliest};
   auto may_expire = [&](const std::string& key) {
     auto found = values_.find(key);
-    if (found != values_.end() && found->second.expires > earliest && found->second.expires <= x.latest_log_time)
+    if (found != values_.end() && found->second.expires > earliest && found->second.expires <= op.latest_log_time)
       log_times.push_back(found->second.expires);
   };
-  for (auto& command : x.commands)
+  for (auto& command : op.commands)
     std::for_each(command.begin() + 1, command.end(), may_expire);
   std::sort(log_times.begin(), log_times.end());
   log_times.erase(std::unique(log_times.begin(), log_times.end()), log_times.end());
@@ -54,21 +54,21 @@ std::vector<model> model::after(const operation& x, size_t index) const {
     auto next = *this;
     next.now_ = log_time;
     next.performed_ = index;
-    auto reply = next.perform(x);
-    if (reply && (!x.reply || *reply == *x.reply))
+    auto reply = next.perform(op);
+    if (reply && (!op.reply || *reply == *op.reply))
       all.push_back(std::move(next));
   }
   return all;
 }
 
-std::optional<std::string> model::perform(const operation& x) {
-  if (x.what == operation::kind::command)
-    return perform(x.commands.front());
+std::optional<std::string> model::perform(const operation& op) {
+  if (op.what == operation::kind::command)
+    return perform(op.commands.front());
   // An abort is always possible, because the key may also have changed between WATCH and GET.
-  if (x.expects && (x.reply == "none" || told(x.commands.front()[1]) != *x.expects))
+  if (op.expects && (op.reply == "none" || get_reply(op.commands.front()[1]) != *op.expects))
     return "none";
   std::string all;
-  for (auto& command : x.commands) {
+  for (auto& command : op.commands) {
     auto reply = perform(command);
     if (!reply)
       return std::nullopt;
@@ -78,15 +78,15 @@ std::optional<std::string> model::perform(const operation& x) {
 }
 
 std::optional<std::string> model::perform(const words& command) {
-  for (auto kin : {&model::look, &model::set_one, &model::set_some, &model::change, &model::take_or_move, &model::expire})
-    if (auto reply = (this->*kin)(command))
+  for (auto handler : {&model::read, &model::set_one, &model::set_many, &model::change, &model::delete_or_move, &model::expire})
+    if (auto reply = (this->*handler)(command))
       return reply;
   return std::nullopt;
 }
 
 // -- values and deadlines -----------------------------------------------------
 
-std::string model::told(const std::string& key) {
+std::string model::get_reply(const std::string& key) {
   auto* found = find(key);
   return found ? in_quotes(found->bytes) : "nil";
 }
@@ -108,11 +108,11 @@ void model::set_expiry(const std::string& key, int64_t expires) {
 
 // -- read-only commands -------------------------------------------------------
 
-std::optional<std::string> model::look(const words& command) {
+std::optional<std::string> model::read(const words& command) {
   auto& name = command[0];
   auto* found = find(command[1]);
   if (name == "GET")
-    return told(command[1]);
+    return get_reply(command[1]);
   if (name == "STRLEN")
     return std::to_string(found ? found->bytes.size() : 0);
   if (name == "EXISTS")
@@ -121,7 +121,7 @@ std::optional<std::string> model::look(const words& command) {
   if (name == "MGET") {
     std::string all;
     for (auto key = command.begin() + 1; key != command.end(); ++key)
-      all += (all.empty() ? "" : " ") + told(*key);
+      all += (all.empty() ? "" : " ") + get_reply(*key);
     return '[' + all + ']';
   }
   if (name == "GETRANGE") { // Supports only 0 <= first <= last.
@@ -137,7 +137,7 @@ std::string model::set(const words& command) {
   auto* found = find(command[1]);
   auto has = [&](const char* option) { return std::find(command.begin() + 3, command.end(), option) != command.end(); };
   auto get = has("GET");
-  auto reply = get ? told(command[1]) : "OK";
+  auto reply = get ? get_reply(command[1]) : "OK";
   if ((has("NX") && found) || (has("XX") && !found))
     return get ? reply : "nil";
   int64_t expires = has("KEEPTTL") && found ? found->expires : 0;
@@ -158,7 +158,7 @@ std::optional<std::string> model::set_one(const words& command) {
   if (name == "SET")
     return set(command);
   if (name == "GETSET") {
-    auto before = told(key);
+    auto before = get_reply(key);
     write(key, command[2], 0);
     return before;
   }
@@ -175,7 +175,7 @@ std::optional<std::string> model::set_one(const words& command) {
   return std::nullopt;
 }
 
-std::optional<std::string> model::set_some(const words& command) {
+std::optional<std::string> model::set_many(const words& command) {
   auto if_absent = command[0] == "MSETNX";
   if (command[0] != "MSET" && !if_absent)
     return std::nullopt;
@@ -222,7 +222,7 @@ std::optional<std::string> model::change(const words& command) {
 
 // -- commands that delete, copy and rename ------------------------------------
 
-std::optional<std::string> model::take_or_move(const words& command) {
+std::optional<std::string> model::delete_or_move(const words& command) {
   auto& name = command[0];
   auto& key = command[1];
   auto* found = find(key);
@@ -233,7 +233,7 @@ std::optional<std::string> model::take_or_move(const words& command) {
     return std::to_string(removed);
   }
   if (name == "GETDEL") {
-    auto before = told(key);
+    auto before = get_reply(key);
     values_.erase(key);
     return before;
   }
@@ -274,7 +274,7 @@ std::optional<std::string> model::expire(const words& command) {
     return found ? "1" : "0";
   }
   if (name == "GETEX") {
-    auto reply = told(key);
+    auto reply = get_reply(key);
     if (command.size() > 2)
       set_expiry(key, command[2] == "PERSIST" ? 0 : now_ + number_in(command[3]));
     return reply;

@@ -13,7 +13,7 @@ class model {
 public:
   /// Returns the possible states after `op` takes effect with its recorded reply, one for each log time that makes a difference.
   /// The result is empty if that reply is impossible. `index` must be unique for the operation.
-  std::vector<model> after(const operation& x, size_t index) const;
+  std::vector<model> after(const operation& op, size_t index) const;
 
   /// Returns an encoding of the state without the log time. If two states differ only in log time, every continuation of the
   /// later state is also valid for the earlier one.
@@ -31,18 +31,18 @@ private:
 
   bool expired(const value& x) const { return x.expires != 0 && x.expires <= now_; }
   value* find(const std::string& key);
-  std::string told(const std::string& key);
+  std::string get_reply(const std::string& key);
   void write(const std::string& key, std::string bytes, int64_t expires);
   void set_expiry(const std::string& key, int64_t expires);
 
   // These functions return the reply, or `nullopt` if they do not handle the command.
-  std::optional<std::string> perform(const operation& x);
+  std::optional<std::string> perform(const operation& op);
   std::optional<std::string> perform(const words& command);
-  std::optional<std::string> look(const words& command);
+  std::optional<std::string> read(const words& command);
   std::optional<std::string> set_one(const words& command);
-  std::optional<std::string> set_some(const words& command);
+  std::optional<std::string> set_many(const words& command);
   std::optional<std::string> change(const words& command);
-  std::optional<std::string> take_or_move(const words& command);
+  std::optional<std::string> delete_or_move(const words& command);
   std::optional<std::string> expire(const words& command);
   std::string set(const words& command);
   std::string add(const std::string& key, int64_t difference, bool as_float);

@@ -56,10 +56,10 @@ std::string role_name(const participant& process, const caf::strong_actor_ptr& a
 /// The proxy for an actor at the other end of one connection.
 class stand_in : public caf::monitorable_actor {
 public:
-  stand_in(caf::actor_config& config, network& through, network::connection& connection, int side, caf::strong_actor_ptr target)
-    : caf::monitorable_actor{config}, through_{through}, connection_{connection}, side_{side}, target_{std::move(target)} {}
+  stand_in(caf::actor_config& config, network& net, network::connection& connection, int side, caf::strong_actor_ptr target)
+    : caf::monitorable_actor{config}, network_{net}, connection_{connection}, side_{side}, target_{std::move(target)} {}
 
-  static bool is_one(const caf::strong_actor_ptr& x) {
+  static bool is_proxy(const caf::strong_actor_ptr& x) {
     auto* actor = x ? x->get() : nullptr;
     return actor && typeid(*actor) == typeid(stand_in);
   }
@@ -73,7 +73,7 @@ public:
     if (what->sender && what->mid.is_request())
       requests_[{what->sender->id(), what->mid.response_id().integer_value()}] = what->sender;
     if (target_)
-      through_.carry(
+      network_.carry(
         {&connection_, connection_.number, side_, what->sender, target_, what->mid, what->move_content_to_message()});
     else
       refuse_requests();
@@ -95,16 +95,16 @@ private:
                       nullptr);
   }
 
-  network& through_;
+  network& network_;
   network::connection& connection_;
   int side_;
   caf::strong_actor_ptr target_;
   std::map<std::pair<caf::actor_id, uint64_t>, caf::strong_actor_ptr> requests_; // by sender and response id
 };
 
-network::network(timeline& in, trace& told, uint64_t seed, std::vector<participant*> all, size_t nodes)
-  : timeline_{in},
-    trace_{told},
+network::network(timeline& time, trace& tracer, uint64_t seed, std::vector<participant*> all, size_t nodes)
+  : timeline_{time},
+    trace_{tracer},
     random_{seed, "network"},
     sampling_{seed, "serialized messages"},
     all_{std::move(all)},
@@ -130,37 +130,38 @@ network::connection& network::of(uint32_t a, uint32_t b) {
 
 // -- connections --------------------------------------------------------------
 
-void network::begin(uint32_t index) {
+void network::on_start(uint32_t index) {
   auto& own = own_[index];
   ++own.number;
   own.up[0] = true;
-  show_roles(own, 0);
-  for (size_t role = 0; role < own.seen[0].size(); ++role)
-    all_[index]->on_peer(index, all_[index]->roles()[role].name, own.seen[0][role]);
+  create_role_proxies(own, 0);
+  for (size_t role = 0; role < own.proxies[0].size(); ++role)
+    all_[index]->on_peer(index, all_[index]->roles()[role].name, own.proxies[0][role]);
   for (auto& x : connections_)
     if (x.ends[0] == index || x.ends[1] == index)
-      try_later(x, random_.between(milliseconds{1}, milliseconds{100}));
+      reconnect_later(x, random_.between(milliseconds{1}, milliseconds{100}));
 }
 
-void network::end(uint32_t index, bool silently) {
-  lose_now(own_[index], 0);
+void network::on_stop(uint32_t index, bool silently) {
+  disconnect(own_[index], 0);
   for (auto& x : connections_)
     for (auto side : {0, 1})
       if (x.ends[side] == index) {
-        lose_now(x, side);
+        disconnect(x, side);
         auto& back = between(index, x.ends[1 - side]);
         // If the host is still up and the link works, its kernel closes the connection promptly.
-        auto told = !silently && back.cuts == 0;
-        lose(x, 1 - side,
-             told ? back.latency + random_.between(duration{0}, milliseconds{20}) : random_.between(min_silence, max_silence));
+        auto is_notified = !silently && back.cuts == 0;
+        disconnect_later(x, 1 - side,
+                         is_notified ? back.latency + random_.between(duration{0}, milliseconds{20})
+                                     : random_.between(min_silence, max_silence));
       }
 }
 
-void network::try_later(connection& x, duration pause) {
-  if (std::exchange(x.trying, true))
+void network::reconnect_later(connection& x, duration pause) {
+  if (std::exchange(x.reconnecting, true))
     return;
   timeline_.after(pause, [this, &x] {
-    x.trying = false;
+    x.reconnecting = false;
     if (x.up[0] && x.up[1])
       return;
     auto passes = between(x.ends[0], x.ends[1]).cuts == 0 && between(x.ends[1], x.ends[0]).cuts == 0;
@@ -169,43 +170,43 @@ void network::try_later(connection& x, duration pause) {
     if (passes)
       establish(x);
     else
-      try_later(x, random_.between(milliseconds{50}, milliseconds{1500}));
+      reconnect_later(x, random_.between(milliseconds{50}, milliseconds{1500}));
   });
 }
 
 void network::establish(connection& x) {
   for (auto side : {0, 1})
-    lose_now(x, side);
+    disconnect(x, side);
   auto& one = *all_[x.ends[0]];
   auto& other = *all_[x.ends[1]];
   if (!one.admits(other) || !other.admits(one))
-    return try_later(x, random_.between(milliseconds{500}, milliseconds{1500}));
+    return reconnect_later(x, random_.between(milliseconds{500}, milliseconds{1500}));
   ++x.number;
-  trace_.say(timeline_.now(), "{} and {} are connected", all_[x.ends[0]]->name(), all_[x.ends[1]]->name());
+  trace_.record(timeline_.now(), "{} and {} are connected", all_[x.ends[0]]->name(), all_[x.ends[1]]->name());
   for (auto side : {0, 1}) {
     x.up[side] = true;
-    show_roles(x, side);
+    create_role_proxies(x, side);
     auto pause = between(x.ends[1 - side], x.ends[side]).latency + random_.between(duration{0}, milliseconds{2});
     timeline_.after(pause, [this, &x, side, number = x.number] {
       auto& to = *all_[x.ends[side]];
       if (x.number != number || !x.up[side])
         return;
       auto& names = all_[x.ends[1 - side]]->roles();
-      for (size_t role = 0; role < names.size() && role < x.seen[side].size(); ++role)
-        to.on_peer(x.ends[1 - side], x.told[side].emplace_back(names[role].name), x.seen[side][role]);
+      for (size_t role = 0; role < names.size() && role < x.proxies[side].size(); ++role)
+        to.on_peer(x.ends[1 - side], x.announced[side].emplace_back(names[role].name), x.proxies[side][role]);
     });
   }
 }
 
 /// Creates proxies for the roles at the other end.
-void network::show_roles(connection& x, int side) {
+void network::create_role_proxies(connection& x, int side) {
   for (auto& role : all_[x.ends[1 - side]]->roles())
-    stand_in_for(x, side, caf::actor_cast<handle>(role.handle));
+    proxy_for(x, side, caf::actor_cast<handle>(role.handle));
 }
 
 /// Returns the proxy at `side` for an actor at the other end, and creates it if necessary.
-network::handle network::stand_in_for(connection& x, int side, const handle& actor) {
-  for (auto& each : x.seen[side])
+network::handle network::proxy_for(connection& x, int side, const handle& actor) {
+  for (auto& each : x.proxies[side])
     if (stand_in::of(each).target().get() == actor.get())
       return each;
   auto& system = timeline_.system();
@@ -215,7 +216,7 @@ network::handle network::stand_in_for(connection& x, int side, const handle& act
     stand_in::of(made).close();
     return made;
   }
-  x.seen[side].push_back(made);
+  x.proxies[side].push_back(made);
   if (!role_of(*all_[x.ends[1 - side]], actor)) // A role only stops with its process.
     report_exit(x, side, actor, made);
   return made;
@@ -227,7 +228,7 @@ void network::report_exit(connection& x, int side, const handle& actor, const ha
     if (!stand_in::of(substitute).target() || !x.up[1 - side])
       return;
     carry_bytes(x.ends[1 - side], x.ends[side], [this, &x, side, substitute, reason] {
-      if (std::erase(x.seen[side], substitute) > 0)
+      if (std::erase(x.proxies[side], substitute) > 0)
         on_strand_of(x.ends[side], [&] { stand_in::of(substitute).close(reason); });
     });
   });
@@ -235,52 +236,52 @@ void network::report_exit(connection& x, int side, const handle& actor, const ha
 
 /// Translates a handle of the process `holder` into one that the process `viewer` may use.
 network::handle network::as_seen_by(uint32_t viewer, uint32_t holder, handle actor) {
-  if (stand_in::is_one(actor)) {
+  if (stand_in::is_proxy(actor)) {
     holder = stand_in::of(actor).process_of_target();
     actor = handle{stand_in::of(actor).target()};
   }
   if (!actor)
     return nullptr;
   if (viewer == holder)
-    return role_of(*all_[viewer], actor) ? stand_in_for(own_[viewer], 0, actor) : actor;
+    return role_of(*all_[viewer], actor) ? proxy_for(own_[viewer], 0, actor) : actor;
   auto& x = of(viewer, holder);
-  return stand_in_for(x, x.ends[0] == viewer ? 0 : 1, actor);
+  return proxy_for(x, x.ends[0] == viewer ? 0 : 1, actor);
 }
 
-void network::on_strand_of(uint32_t index, const std::function<void()>& something) {
+void network::on_strand_of(uint32_t index, const std::function<void()>& action) {
   auto& process = *all_[index];
-  process.alive() && !process.roles().empty() ? timeline_.as(*process.roles().front().on, something) : something();
+  process.alive() && !process.roles().empty() ? timeline_.as(*process.roles().front().on, action) : action();
 }
 
 /// Makes one end notice the loss of the connection after a delay.
-void network::lose(connection& x, int side, duration after) {
+void network::disconnect_later(connection& x, int side, duration after) {
   timeline_.after(after, [this, &x, side, number = x.number] {
     if (x.number != number || !x.up[side])
       return;
-    lose_now(x, side);
-    try_later(x, random_.between(milliseconds{50}, milliseconds{1000}));
+    disconnect(x, side);
+    reconnect_later(x, random_.between(milliseconds{50}, milliseconds{1000}));
   });
 }
 
-void network::lose_now(connection& x, int side) {
+void network::disconnect(connection& x, int side) {
   if (!std::exchange(x.up[side], false))
     return;
   auto& self = *all_[x.ends[side]];
   auto& other = *all_[x.ends[1 - side]];
   if (self.alive())
-    trace_.say(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
-  for (auto& each : std::exchange(x.seen[side], {}))
+    trace_.record(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
+  for (auto& each : std::exchange(x.proxies[side], {}))
     on_strand_of(x.ends[side], [&] { stand_in::of(each).close(); });
-  auto told = std::exchange(x.told[side], {}); // Not `other.roles()`, which is empty if the peer has stopped.
+  auto announced = std::exchange(x.announced[side], {}); // Not `other.roles()`, which is empty if the peer has stopped.
   if (self.alive())
-    for (auto& role : told)
+    for (auto& role : announced)
       self.on_peer(x.ends[1 - side], role, nullptr);
 }
 
 void network::reset(uint32_t a, uint32_t b) {
   auto& x = of(a, b);
   for (auto side : {0, 1})
-    lose(x, side, random_.between(duration{0}, milliseconds{50}));
+    disconnect_later(x, side, random_.between(duration{0}, milliseconds{50}));
 }
 
 void network::cut(uint32_t from, uint32_t to, bool holds) {
@@ -296,13 +297,13 @@ void network::cut(uint32_t from, uint32_t to, bool holds) {
       return;
     auto& broken = of(from, to);
     auto side = broken.ends[0] == to ? 0 : 1;
-    lose(broken, side, duration{0});
+    disconnect_later(broken, side, duration{0});
     if (between(to, from).cuts == 0)
-      lose(broken, 1 - side, between(to, from).latency);
+      disconnect_later(broken, 1 - side, between(to, from).latency);
   });
 }
 
-void network::mend(uint32_t from, uint32_t to) {
+void network::repair(uint32_t from, uint32_t to) {
   auto& x = between(from, to);
   if (x.cuts == 0 || --x.cuts > 0)
     return;
@@ -314,10 +315,10 @@ void network::mend(uint32_t from, uint32_t to) {
 
 /// Delivers, drops or holds back a message that a proxy has received.
 void network::carry(packet x) {
-  auto from = x.way->ends[x.from], to = x.way->ends[1 - x.from];
-  auto& way = between(from, to);
+  auto from = x.via->ends[x.from], to = x.via->ends[1 - x.from];
+  auto& direction = between(from, to);
   ++messages_;
-  if (!x.way->up[x.from] || !all_[from]->alive())
+  if (!x.via->up[x.from] || !all_[from]->alive())
     return;
   on_send(from, x.content);
   if (from == to)
@@ -326,15 +327,15 @@ void network::carry(packet x) {
   if (!serialize(x, is_protocol))
     return;
   x.in_order = !is_protocol || !x.id.is_async() || needs_order(x.content);
-  if (!x.in_order && (way.cuts > 0 ? !way.holds : random_.chance(way.drop_per_million))) {
+  if (!x.in_order && (direction.cuts > 0 ? !direction.holds : random_.chance(direction.drop_per_million))) {
     ++lost_;
     if (trace_.on())
-      trace_.say(timeline_.now(), "{} -> {} {}: {} IS LOST", all_[from]->name(), all_[to]->name(),
-                 role_name(*all_[to], x.receiver), describe(x.content));
+      trace_.record(timeline_.now(), "{} -> {} {}: {} IS LOST", all_[from]->name(), all_[to]->name(),
+                    role_name(*all_[to], x.receiver), describe(x.content));
     return;
   }
-  if (way.cuts > 0)
-    way.held.push_back([this, held = std::move(x)] { send(held); });
+  if (direction.cuts > 0)
+    direction.held.push_back([this, held = std::move(x)] { send(held); });
   else
     send(std::move(x));
 }
@@ -356,55 +357,56 @@ bool network::serialize(packet& x, bool is_protocol) {
   }
   if (problem)
     on_unsendable(
-      fmt::format("{} sends a message that no link can carry: {}", all_[x.way->ends[x.from]]->name(), text_of(problem)));
+      fmt::format("{} sends a message that no link can carry: {}", all_[x.via->ends[x.from]]->name(), text_of(problem)));
   return !problem;
 }
 
 /// Decides when the message arrives, and how often.
 void network::send(packet x) {
-  auto& way = between(x.way->ends[x.from], x.way->ends[1 - x.from]);
+  auto& direction = between(x.via->ends[x.from], x.via->ends[1 - x.from]);
   auto in_order = x.in_order;
   auto left = timeline_.now();
-  if (way.bytes_per_second > 0)
-    left = way.busy_until = std::max(left, way.busy_until)
-                            + duration{static_cast<int64_t>((x.bytes ? x.bytes->size_bytes() : bytes_of(x.content))
-                                                            * 1'000'000'000 / way.bytes_per_second)};
-  auto delay = way.latency + way.extra + random_.between(duration{0}, way.jitter);
-  auto arrival = std::max(left + delay, way.last_arrival);
-  if (!in_order && random_.chance(way.reorder_per_million))
-    arrival = left + delay + random_.between(duration{0}, way.reorder_by); // Later messages overtake this one.
+  if (direction.bytes_per_second > 0)
+    left = direction.busy_until = std::max(left, direction.busy_until)
+                                  + duration{static_cast<int64_t>((x.bytes ? x.bytes->size_bytes() : bytes_of(x.content))
+                                                                  * 1'000'000'000 / direction.bytes_per_second)};
+  auto delay = direction.latency + direction.extra + random_.between(duration{0}, direction.jitter);
+  auto arrival = std::max(left + delay, direction.last_arrival);
+  if (!in_order && random_.chance(direction.reorder_per_million))
+    arrival = left + delay + random_.between(duration{0}, direction.reorder_by); // Later messages overtake this one.
   else
-    way.last_arrival = arrival;
+    direction.last_arrival = arrival;
   auto deliver = [this, sent = std::move(x)] { arrive(sent); };
-  if (!in_order && random_.chance(way.duplicate_per_million))
+  if (!in_order && random_.chance(direction.duplicate_per_million))
     timeline_.at(arrival + random_.between(duration{0}, milliseconds{50}), deliver);
   timeline_.at(arrival, std::move(deliver));
 }
 
 void network::carry_bytes(uint32_t from, uint32_t to, std::function<void()> arrive) {
-  auto& way = between(from, to);
-  if (way.cuts > 0)
-    return way.held.push_back([this, from, to, later = std::move(arrive)] { carry_bytes(from, to, later); });
-  way.last_arrival =
-    std::max(timeline_.now() + way.latency + way.extra + random_.between(duration{0}, way.jitter), way.last_arrival);
-  timeline_.at(way.last_arrival, std::move(arrive));
+  auto& direction = between(from, to);
+  if (direction.cuts > 0)
+    return direction.held.push_back([this, from, to, later = std::move(arrive)] { carry_bytes(from, to, later); });
+  direction.last_arrival =
+    std::max(timeline_.now() + direction.latency + direction.extra + random_.between(duration{0}, direction.jitter),
+             direction.last_arrival);
+  timeline_.at(direction.last_arrival, std::move(arrive));
 }
 
 void network::arrive(const packet& x) {
-  auto from = x.way->ends[x.from], to = x.way->ends[1 - x.from];
-  if (from != to && (x.way->number != x.number || !x.way->up[1 - x.from] || !all_[to]->alive()))
+  auto from = x.via->ends[x.from], to = x.via->ends[1 - x.from];
+  if (from != to && (x.via->number != x.number || !x.via->up[1 - x.from] || !all_[to]->alive()))
     return;
   auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };
   auto content = x.bytes ? x.bytes->read(timeline_.system(), translate) : x.content;
   if (trace_.on() && from == to)
-    trace_.say(timeline_.now(), "{} {} -> {}: {}", all_[to]->name(), role_name(*all_[to], x.sender),
-               role_name(*all_[to], x.receiver), describe(content));
+    trace_.record(timeline_.now(), "{} {} -> {}: {}", all_[to]->name(), role_name(*all_[to], x.sender),
+                  role_name(*all_[to], x.receiver), describe(content));
   else if (trace_.on())
-    trace_.say(timeline_.now(), "{} -> {} {}: {}", all_[from]->name(), all_[to]->name(), role_name(*all_[to], x.receiver),
-               describe(content));
+    trace_.record(timeline_.now(), "{} -> {} {}: {}", all_[from]->name(), all_[to]->name(), role_name(*all_[to], x.receiver),
+                  describe(content));
   on_arrival(to, content);
   auto sender = translate(x.sender);
-  if (x.id.is_response() && stand_in::is_one(sender))
+  if (x.id.is_response() && stand_in::is_proxy(sender))
     stand_in::of(sender).forget_request(x.receiver->id(), x.id);
   x.receiver->enqueue(std::move(sender), x.id, std::move(content), nullptr);
 }

@@ -66,18 +66,18 @@ public:
     std::vector<std::function<void()>> held;
   };
 
-  network(timeline& in, trace& told, uint64_t seed, std::vector<participant*> all, size_t nodes);
+  network(timeline& time, trace& tracer, uint64_t seed, std::vector<participant*> all, size_t nodes);
   ~network();
 
   link& between(uint32_t from, uint32_t to) { return links_[from * all_.size() + to]; }
 
   /// Connects a participant whose process has started.
-  void begin(uint32_t index);
+  void on_start(uint32_t index);
   /// Disconnects a stopped process. With `silently`, its host is down too, so peers notice only by a timeout.
-  void end(uint32_t index, bool silently);
+  void on_stop(uint32_t index, bool silently);
   /// Blocks one direction. Cuts nest: each needs its own call of `repair`. See `link::holds`.
   void cut(uint32_t from, uint32_t to, bool holds);
-  void mend(uint32_t from, uint32_t to);
+  void repair(uint32_t from, uint32_t to);
   /// Breaks the connection between `a` and `b`. They reconnect later.
   void reset(uint32_t a, uint32_t b);
 
@@ -100,16 +100,16 @@ private:
     uint32_t ends[2] = {0, 0};
     uint64_t number = 0; // incremented each time the connection is established
     bool up[2] = {false, false};
-    bool trying = false;
-    std::vector<caf::strong_actor_ptr> seen[2]; // at each end: for the peer's roles in order, then for other actors
-    std::vector<std::string> told[2];           // at each end: the roles reported as reachable
+    bool reconnecting = false;
+    std::vector<caf::strong_actor_ptr> proxies[2]; // at each end: for the peer's roles in order, then for other actors
+    std::vector<std::string> announced[2];         // at each end: the roles reported as reachable
   };
 
   using handle = caf::strong_actor_ptr;
 
   /// A message in flight.
   struct packet {
-    connection* way;
+    connection* via;
     uint64_t number; // of the connection
     int from;        // the sender's side: 0 or 1
     handle sender;   // a handle of the sending process
@@ -121,15 +121,15 @@ private:
   };
 
   connection& of(uint32_t a, uint32_t b);
-  void try_later(connection& x, duration pause);
+  void reconnect_later(connection& x, duration pause);
   void establish(connection& x);
-  void show_roles(connection& x, int side);
-  void lose(connection& x, int side, duration after);
-  void lose_now(connection& x, int side);
-  handle stand_in_for(connection& x, int side, const handle& actor);
+  void create_role_proxies(connection& x, int side);
+  void disconnect_later(connection& x, int side, duration after);
+  void disconnect(connection& x, int side);
+  handle proxy_for(connection& x, int side, const handle& actor);
   handle as_seen_by(uint32_t viewer, uint32_t holder, handle actor);
   void report_exit(connection& x, int side, const handle& actor, const handle& substitute);
-  void on_strand_of(uint32_t index, const std::function<void()>& something);
+  void on_strand_of(uint32_t index, const std::function<void()>& action);
   void carry(packet x);
   bool serialize(packet& x, bool is_protocol);
   void send(packet x);

@@ -109,7 +109,7 @@ std::vector<uint64_t> draw_ids(random_stream& random, size_t count) {
 }
 
 /// Adds a role to at least one node.
-void place(random_stream random, const std::string& role, std::vector<std::vector<std::string>>& nodes) {
+void assign_role(random_stream random, const std::string& role, std::vector<std::vector<std::string>>& nodes) {
   nodes[random.below(nodes.size())].push_back(role);
   for (auto& each : nodes)
     if (each.back() != role && random.below(3) == 0)
@@ -118,41 +118,41 @@ void place(random_stream random, const std::string& role, std::vector<std::vecto
 
 std::string write_cluster(random_stream& random, const plan& x, const std::vector<std::vector<std::string>>& nodes) {
   std::string text = "cluster = \"simulated\"\n";
-  auto say = [&](const char* what, auto value, const char* unit = "") {
+  auto add_option = [&](const char* what, auto value, const char* unit = "") {
     auto quote = *unit ? "\"" : "";
     text += fmt::format("{} = {}{}{}{}\n", what, quote, value, unit, quote);
   };
   auto duel = x.has(fault::duel);
   text += "\n[replica]\n";
   auto window = random.of<int>({1, 2, 4, 16, 64, 256});
-  say("window", window);
-  say("batch-limit", random.of<int>({1, 4, 64, 1024}), "KiB");
+  add_option("window", window);
+  add_option("batch-limit", random.of<int>({1, 4, 64, 1024}), "KiB");
   // With fewer requests in flight, the load exceeds the throughput, and the backlog delays the final operations.
   constexpr int min_in_flight = 16;
-  say("batch-count", std::max(random.of<int>({1, 2, 8, 64, 4096}), min_in_flight / window));
-  say("session-lifetime", random.of<int>({20, 3600, 3600, 3600, 3600}), "s");
+  add_option("batch-count", std::max(random.of<int>({1, 2, 8, 64, 4096}), min_in_flight / window));
+  add_option("session-lifetime", random.of<int>({20, 3600, 3600, 3600, 3600}), "s");
   random_stream snapshots{x.options.seed, "snapshots"};
-  say("snapshot-after", snapshots.of<int>({4, 16, 64, 65536}), "KiB");
-  say("snapshot-rate", snapshots.of<int>({64, 1024, 65536}), "KiB");
-  say("snapshot-chunk", snapshots.of<int>({1, 4, 256}), "KiB");
+  add_option("snapshot-after", snapshots.of<int>({4, 16, 64, 65536}), "KiB");
+  add_option("snapshot-rate", snapshots.of<int>({64, 1024, 65536}), "KiB");
+  add_option("snapshot-chunk", snapshots.of<int>({1, 4, 256}), "KiB");
   text += "\n[leader]\n";
-  say("ping-interval", duel ? 20 : 100, "ms");
-  say("min-timeout", duel ? random.between(40, 100) : 500, "ms");
-  say("max-timeout", duel ? 1000 : 5000, "ms");
+  add_option("ping-interval", duel ? 20 : 100, "ms");
+  add_option("min-timeout", duel ? random.between(40, 100) : 500, "ms");
+  add_option("max-timeout", duel ? 1000 : 5000, "ms");
   random_stream leases{x.options.seed, "leases"};
   if (auto lease = leases.of<int>({0, 0, 0, 200, 1000, 5000}); lease > 0) {
-    say("lease", lease, "ms");
-    say("lease-clock-drift", leases.of<int>({1000, 10'000, 100'000, 300'000}));
+    add_option("lease", lease, "ms");
+    add_option("lease-clock-drift", leases.of<int>({1000, 10'000, 100'000, 300'000}));
   }
   text += "\n[acceptor]\n";
-  say("segment-size", 64, "KiB");
-  say("disk-reserve", random_stream{x.options.seed, "disk reserve"}.of<int>({0, 64, 256}), "KiB");
-  say("cache-size", random.of<int>({0, 4, 64, 65536}), "KiB");
-  say("piece-size", random.of<int>({4, 64, 1024}), "KiB");
+  add_option("segment-size", 64, "KiB");
+  add_option("disk-reserve", random_stream{x.options.seed, "disk reserve"}.of<int>({0, 64, 256}), "KiB");
+  add_option("cache-size", random.of<int>({0, 4, 64, 65536}), "KiB");
+  add_option("piece-size", random.of<int>({4, 64, 1024}), "KiB");
   text += "\n[gateway]\n";
-  say("request-timeout", random.of<int>({1000, 5000}), "ms");
+  add_option("request-timeout", random.of<int>({1000, 5000}), "ms");
   auto ids = draw_ids(random, nodes.size());
-  if (auto* user = x.options.of_user) {
+  if (auto* user = x.options.user_workload) {
     text += fmt::format("\n[state-machine]\nname = \"{}\"\n", user->machine);
     for (auto& [name, value] : user->options)
       text += fmt::format("{} = {}\n", name, value);
@@ -236,9 +236,9 @@ plan draw(const run_options& options, const registry& known) {
     }
     x.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
   }
-  if (options.of_user)
-    for (auto& role : options.of_user->roles)
-      place(random_stream{options.seed, "user's role " + role}, role, layout);
+  if (options.user_workload)
+    for (auto& role : options.user_workload->roles)
+      assign_role(random_stream{options.seed, "user's role " + role}, role, layout);
   x.cluster_file = write_cluster(shape, x, layout);
   auto config = parse_cluster(x.cluster_file, "simulated cluster", known);
   if (!config) { // The generated text or the user's options are invalid.
@@ -258,7 +258,7 @@ plan draw(const run_options& options, const registry& known) {
   x.reads_percent = static_cast<unsigned>(load.between(10, 70));
   x.large_value_bytes = static_cast<unsigned>(load.of<int>({0, 0, 300, 3000}));
   x.socket_buffer_bytes = random_stream{options.seed, "sockets"}.of<size_t>({64u << 10, 64u << 10, 1024, 100});
-  if (options.of_user)
+  if (options.user_workload)
     x.groups = 1; // Any command may touch any key.
   make_limits_small(random_stream{options.seed, "limits"}, x, config->role_options);
   if (random_stream spare{options.seed, "spared"}; spare.below(3) == 0)
@@ -270,7 +270,7 @@ plan draw(const run_options& options, const registry& known) {
   auto begun = *config;
   std::erase_if(begun.nodes,
                 [&](auto& each) { return x.joins(static_cast<uint32_t>(config->find(each.id) - config->nodes.data())); });
-  x.begun = std::make_shared<const cluster>(std::move(begun));
+  x.initial_config = std::make_shared<const cluster>(std::move(begun));
   x.config = std::make_shared<const cluster>(std::move(*config));
   return x;
 }

@@ -57,8 +57,8 @@ struct workload;
 
 /// The parameters that a user can set. All others are drawn from the seed.
 struct run_options {
-  std::string program = "synod-sim"; ///< for the command line that repeats a run
-  const workload* of_user = nullptr; ///< null: the built-in key-value workload
+  std::string program = "synod-sim";       ///< for the command line that repeats a run
+  const workload* user_workload = nullptr; ///< null: the built-in key-value workload
   uint64_t seed = 1;
   std::optional<unsigned> nodes; ///< number of acceptors; by default 3, 5 or 7
   std::optional<unsigned> clients;
@@ -75,9 +75,9 @@ struct plan {
   run_options options;
   fault_set faults; ///< enabled in this run
   std::string cluster_file;
-  std::shared_ptr<const cluster> config; ///< with all nodes
-  std::vector<uint32_t> joiners;         ///< nodes that are not initial members
-  std::shared_ptr<const cluster> begun;  ///< without the joiners
+  std::shared_ptr<const cluster> config;         ///< with all nodes
+  std::vector<uint32_t> joiners;                 ///< nodes that are not initial members
+  std::shared_ptr<const cluster> initial_config; ///< without the joiners
   /// Nodes that are exempt from faults, as are the links between them. They include a majority of the acceptors, a leader and a
   /// replica. May be empty.
   std::vector<uint32_t> spared;

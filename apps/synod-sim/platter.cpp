@@ -27,41 +27,41 @@ caf::error full(const fs::path& path, const char* what) {
 class plugged_file : public disk::file {
 public:
   plugged_file(platter& on, std::shared_ptr<platter::plug_state> plug, platter::content_ptr content, fs::path path)
-    : on_{on}, plug_{std::move(plug)}, content_{std::move(content)}, path_{std::move(path)} {}
+    : platter_{on}, plug_{std::move(plug)}, content_{std::move(content)}, path_{std::move(path)} {}
 
   size_t size() const override { return content_->cached.size(); }
 
   caf::error write(size_t offset, std::span<const std::span<const std::byte>> parts) override {
     if (!plug_->on)
       return caf::none;
-    auto unplugged = !plug_->take();
-    auto fails = !unplugged && on_.fails();
+    auto unplugged = !plug_->count_operation();
+    auto fails = !unplugged && platter_.fails();
     for (auto& each : parts) {
       auto end = offset + each.size();
-      if (auto grows = end - std::min(end, content_->cached.size()); grows > on_.free_bytes()) {
-        on_.write(*content_, offset, each.first(each.size() - std::min<size_t>(each.size(), grows - on_.free_bytes())));
+      if (auto grows = end - std::min(end, content_->cached.size()); grows > platter_.free_bytes()) {
+        platter_.write(*content_, offset, each.first(each.size() - std::min<size_t>(each.size(), grows - platter_.free_bytes())));
         return full(path_, "cannot write");
       }
-      if ((fails || unplugged) && on_.random_.chance(500'000))
+      if ((fails || unplugged) && platter_.random_.chance(500'000))
         break; // A partial write.
-      on_.write(*content_, offset, each);
+      platter_.write(*content_, offset, each);
       offset += each.size();
     }
     return fails ? io_error(path_, "cannot write: Input/output error (simulated)") : caf::error{};
   }
 
   caf::error sync() override {
-    if (!plug_->take())
+    if (!plug_->count_operation())
       return caf::none;
-    if (on_.on_sync)
-      on_.on_sync();
-    auto fails = on_.fails();
+    if (platter_.on_sync)
+      platter_.on_sync();
+    auto fails = platter_.fails();
     auto& x = *content_;
     if (!fails)
       x.stored.resize(x.cached.size());
     for (auto sector : x.dirty) {
-      if (!fails || on_.random_.chance(500'000))
-        on_.store(x, sector);
+      if (!fails || platter_.random_.chance(500'000))
+        platter_.store(x, sector);
       x.is_dirty[sector] = false;
     }
     x.dirty.clear();
@@ -77,7 +77,7 @@ public:
   }
 
 private:
-  platter& on_;
+  platter& platter_;
   std::shared_ptr<platter::plug_state> plug_;
   platter::content_ptr content_;
   fs::path path_;
@@ -103,13 +103,13 @@ public:
 class plugged_disk : public disk {
 public:
   plugged_disk(platter& on, std::shared_ptr<platter::plug_state> plug, platter::submit_function on_submit)
-    : on_{on}, plug_{std::move(plug)}, on_submit_{std::move(on_submit)} {}
+    : platter_{on}, plug_{std::move(plug)}, on_submit_{std::move(on_submit)} {}
 
   caf::expected<std::vector<std::string>> list(const fs::path& directory) override {
     // Lists files and subdirectories. Empty directories are not visible.
     std::set<std::string> found;
     auto inside = directory.string() + "/";
-    for (auto& [path, content] : on_.cached_names_)
+    for (auto& [path, content] : platter_.cached_names_)
       if (path.starts_with(inside))
         found.insert(path.substr(inside.size(), path.find('/', inside.size()) - inside.size()));
     return std::vector<std::string>{found.begin(), found.end()};
@@ -118,64 +118,64 @@ public:
   caf::error make_directory(const fs::path& directory) override { return sync_directory(directory); }
 
   caf::expected<std::unique_ptr<file>> open(const fs::path& path) override {
-    auto found = on_.cached_names_.find(path.string());
-    if (found == on_.cached_names_.end())
+    auto found = platter_.cached_names_.find(path.string());
+    if (found == platter_.cached_names_.end())
       return io_error(path, "cannot open: No such file (simulated)");
     return file_of(found->second, path);
   }
 
   caf::expected<std::unique_ptr<file>> open_to_append(const fs::path& path) override {
-    auto found = on_.cached_names_.find(path.string());
-    if (found == on_.cached_names_.end())
+    auto found = platter_.cached_names_.find(path.string());
+    if (found == platter_.cached_names_.end())
       return io_error(path, "cannot open: No such file (simulated)");
-    return std::unique_ptr<file>{new records_file{on_, plug_, found->second, path}};
+    return std::unique_ptr<file>{new records_file{platter_, plug_, found->second, path}};
   }
 
   caf::expected<std::unique_ptr<file>> create(const fs::path& path) override {
     auto made = std::make_shared<platter::content>();
-    if (!plug_->take())
+    if (!plug_->count_operation())
       return file_of(made, path);
-    if (on_.fails())
+    if (platter_.fails())
       return io_error(path, "cannot create: Input/output error (simulated)");
-    if (on_.free_bytes() == 0)
+    if (platter_.free_bytes() == 0)
       return full(path, "cannot create");
-    on_.change({{}, path.string(), made});
+    platter_.change({{}, path.string(), made});
     return file_of(made, path);
   }
 
   caf::error rename(const fs::path& from, const fs::path& to) override {
-    if (!plug_->take())
+    if (!plug_->count_operation())
       return caf::none;
-    auto found = on_.cached_names_.find(from.string());
-    if (found == on_.cached_names_.end())
+    auto found = platter_.cached_names_.find(from.string());
+    if (found == platter_.cached_names_.end())
       return io_error(from, "cannot rename: No such file (simulated)");
-    if (on_.fails())
+    if (platter_.fails())
       return io_error(from, "cannot rename: Input/output error (simulated)");
-    on_.change({from.string(), to.string(), found->second});
+    platter_.change({from.string(), to.string(), found->second});
     return caf::none;
   }
 
   caf::error remove(const fs::path& path) override {
-    if (plug_->take())
-      on_.change({path.string(), {}, nullptr});
+    if (plug_->count_operation())
+      platter_.change({path.string(), {}, nullptr});
     return caf::none;
   }
 
   caf::error sync_directory(const fs::path& directory) override {
-    if (!plug_->take())
+    if (!plug_->count_operation())
       return caf::none;
-    if (on_.fails())
+    if (platter_.fails())
       return io_error(directory, "cannot sync: Input/output error (simulated)");
-    std::erase_if(on_.not_synced_, [&](auto& x) {
-      auto is_here = fs::path{x.got.empty() ? x.lost : x.got}.parent_path() == directory;
+    std::erase_if(platter_.not_synced_, [&](auto& x) {
+      auto is_here = fs::path{x.new_name.empty() ? x.old_name : x.new_name}.parent_path() == directory;
       if (is_here)
-        platter::apply(x, on_.stored_names_);
+        platter::apply(x, platter_.stored_names_);
       return is_here;
     });
     return caf::none;
   }
 
-  caf::expected<uint64_t> free_bytes(const fs::path&) override { return on_.free_bytes(); }
+  caf::expected<uint64_t> free_bytes(const fs::path&) override { return platter_.free_bytes(); }
 
   void submit(lane where, std::function<caf::error()> work, completion done) override {
     if (!plug_->on)
@@ -187,10 +187,10 @@ public:
 
 private:
   std::unique_ptr<file> file_of(platter::content_ptr content, const fs::path& path) {
-    return std::make_unique<plugged_file>(on_, plug_, std::move(content), path);
+    return std::make_unique<plugged_file>(platter_, plug_, std::move(content), path);
   }
 
-  platter& on_;
+  platter& platter_;
   std::shared_ptr<platter::plug_state> plug_;
   platter::submit_function on_submit_;
 };
@@ -224,7 +224,7 @@ uint64_t platter::used_bytes() const {
 }
 
 uint64_t platter::free_bytes() const {
-  return size_bytes_ ? *size_bytes_ - std::min(*size_bytes_, used_bytes()) : plenty_bytes;
+  return size_bytes_ ? *size_bytes_ - std::min(*size_bytes_, used_bytes()) : unlimited_bytes;
 }
 
 void platter::write(content& to, size_t offset, std::span<const std::byte> bytes) {
@@ -256,18 +256,18 @@ void platter::change(name_change x) {
 }
 
 void platter::apply(const name_change& x, names& to) {
-  if (!x.lost.empty())
-    to.erase(x.lost);
-  if (!x.got.empty())
-    to[x.got] = x.file;
+  if (!x.old_name.empty())
+    to.erase(x.old_name);
+  if (!x.new_name.empty())
+    to[x.new_name] = x.file;
 }
 
 void platter::lose_sectors(content& of) {
   if (of.stored.size() != of.cached.size() && random_.chance(500'000))
     of.stored.resize(of.cached.size()); // The new size survived; unwritten parts read as zeros.
-  auto got_there = random_.below(of.dirty.size() + 1);
+  auto surviving = random_.below(of.dirty.size() + 1);
   for (size_t i = 0; i < of.dirty.size(); ++i)
-    if (faults_.torn ? random_.chance(500'000) : i < got_there)
+    if (faults_.torn ? random_.chance(500'000) : i < surviving)
       store(of, of.dirty[i]);
 }
 
@@ -278,9 +278,9 @@ void platter::erase() {
 }
 
 void platter::cut_power() {
-  auto got_there = random_.below(not_synced_.size() + 1);
+  auto surviving = random_.below(not_synced_.size() + 1);
   for (size_t i = 0; i < not_synced_.size(); ++i)
-    if (faults_.torn ? random_.chance(500'000) : i < got_there)
+    if (faults_.torn ? random_.chance(500'000) : i < surviving)
       apply(not_synced_[i], stored_names_);
   not_synced_.clear();
   for (auto& [path, x] : stored_names_) {

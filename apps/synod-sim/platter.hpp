@@ -28,7 +28,7 @@ namespace synod::simulation {
 class platter {
 public:
   static constexpr size_t sector_bytes = 512;
-  static constexpr uint64_t plenty_bytes = uint64_t{1} << 40; ///< free space reported without `fill`
+  static constexpr uint64_t unlimited_bytes = uint64_t{1} << 40; ///< free space reported without `fill`
 
   struct faults {
     uint32_t error_per_million = 0; ///< failure rate of modifying operations
@@ -47,7 +47,7 @@ public:
   /// Unplugs the disk after this number of modifying operations. The next write may be applied partially.
   void unplug_after(uint64_t operations);
   /// Cancels `unplug_after`.
-  void go_on() { plug_->operations_left.reset(); }
+  void cancel_unplug() { plug_->operations_left.reset(); }
   bool plugged() const { return plug_ && plug_->on; }
 
   /// Simulates a power cut: unsynced data may be lost.
@@ -79,8 +79,8 @@ private:
 
   /// The creation, removal or renaming of a file.
   struct name_change {
-    std::string lost; // empty: the file was created
-    std::string got;  // empty: the file was removed
+    std::string old_name; // empty: the file was created
+    std::string new_name; // empty: the file was removed
     content_ptr file;
   };
 
@@ -89,7 +89,7 @@ private:
     std::optional<uint64_t> operations_left;
 
     /// Counts an operation. Returns whether the disk is still plugged in for it.
-    bool take() {
+    bool count_operation() {
       if (on && operations_left && (*operations_left)-- == 0)
         on = false;
       return on;

@@ -21,7 +21,7 @@ using clock = std::chrono::steady_clock;
 /// A report from a child to its parent. Must fit into PIPE_BUF bytes, so that the write to the pipe is atomic.
 struct report_line {
   uint64_t seed = 0;
-  bool begins = false; // true: the run starts; false: it has finished
+  bool starting = false; // true: the run starts; false: it has finished
   outcome result;
 };
 
@@ -38,15 +38,15 @@ report_line line_of(uint64_t seed, const run_result& x) {
   return line;
 }
 
-void tell(int pipe, const report_line& line) {
+void send_report(int pipe, const report_line& line) {
   if (::write(pipe, &line, sizeof line) != sizeof line)
     ::_exit(1); // The parent has closed the pipe.
 }
 
 void print_failure(const run_options& options, const run_result& x) {
-  say(stdout, "seed {} breaks {}: {}\n\nThe last events:\n", options.seed, x.broken->invariant, x.broken->text);
+  print_to(stdout, "seed {} breaks {}: {}\n\nThe last events:\n", options.seed, x.broken->invariant, x.broken->text);
   for (auto& each : x.last)
-    say(stdout, "{}\n", each);
+    print_to(stdout, "{}\n", each);
   std::fflush(stdout);
 }
 
@@ -112,16 +112,16 @@ private:
 
 } // namespace
 
-outcome run_apart(const run_options& options, const registry& known, bool report) {
+outcome run_in_child(const run_options& options, const registry& known, bool report) {
   child runs{[&](int pipe) {
     auto result = run(options, known, {report, nullptr});
     if (report && result.broken)
       print_failure(options, result);
-    tell(pipe, line_of(options.seed, result));
+    send_report(pipe, line_of(options.seed, result));
   }};
   pollfd wait{runs.pipe(), POLLIN, 0};
   outcome result;
-  if (::poll(&wait, 1, static_cast<int>(std::chrono::milliseconds{max_run}.count())) == 0) {
+  if (::poll(&wait, 1, static_cast<int>(std::chrono::milliseconds{max_run_time}.count())) == 0) {
     result.what = outcome::kind::hung;
     return result;
   }
@@ -138,18 +138,18 @@ namespace {
 class pool {
 public:
   pool(const run_options& options, uint64_t runs, unsigned jobs, const registry& known)
-    : first_seed_{options.seed}, runs_{runs}, begun_{clock::now()} {
+    : first_seed_{options.seed}, runs_{runs}, started_at_{clock::now()} {
     jobs = static_cast<unsigned>(std::min<uint64_t>(jobs, runs));
     for (unsigned job = 0; job < jobs; ++job)
       workers_.push_back({std::make_unique<child>([=, &known](int pipe) {
                             auto mine = options;
                             for (auto i = uint64_t{job}; i < runs; i += jobs) {
                               mine.seed = options.seed + i;
-                              report_line begins;
-                              begins.seed = mine.seed;
-                              begins.begins = true;
-                              tell(pipe, begins);
-                              tell(pipe, line_of(mine.seed, run(mine, known)));
+                              report_line starting;
+                              starting.seed = mine.seed;
+                              starting.starting = true;
+                              send_report(pipe, starting);
+                              send_report(pipe, line_of(mine.seed, run(mine, known)));
                             }
                           }),
                           options.seed + job, (runs - job + jobs - 1) / jobs, clock::now()});
@@ -164,9 +164,9 @@ public:
       ::poll(waits.data(), waits.size(), 1000);
       for (size_t i = workers_.size(); i-- > 0;) {
         if (waits[i].revents != 0) {
-          if (auto failed = take(i))
+          if (auto failed = read_report(i))
             return failed;
-        } else if (clock::now() - workers_[i].since > max_run) {
+        } else if (clock::now() - workers_[i].since > max_run_time) {
           outcome hangs;
           hangs.what = outcome::kind::hung;
           return failure{workers_[i].seed, hangs};
@@ -188,7 +188,7 @@ private:
     clock::time_point since;
   };
 
-  std::optional<failure> take(size_t index) {
+  std::optional<failure> read_report(size_t index) {
     auto& from = workers_[index];
     auto line = from.process->next();
     if (!line) {
@@ -205,7 +205,7 @@ private:
     }
     from.seed = line->seed;
     from.since = clock::now();
-    if (line->begins)
+    if (line->starting)
       return std::nullopt;
     --from.left;
     numbers_.add(line->result.numbers);
@@ -220,17 +220,17 @@ private:
     if (!last && now - shown_ < (terminal ? std::chrono::seconds{1} : std::chrono::seconds{30}))
       return;
     shown_ = now;
-    auto seconds = std::chrono::duration<double>(now - begun_).count();
+    auto seconds = std::chrono::duration<double>(now - started_at_).count();
     if (!last || terminal)
-      say(stderr, "{}{} of {} runs passed, seeds from {}, {:.0f} virtual seconds in {:.0f} s{}", terminal ? "\r" : "",
-          numbers_.runs, runs_, first_seed_, static_cast<double>(numbers_.virtual_ms) / 1000, seconds,
-          terminal && !last ? "" : "\n");
+      print_to(stderr, "{}{} of {} runs passed, seeds from {}, {:.0f} virtual seconds in {:.0f} s{}", terminal ? "\r" : "",
+               numbers_.runs, runs_, first_seed_, static_cast<double>(numbers_.virtual_ms) / 1000, seconds,
+               terminal && !last ? "" : "\n");
     std::fflush(stderr);
   }
 
   uint64_t first_seed_;
   uint64_t runs_;
-  clock::time_point begun_;
+  clock::time_point started_at_;
   clock::time_point shown_ = clock::now();
   std::vector<worker> workers_;
   run_numbers numbers_;

@@ -9,7 +9,7 @@
 
 namespace synod::simulation {
 
-constexpr std::chrono::minutes max_run{10}; ///< real time after which a run counts as hung
+constexpr std::chrono::minutes max_run_time{10}; ///< real time after which a run counts as hung
 
 /// The result of a run. Trivially copyable, because it is sent through a pipe.
 struct outcome {
@@ -25,7 +25,7 @@ struct outcome {
 };
 
 /// Runs one seed in a child process. With `report`, prints a violation and the last events before it to standard output.
-outcome run_apart(const run_options& options, const registry& known, bool report = false);
+outcome run_in_child(const run_options& options, const registry& known, bool report = false);
 
 struct failure {
   uint64_t seed;
@@ -39,7 +39,7 @@ std::optional<failure> run_all(const run_options& options, uint64_t runs, unsign
 
 /// Like `fmt::print`, but leaves write errors in the stream instead of throwing.
 template <class... Ts>
-void say(std::FILE* to, fmt::format_string<Ts...> text, Ts&&... xs) {
+void print_to(std::FILE* to, fmt::format_string<Ts...> text, Ts&&... xs) {
   std::fputs(fmt::format(text, std::forward<Ts>(xs)...).c_str(), to);
 }
 

@@ -23,10 +23,8 @@ public:
   /// Returns a number in [0, limit), or 0 if `limit` is 0.
   uint64_t below(uint64_t limit) { return limit == 0 ? 0 : engine_() % limit; }
   /// Returns a value in [min, max].
-  int64_t between(int64_t least, int64_t most) {
-    return least + static_cast<int64_t>(below(static_cast<uint64_t>(most - least) + 1));
-  }
-  duration between(duration least, duration most) { return duration{between(least.count(), most.count())}; }
+  int64_t between(int64_t min, int64_t max) { return min + static_cast<int64_t>(below(static_cast<uint64_t>(max - min) + 1)); }
+  duration between(duration min, duration max) { return duration{between(min.count(), max.count())}; }
   /// Returns true with a probability of `per_million` / 1,000,000.
   bool chance(uint32_t per_million) { return per_million > 0 && below(1'000'000) < per_million; }
   /// Returns 1/4, 1/2, 1 or 2 times `mean`, plus up to a quarter of `mean`.

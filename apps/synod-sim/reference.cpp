@@ -55,9 +55,9 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   auto slot = slot_out();
   auto batch = chosen->getValue();
   log_time_ = std::max(log_time_, batch.getTime());
-  present_ = {slot, log_time_, 0, 0};
+  current_ = {slot, log_time_, 0, 0};
   machine_->begin_batch(log_time_, slot);
-  look_again();
+  evaluate_open_reads();
   expire_sessions();
   uint64_t index = 0;
   for (auto request : batch.getRequests()) {
@@ -69,13 +69,13 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
     else
       reconfigure(request.getConfiguration());
   }
-  performed_.push_back(present_);
+  performed_.push_back(current_);
 }
 
 void reference::begin_read(uint64_t number, std::vector<std::string> command) {
   auto& x = reads_[number];
   x.command = std::move(command);
-  look(x.command, x.answers);
+  evaluate_read(x.command, x.answers);
 }
 
 std::set<std::string> reference::end_read(uint64_t number) {
@@ -84,12 +84,12 @@ std::set<std::string> reference::end_read(uint64_t number) {
 }
 
 /// Evaluates all open reads. Also runs within a batch, because a gateway may put a read into the slot of a preceding write.
-void reference::look_again() {
+void reference::evaluate_open_reads() {
   for (auto& [number, x] : reads_)
-    look(x.command, x.answers);
+    evaluate_read(x.command, x.answers);
 }
 
-void reference::look(const std::vector<std::string>& command, std::set<std::string>& answers) const {
+void reference::evaluate_read(const std::vector<std::string>& command, std::set<std::string>& answers) const {
   builder<schema::Reply> told;
   machine_->query(std::vector<std::string_view>(command.begin(), command.end()), reply{*told});
   answers.insert(reply_text(told->asReader()));
@@ -108,8 +108,8 @@ void reference::reconfigure(schema::Configuration::Reader x) {
 
 void reference::open(schema::Open::Reader x, uint64_t id) {
   sessions_.erase(x.getReplaces());
-  auto lasts = std::any_of(sessions_.begin(), sessions_.end(), [&](auto& each) { return each.second.number == x.getNumber(); });
-  if (!lasts)
+  auto exists = std::any_of(sessions_.begin(), sessions_.end(), [&](auto& each) { return each.second.number == x.getNumber(); });
+  if (!exists)
     sessions_[id] = {x.getNumber(), 1, log_time_};
 }
 
@@ -149,11 +149,11 @@ void reference::apply(const synod::operation& x, uint64_t session_id) {
     found = {operations_, log_time_, 1, {}};
   if (keeps_replies_)
     found.replies.push_back(reply_text(told->asReader()));
-  look_again();
+  evaluate_open_reads();
 }
 
 void reference::apply(arguments command, reply answer, uint64_t& sum) {
-  present_.add(command);
+  current_.add(command);
   sum = add_to_sum(sum, command);
   auto taken = answer.taken();
   try {

@@ -95,8 +95,8 @@ public:
   uint64_t digest_at(slot_number slot) const { return digests_.at(slot); }
 
   struct occurrence {
-    uint64_t place = 0;   ///< of the first execution among all performed operations, from 1
-    int64_t log_time = 0; ///< of the first execution
+    uint64_t position = 0; ///< of the first execution among all performed operations, from 1
+    int64_t log_time = 0;  ///< of the first execution
     uint64_t times = 0;
     std::vector<std::string> replies; ///< formatted by `reply_text`; empty without `keep_replies`
   };
@@ -134,15 +134,15 @@ private:
   void apply(const synod::operation& x, uint64_t session_id);
   void apply(arguments command, reply answer, uint64_t& sum);
   void expire_sessions();
-  void look_again();
-  void look(const std::vector<std::string>& command, std::set<std::string>& answers) const;
+  void evaluate_open_reads();
+  void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& answers) const;
 
   std::unique_ptr<state_machine> machine_;
   int64_t session_lifetime_ms_;
   std::map<slot_number, configuration> members_; // by first slot
   uint64_t window_;
   std::vector<performed_slot> performed_;
-  performed_slot present_;
+  performed_slot current_;
   std::map<slot_number, uint64_t> digests_;
   std::map<uint64_t, session> sessions_;
   uint64_t commands_failed_ = 0;

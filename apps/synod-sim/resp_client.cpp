@@ -19,8 +19,9 @@ std::string encode(const std::vector<std::string>& command) {
 
 } // namespace
 
-resp_client::resp_client(stage& on, uint32_t index, record_book& book, uint32_t participant_index, std::vector<uint32_t> gateways)
-  : workload_client{on, index, book},
+resp_client::resp_client(stage& context, uint32_t index, record_book& book, uint32_t participant_index,
+                         std::vector<uint32_t> gateways)
+  : workload_client{context, index, book},
     name_{fmt::format("client-{}", index)},
     participant_index_{participant_index},
     gateways_{std::move(gateways)} {}
@@ -36,10 +37,10 @@ void resp_client::start() {
 }
 
 void resp_client::next() {
-  if (connected_ && !finishing_ && !parts_ && pending_.size() < stage_.drawn.pipeline) {
-    ask();
-    if (!looking_ && random_.below(50) == 0)
-      part();
+  if (connected_ && !finishing_ && !closing_ && pending_.size() < stage_.drawn.pipeline) {
+    send_random();
+    if (!watch_read_ && random_.below(50) == 0)
+      close_gracefully();
     flush();
   }
   if (!finishing_)
@@ -47,39 +48,40 @@ void resp_client::next() {
 }
 
 /// Queues one to three operations, which are sent together.
-void resp_client::ask() {
+void resp_client::send_random() {
   auto count = random_.below(4) == 0 ? random_.between(2, 3) : 1;
-  for (; count > 0 && of_user(); --count)
-    ask_for(0, draw_of_user());
-  for (; count > 0 && !looking_; --count) {
-    auto group = some_group();
+  for (; count > 0 && has_user_workload(); --count)
+    send_operation(0, draw_user_operation());
+  for (; count > 0 && !watch_read_; --count) {
+    auto group = random_group();
     auto roll = random_.below(100);
     if (roll < 5)
-      look_at(group);
+      start_watch(group);
     else
-      ask_for(group, roll < stage_.drawn.reads_percent ? draw_read(group) : draw_write(group));
+      send_operation(group, roll < stage_.drawn.reads_percent ? draw_read(group) : draw_write(group));
   }
 }
 
-void resp_client::ask_for(unsigned group, operation x) {
+void resp_client::send_operation(unsigned group, operation x) {
   auto commands = x.commands;
   auto transaction = x.what == operation::kind::transaction;
-  auto wrong = transaction && last_.empty() && random_.below(8) == 0; // An invalid command must abort the transaction.
+  auto wrong =
+    transaction && final_operations_.empty() && random_.below(8) == 0; // An invalid command must abort the transaction.
   x.stream = connection_;
-  auto asked = begin(group, std::move(x));
+  auto id = record_call(group, std::move(x));
   if (!transaction)
-    return send(commands.front(), asked);
+    return send(commands.front(), id);
   send({"MULTI"});
   for (auto& each : commands)
     send(each);
   if (wrong)
     send({"GET"});
-  send({"EXEC"}, asked);
+  send({"EXEC"}, id);
   pending_.back().fails = wrong;
 }
 
 /// Sends WATCH and GET. The transaction follows when the reply to GET arrives.
-void resp_client::look_at(unsigned group) {
+void resp_client::start_watch(unsigned group) {
   watches_ = false;
   watched_ = draw_watched(group);
   auto watch = watched_;
@@ -87,19 +89,19 @@ void resp_client::look_at(unsigned group) {
   send(watch, {}, true);
   operation x{index_, operation::kind::command, {{"GET", key('r', group)}}};
   x.stream = connection_;
-  looking_ = begin(group, std::move(x));
-  send({"GET", key('r', group)}, looking_);
+  watch_read_ = record_call(group, std::move(x));
+  send({"GET", key('r', group)}, watch_read_);
 }
 
-void resp_client::send(const std::vector<std::string>& command, std::optional<place> asked, bool watch) {
-  stage_.told.say(stage_.time.now(), "{} sends {}", name_, fmt::join(command, " "));
+void resp_client::send(const std::vector<std::string>& command, std::optional<operation_id> id, bool watch) {
+  stage_.tracer.record(stage_.time.now(), "{} sends {}", name_, fmt::join(command, " "));
   out_ += encode(command);
-  pending_.push_back({asked, watch});
+  pending_.push_back({id, watch});
 }
 
 /// Sends QUIT or half-closes the connection. The gateway must still answer all earlier commands.
-void resp_client::part() {
-  parts_ = true;
+void resp_client::close_gracefully() {
+  closing_ = true;
   if (random_.below(2) == 0)
     return send({"QUIT"});
   flush();
@@ -117,46 +119,46 @@ void resp_client::flush() {
     stage_.connections->write(connection_, std::exchange(out_, {}));
 }
 
-void resp_client::ask_last() {
+void resp_client::send_final_operations() {
   connected_since_ = std::chrono::hours{1000}; // Exempts the existing connection from checks: its gateway may be dead.
   stage_.connections->slow_down(connection_, duration{0});
-  last_.emplace_back(0, std::nullopt);
-  for (auto& each : last_reads())
-    last_.emplace_back(std::move(each));
-  ask_next_of_last();
+  final_operations_.emplace_back(0, std::nullopt);
+  for (auto& each : final_reads())
+    final_operations_.emplace_back(std::move(each));
+  send_next_final();
 }
 
-void resp_client::ask_next_of_last() {
-  if (!connected_ || parts_ || last_.empty() || !pending_.empty())
+void resp_client::send_next_final() {
+  if (!connected_ || closing_ || final_operations_.empty() || !pending_.empty())
     return;
-  auto& read = last_.front().second;
-  auto group = read ? last_.front().first : some_group();
-  auto x = read ? read : last_write(group);
+  auto& read = final_operations_.front().second;
+  auto group = read ? final_operations_.front().first : random_group();
+  auto x = read ? read : final_write(group);
   if (!x) { // The user's workload never writes.
-    last_.pop_front();
-    return ask_next_of_last();
+    final_operations_.pop_front();
+    return send_next_final();
   }
   // The extra commands check that the connection still answers everything. A missing reply shows as silence.
   send({"PING"});
-  if (!of_user() && !read) {
+  if (!has_user_workload() && !read) {
     send({"GET", name_}); // This key never exists.
     send({"UNWATCH"});
     send({"WATCH", name_}, {}, true);
     x->what = operation::kind::transaction;
   }
-  ask_for(group, std::move(*x));
+  send_operation(group, std::move(*x));
   send({"PING"});
   send({"PING"});
   if (random_.below(8) == 0)
-    part();
+    close_gracefully();
   flush();
 }
 
-std::string resp_client::waits_for() const {
+std::string resp_client::describe_pending() const {
   for (auto& each : pending_)
-    if (each.asked)
-      return describe(at(*each.asked));
-  return last_.empty() ? "" : fmt::format("{} has {} final operations left", name_, last_.size());
+    if (each.id)
+      return describe(at(*each.id));
+  return final_operations_.empty() ? "" : fmt::format("{} has {} final operations left", name_, final_operations_.size());
 }
 
 // -- replies ------------------------------------------------------------------
@@ -167,7 +169,7 @@ void resp_client::on_bytes(uint64_t connection, std::string_view bytes) {
   in_ += bytes;
   size_t taken = 0;
   std::string reply;
-  for (auto position = taken; take_reply(reply, position); reply.clear()) {
+  for (auto position = taken; parse_reply(reply, position); reply.clear()) {
     taken = position;
     on_reply(reply);
     if (connection != connection_)
@@ -179,7 +181,7 @@ void resp_client::on_bytes(uint64_t connection, std::string_view bytes) {
 }
 
 /// Parses one RESP2 reply into the format of `reply_text`. Returns false if the reply is incomplete.
-bool resp_client::take_reply(std::string& text, size_t& position) const {
+bool resp_client::parse_reply(std::string& text, size_t& position) const {
   auto end = in_.find("\r\n", position);
   if (end == std::string::npos)
     return false;
@@ -206,7 +208,7 @@ bool resp_client::take_reply(std::string& text, size_t& position) const {
       }
       text += '[';
       for (; number > 0; --number) {
-        if (!take_reply(text, position))
+        if (!parse_reply(text, position))
           return false;
         text += number > 1 ? " " : "";
       }
@@ -220,40 +222,40 @@ bool resp_client::take_reply(std::string& text, size_t& position) const {
 
 void resp_client::on_reply(const std::string& reply) {
   ++replies_;
-  stage_.told.say(stage_.time.now(), "{} receives {}", name_, reply);
+  stage_.tracer.record(stage_.time.now(), "{} receives {}", name_, reply);
   if (pending_.empty()) {
     stage_.checks->fail("gateway", fmt::format("{} received {} without a pending command", name_, reply));
-    return lose();
+    return disconnect();
   }
-  auto [asked, watch, fails] = pending_.front();
+  auto [id, watch, fails] = pending_.front();
   pending_.pop_front();
   if (watch)
     watches_ = reply == "OK";
-  if (!asked)
-    return ask_next_of_last();
-  auto is_open = reply.starts_with("UNKNOWN") || reply.starts_with(reply_not_kept) || reply == result_gone;
+  if (!id)
+    return send_next_final();
+  auto is_unknown = reply.starts_with("UNKNOWN") || reply.starts_with(reply_not_kept) || reply == result_gone;
   auto aborted = reply.starts_with("EXECABORT");
   if (aborted != fails && (aborted || reply.starts_with('[') || reply == "none"))
     return stage_.checks->fail("gateway", fmt::format("{} has {}sent an invalid command in its transaction, but EXEC returned {}",
                                                       name_, fails ? "" : "not ", reply));
-  auto not_watched = reply == "none" && !at(*asked).expects && !watches_; // EXEC aborts after a refused WATCH.
+  auto not_watched = reply == "none" && !at(*id).expects && !watches_; // EXEC aborts after a refused WATCH.
   if (aborted || not_watched || reply.starts_with("TRYAGAIN") || reply.starts_with("DISKFULL")
-      || (is_read(at(*asked)) && (reply.starts_with("TIMEOUT") || is_open)))
-    withdraw(*asked);
-  else if (!is_open)
-    end(*asked, reply);
-  if (!last_.empty()) {
-    if (at(*asked).returned == operation::never)
-      return lose(); // Reconnect and retry.
-    last_.pop_front();
-    return ask_next_of_last();
+      || (is_read(at(*id)) && (reply.starts_with("TIMEOUT") || is_unknown)))
+    withdraw(*id);
+  else if (!is_unknown)
+    record_return(*id, reply);
+  if (!final_operations_.empty()) {
+    if (at(*id).returned == operation::never)
+      return disconnect(); // Reconnect and retry.
+    final_operations_.pop_front();
+    return send_next_final();
   }
-  if (!looking_ || looking_->group != asked->group || looking_->index != asked->index)
+  if (!watch_read_ || watch_read_->group != id->group || watch_read_->index != id->index)
     return;
-  looking_.reset();
-  if (!watches_ || at(*asked).returned == operation::never || finishing_)
+  watch_read_.reset();
+  if (!watches_ || at(*id).returned == operation::never || finishing_)
     return send({"UNWATCH"});
-  ask_for(asked->group, checked_transaction(*asked, watched_));
+  send_operation(id->group, checked_transaction(*id, watched_));
 }
 
 // -- the connection -----------------------------------------------------------
@@ -262,10 +264,10 @@ void resp_client::on_reply(const std::string& reply) {
 void resp_client::connect() {
   if (connection_ != 0)
     return;
-  if (last_.empty())
+  if (final_operations_.empty())
     gateway_ = random_.below(gateways_.size());
-  asks_last_ = !last_.empty();
-  stage_.told.say(stage_.time.now(), "{} connects to gateway {}", name_, gateway_);
+  is_final_connection_ = !final_operations_.empty();
+  stage_.tracer.record(stage_.time.now(), "{} connects to gateway {}", name_, gateway_);
   connection_ = stage_.connections->connect(participant_index_, gateways_[gateway_], *this);
 }
 
@@ -273,36 +275,36 @@ void resp_client::on_connected(uint64_t connection) {
   if (connection != connection_)
     return;
   connected_ = true;
-  if (asks_last_) // An earlier attempt may have been accepted by a process that has died since.
+  if (is_final_connection_) // An earlier attempt may have been accepted by a process that has died since.
     connected_since_ = stage_.time.now();
-  if (stage_.drawn.has(fault::slow_client) && last_.empty() && random_.below(3) == 0)
+  if (stage_.drawn.has(fault::slow_client) && final_operations_.empty() && random_.below(3) == 0)
     stage_.connections->slow_down(connection, random_.between(milliseconds{1}, milliseconds{300}));
-  ask_next_of_last();
+  send_next_final();
 }
 
 void resp_client::on_closed(uint64_t connection) {
   if (connection != connection_)
     return;
-  auto since_faults = !last_.empty() && stage_.time.now() >= connected_since_;
-  if (parts_ && since_faults && !pending_.empty())
+  auto since_faults = !final_operations_.empty() && stage_.time.now() >= connected_since_;
+  if (closing_ && since_faults && !pending_.empty())
     stage_.checks->fail("gateway",
                         fmt::format("the gateway closed the connection of {} with {} replies missing", name_, pending_.size()));
-  lose();
+  disconnect();
 }
 
 /// Closes the connection and reconnects later. Operations in flight keep an unknown outcome; final reads are withdrawn and
 /// retried.
-void resp_client::lose() {
-  stage_.told.say(stage_.time.now(), "{} is disconnected from its gateway", name_);
+void resp_client::disconnect() {
+  stage_.tracer.record(stage_.time.now(), "{} is disconnected from its gateway", name_);
   stage_.connections->close(connection_);
   if (!connected_ || !pending_.empty())
     gateway_ = (gateway_ + 1) % gateways_.size(); // The gateway may be down or cut off from the majority.
   connection_ = 0;
-  connected_ = parts_ = false;
+  connected_ = closing_ = false;
   for (auto& each : std::exchange(pending_, {}))
-    if (each.asked && !last_.empty() && is_read(at(*each.asked)))
-      withdraw(*each.asked);
-  looking_.reset();
+    if (each.id && !final_operations_.empty() && is_read(at(*each.id)))
+      withdraw(*each.id);
+  watch_read_.reset();
   in_.clear();
   out_.clear();
   stage_.time.after(random_.around(milliseconds{100}), [this] { connect(); });
@@ -310,14 +312,14 @@ void resp_client::lose() {
 
 /// Drops a connection that is silent for too long. Silence is a violation if the connection was opened after the faults stopped.
 void resp_client::watch_silence(uint64_t before) {
-  auto patience = std::chrono::seconds{7} + stage_.drawn.client_timeout; // Longer than a gateway's request-timeout.
-  stage_.time.after(patience, [this, before, patience] {
-    auto silent = connection_ != 0 && replies_ == before && (!connected_ || !pending_.empty() || parts_);
-    if (silent && connected_ && !last_.empty() && stage_.time.now() >= connected_since_ + patience)
+  auto timeout = std::chrono::seconds{7} + stage_.drawn.client_timeout; // Longer than a gateway's request-timeout.
+  stage_.time.after(timeout, [this, before, timeout] {
+    auto silent = connection_ != 0 && replies_ == before && (!connected_ || !pending_.empty() || closing_);
+    if (silent && connected_ && !final_operations_.empty() && stage_.time.now() >= connected_since_ + timeout)
       stage_.checks->fail("gateway",
                           fmt::format("{} received neither a reply nor an error although all faults have stopped", name_));
     if (silent)
-      lose();
+      disconnect();
     watch_silence(replies_);
   });
 }

@@ -12,7 +12,7 @@ namespace synod::simulation {
 /// too long. Commands in flight then have an unknown outcome and are not resent.
 class resp_client : public workload_client, public participant, private tcp::client_end {
 public:
-  resp_client(stage& on, uint32_t index, record_book& book, uint32_t participant_index, std::vector<uint32_t> gateways);
+  resp_client(stage& context, uint32_t index, record_book& book, uint32_t participant_index, std::vector<uint32_t> gateways);
 
   // participant
   const std::string& name() const override { return name_; }
@@ -22,55 +22,55 @@ public:
 
   // workload_client
   void start() override;
-  void ask_last() override;
-  std::string waits_for() const override;
+  void send_final_operations() override;
+  std::string describe_pending() const override;
 
 private:
-  using place = workload_client::place;
+  using operation_id = workload_client::operation_id;
 
   void on_connected(uint64_t connection) override;
   void on_bytes(uint64_t connection, std::string_view bytes) override;
   void on_closed(uint64_t connection) override;
 
   void next();
-  void ask();
-  void ask_for(unsigned group, operation x);
-  void look_at(unsigned group);
-  void ask_next_of_last();
-  void send(const std::vector<std::string>& command, std::optional<place> asked = {}, bool watch = false);
+  void send_random();
+  void send_operation(unsigned group, operation x);
+  void start_watch(unsigned group);
+  void send_next_final();
+  void send(const std::vector<std::string>& command, std::optional<operation_id> id = {}, bool watch = false);
   void flush();
-  bool take_reply(std::string& text, size_t& position) const;
+  bool parse_reply(std::string& text, size_t& position) const;
   void on_reply(const std::string& reply);
   void connect();
-  void lose();
-  void part();
+  void disconnect();
+  void close_gracefully();
   void watch_silence(uint64_t before);
 
   std::string name_;
   std::vector<role> no_roles_;
   uint32_t participant_index_;
   std::vector<uint32_t> gateways_;
-  uint64_t connection_ = 0; // 0: none
-  size_t gateway_ = 0;      // index into `gateways_`
-  bool asks_last_ = false;  // the connection was opened during the final operations
+  uint64_t connection_ = 0;          // 0: none
+  size_t gateway_ = 0;               // index into `gateways_`
+  bool is_final_connection_ = false; // the connection was opened during the final operations
   duration connected_since_{0};
   bool connected_ = false;
-  bool parts_ = false; // has sent QUIT or half-closed, and waits for the remaining replies
+  bool closing_ = false; // has sent QUIT or half-closed, and waits for the remaining replies
   /// A command in flight. Auxiliary commands such as MULTI have no entry in the history.
-  struct pending {
-    std::optional<place> asked;
+  struct pending_command {
+    std::optional<operation_id> id;
     bool watch = false;
     bool fails = false; // the EXEC of a transaction that contains an invalid command
   };
-  std::deque<pending> pending_;
+  std::deque<pending_command> pending_;
   std::string out_;
   std::string in_;
-  std::optional<place> looking_; // the GET of a watched key, while in flight
+  std::optional<operation_id> watch_read_; // the GET of a watched key, while in flight
   std::vector<std::string> watched_;
   bool watches_ = false; // WATCH was answered OK
   uint64_t replies_ = 0;
   /// The remaining final operations with their groups, sent one at a time. `nullopt` means the final write.
-  std::deque<std::pair<unsigned, std::optional<operation>>> last_;
+  std::deque<std::pair<unsigned, std::optional<operation>>> final_operations_;
 };
 
 } // namespace synod::simulation

@@ -21,21 +21,21 @@ constexpr std::chrono::seconds settling_limit{5};
 constexpr uint64_t max_steps_at_once = 2'000'000; // more steps without time passing count as a livelock
 
 /// Thrown to abort the handler of a role that has detected a broken invariant.
-struct role_gave_up : std::runtime_error {
+struct role_aborted : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
 /// While this object exists, a failed invariant check inside a role fails the run instead of aborting the process.
-class listens_to_roles {
+class role_violation_scope {
 public:
-  explicit listens_to_roles(invariants& checks)
+  explicit role_violation_scope(invariants& checks)
     : before_{set_violation_handler([&checks](std::string_view invariant, const std::string& seen) {
         checks.fail(std::string{invariant}, "detected by a role: " + seen);
-        throw role_gave_up{std::string{invariant}};
+        throw role_aborted{std::string{invariant}};
       })} {}
-  ~listens_to_roles() { set_violation_handler(std::move(before_)); }
-  listens_to_roles(const listens_to_roles&) = delete;
-  listens_to_roles& operator=(const listens_to_roles&) = delete;
+  ~role_violation_scope() { set_violation_handler(std::move(before_)); }
+  role_violation_scope(const role_violation_scope&) = delete;
+  role_violation_scope& operator=(const role_violation_scope&) = delete;
 
 private:
   violation_handler before_;
@@ -47,17 +47,17 @@ public:
   simulation(const run_options& options, const registry& known, tracing traced)
     : plan_{draw(options, known)}, time_{options.seed, known}, stage_{time_, trace_, plan_, known}, book_{plan_.groups} {
     if (traced.on)
-      trace_.begin(traced.file);
+      trace_.start(traced.file);
     auto& config = *plan_.config;
     auto* machine = known.machine(config.state_machine);
     checks_ = std::make_unique<invariants>(
-      time_, trace_, simulated_host::beginning_ms(), config,
+      time_, trace_, simulated_host::start_time_ms(), config,
       reference{machine->make(config.machine_options, 1), config.options_of("replica").duration("session-lifetime"),
-                plan_.begun->members(), static_cast<uint64_t>(config.options_of("replica").number("window"))});
-    if (plan_.options.of_user)
+                plan_.initial_config->members(), static_cast<uint64_t>(config.options_of("replica").number("window"))});
+    if (plan_.options.user_workload)
       checks_->expected().keep_replies();
     stage_.checks = checks_.get();
-    listener_ = std::make_unique<listens_to_roles>(*checks_);
+    listener_ = std::make_unique<role_violation_scope>(*checks_);
     std::vector<participant*> all;
     for (uint32_t i = 0; i < config.nodes.size(); ++i) {
       hosts_.push_back(std::make_unique<simulated_host>(stage_, i));
@@ -95,7 +95,7 @@ public:
     time_.on_step([this](strand& on) {
       for (uint32_t i = 0; i < hosts_.size(); ++i)
         if (hosts_[i]->runs_on(on) && hosts_[i]->alive())
-          checks_->look(i);
+          checks_->check_roles(i);
     });
     std::vector<simulated_host*> hosts;
     for (auto& each : hosts_)
@@ -104,9 +104,9 @@ public:
   }
 
   run_result run() {
-    trace_.say(time_.now(), "seed {}, faults {}, {} clients\n{}", plan_.options.seed, to_string(plan_.faults), plan_.clients,
-               plan_.cluster_file);
-    nemesis_->begin();
+    trace_.record(time_.now(), "seed {}, faults {}, {} clients\n{}", plan_.options.seed, to_string(plan_.faults), plan_.clients,
+                  plan_.cluster_file);
+    nemesis_->start();
     random_stream random{plan_.options.seed, "begin"};
     stage_.ask_member = [this](uint32_t asker) -> std::optional<configurations> {
       std::vector<const simulated_host*> there;
@@ -122,26 +122,26 @@ public:
           each->start();
       });
     for (uint32_t i = 0; i < clients_.size(); ++i) {
-      network_->begin(static_cast<uint32_t>(hosts_.size()) + i);
+      network_->on_start(static_cast<uint32_t>(hosts_.size()) + i);
       clients_[i]->start();
     }
-    network_->begin(static_cast<uint32_t>(hosts_.size() + clients_.size()));
+    network_->on_start(static_cast<uint32_t>(hosts_.size() + clients_.size()));
     steady_->start();
     run_until(plan_.options.virtual_time, [] { return false; });
     steady_->finish();
-    nemesis_->end();
+    nemesis_->stop();
     for (auto& each : clients_)
       each->finish();
-    come_to_rest("operations are still pending");
-    read_everywhere();
+    wait_until_idle("operations are still pending");
+    check_reads_after_restart();
     for (auto& each : clients_)
-      each->ask_last();
-    come_to_rest("the last operations are still pending");
-    agree();
+      each->send_final_operations();
+    wait_until_idle("the last operations are still pending");
+    check_convergence();
     if (!checks_->broken())
-      check_histories(book_, *checks_, plan_.options.of_user, undecided_);
+      check_histories(book_, *checks_, plan_.options.user_workload, undecided_);
     for (auto& each : hosts_)
-      each->stop(simulated_host::end::quiet);
+      each->stop(simulated_host::stop_mode::quiet);
     for (auto& each : clients_)
       each->end_process();
     if (time_.running() > 0)
@@ -178,29 +178,29 @@ private:
   bool step(duration end) {
     try {
       return time_.step(end);
-    } catch (const role_gave_up&) {
+    } catch (const role_aborted&) {
       return true; // Thrown outside an actor, for example while a starting process reads an invalid log.
     }
   }
 
   bool idle() const {
-    return std::all_of(clients_.begin(), clients_.end(), [](auto& x) { return x->waits_for().empty(); });
+    return std::all_of(clients_.begin(), clients_.end(), [](auto& x) { return x->describe_pending().empty(); });
   }
 
-  void come_to_rest(const char* what) {
+  void wait_until_idle(const char* what) {
     auto begin = time_.now();
-    auto rests = run_until(begin + liveness_limit, [&] { return idle(); });
-    if (rests || checks_->broken())
+    auto is_idle = run_until(begin + liveness_limit, [&] { return idle(); });
+    if (is_idle || checks_->broken())
       return;
     for (auto& each : clients_)
-      if (!each->waits_for().empty())
-        return checks_->fail(
-          "liveness", fmt::format("{} {} s after the faults have ended: {}", what, liveness_limit.count(), each->waits_for()));
+      if (!each->describe_pending().empty())
+        return checks_->fail("liveness", fmt::format("{} {} s after the faults have ended: {}", what, liveness_limit.count(),
+                                                     each->describe_pending()));
   }
 
   /// Kills all nodes and restarts a majority. Each restarted replica must answer a read before any client writes, because a write
   /// could fill the slot that a stuck read waits for. Then starts the other nodes.
-  void read_everywhere() {
+  void check_reads_after_restart() {
     // Once the cluster is settled, the acceptors of earlier configurations are no longer needed.
     run_until(time_.now() + settling_limit, [this] { return is_settled(); });
     if (checks_->broken())
@@ -209,9 +209,9 @@ private:
     auto nodes = some_majority(members);
     nemesis_->restart(nodes);
     std::erase_if(nodes, [&](auto each) { return !members.replicas().contains(hosts_[each]->id()); });
-    steady_->read_last(nodes);
+    steady_->start_final_reads(nodes);
     auto performed = slots_performed();
-    while (!run_until(time_.now() + liveness_limit, [this] { return steady_->waits_for().empty(); })) {
+    while (!run_until(time_.now() + liveness_limit, [this] { return steady_->describe_pending().empty(); })) {
       auto before = std::exchange(performed, slots_performed());
       if (before != performed) // With a WINDOW of one slot it takes long to catch up.
         continue;
@@ -224,7 +224,7 @@ private:
           "liveness",
           fmt::format(
             "a majority has restarted, but no slot was performed for {} s and these replicas have not answered a read: {}",
-            liveness_limit.count(), steady_->waits_for()));
+            liveness_limit.count(), steady_->describe_pending()));
       }
     }
     nemesis_->start_all();
@@ -265,14 +265,14 @@ private:
   }
 
   /// Waits until all replicas have caught up and all removed nodes have left, then checks the final state.
-  void agree() {
-    auto all_there = [&] {
+  void check_convergence() {
+    auto converged = [&] {
       return std::all_of(hosts_.begin(), hosts_.end(), [&](auto& x) {
-        auto level = x->slot_out().value_or(checks_->expected().slot_out()) == checks_->expected().slot_out();
-        return x->has_lost_its_disk() || x->has_left() || (level && !x->members().was_removed(x->id()));
+        auto caught_up = x->slot_out().value_or(checks_->expected().slot_out()) == checks_->expected().slot_out();
+        return x->has_lost_its_disk() || x->has_left() || (caught_up && !x->members().was_removed(x->id()));
       });
     };
-    run_until(time_.now() + liveness_limit, all_there);
+    run_until(time_.now() + liveness_limit, converged);
     for (auto& each : hosts_)
       if (each->members().was_removed(each->id()) && !each->has_left() && !each->has_lost_its_disk())
         checks_->fail("members", fmt::format("node {} was removed but has not left", each->name()));
@@ -286,7 +286,7 @@ private:
     x.last = trace_.last();
     x.faults = plan_.faults;
     x.clients = plan_.clients;
-    x.acceptors = static_cast<unsigned>(plan_.begun->nodes_with("acceptor").size());
+    x.acceptors = static_cast<unsigned>(plan_.initial_config->nodes_with("acceptor").size());
     auto virtual_ms = std::chrono::duration_cast<milliseconds>(time_.now()).count();
     x.numbers = {1,
                  static_cast<uint64_t>(virtual_ms),
@@ -315,7 +315,7 @@ private:
   stage stage_;
   record_book book_;
   std::unique_ptr<invariants> checks_;
-  std::unique_ptr<listens_to_roles> listener_;
+  std::unique_ptr<role_violation_scope> listener_;
   std::vector<std::unique_ptr<workload_client>> clients_;
   std::unique_ptr<steady_client> steady_;
   std::unique_ptr<network> network_;

@@ -26,45 +26,47 @@ void put(const operation& x, const watched_keys& watched, operation_writer& into
 /// The minimal environment that a client actor needs.
 class session_client::host_environment : public environment {
 public:
-  host_environment(stage& on, const random_stream& random) : stage_{on}, random_{random} {}
+  host_environment(stage& context, const random_stream& random) : stage_{context}, random_{random} {}
 
   caf::actor_system& system() override { return stage_.time.system(); }
   uint64_t random() override { return random_.next(); }
   void fatal(const std::string& why) override { stage_.checks->fail("client", why); }
 
   // A client must not call these.
-  int64_t wall_clock_us() const override { none(); }
-  std::chrono::nanoseconds boot_clock() const override { none(); }
-  disk& files() override { none(); }
-  const std::filesystem::path& data_directory() const override { none(); }
-  caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override { none(); }
-  std::unique_ptr<state_machine> make_state_machine() override { none(); }
-  spdlog::logger& log() override { none(); }
+  int64_t wall_clock_us() const override { unsupported(); }
+  std::chrono::nanoseconds boot_clock() const override { unsupported(); }
+  disk& files() override { unsupported(); }
+  const std::filesystem::path& data_directory() const override { unsupported(); }
+  caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override { unsupported(); }
+  std::unique_ptr<state_machine> make_state_machine() override { unsupported(); }
+  spdlog::logger& log() override { unsupported(); }
 
 private:
-  [[noreturn]] static void none() { throw std::logic_error{"a client has no clock, no files and no log"}; }
+  [[noreturn]] static void unsupported() { throw std::logic_error{"a client has no clock, no files and no log"}; }
 
   stage& stage_;
   random_stream random_;
 };
 
-session_client::session_client(stage& on, uint32_t index, record_book& book)
-  : workload_client{on, index, book}, name_{fmt::format("client-{}", index)} {
-  strand_.process = ++on.processes;
-  user_ = make_client_endpoint(on.time, [this](uint64_t number, const caf::message& content) { take(number, content); });
+session_client::session_client(stage& context, uint32_t index, record_book& book)
+  : workload_client{context, index, book}, name_{fmt::format("client-{}", index)} {
+  strand_.process = ++context.processes;
+  user_ =
+    make_client_endpoint(context.time, [this](uint64_t number, const caf::message& content) { on_response(number, content); });
   client::options options;
-  options.session.replica_timeout = std::chrono::duration_cast<milliseconds>(on.drawn.client_timeout);
-  options.session.lifetime = on.drawn.config->options_of("replica").duration("session-lifetime");
-  auto environment = std::make_shared<host_environment>(on, random_stream{on.drawn.options.seed, "client's environment", index});
-  on.time.as(strand_, [&] {
-    auto asked = caf::actor_cast<caf::actor>(on.time.system().spawn<client>(environment, options));
-    on.time.pin(asked, strand_);
-    roles_.push_back({"client", asked, &strand_});
+  options.session.replica_timeout = std::chrono::duration_cast<milliseconds>(context.drawn.client_timeout);
+  options.session.lifetime = context.drawn.config->options_of("replica").duration("session-lifetime");
+  auto environment =
+    std::make_shared<host_environment>(context, random_stream{context.drawn.options.seed, "client's environment", index});
+  context.time.as(strand_, [&] {
+    auto actor = caf::actor_cast<caf::actor>(context.time.system().spawn<client>(environment, options));
+    context.time.pin(actor, strand_);
+    roles_.push_back({"client", actor, &strand_});
   });
 }
 
 void session_client::end_process() {
-  asked_.clear();
+  in_flight_.clear();
   stage_.time.as(strand_, [&] { caf::anon_send_exit(roles_.front().handle, caf::exit_reason::user_shutdown); });
   roles_.clear();
   stage_.time.drain({&strand_});
@@ -86,126 +88,126 @@ void session_client::start() {
 void session_client::next() {
   if (finishing_)
     return;
-  if (asked_.size() < stage_.drawn.pipeline)
-    ask();
+  if (in_flight_.size() < stage_.drawn.pipeline)
+    send_random();
   stage_.time.after(random_.around(stage_.drawn.think), [this] { next(); });
 }
 
-void session_client::ask() {
-  if (of_user())
-    return ask_of_user();
-  auto group = some_group();
+void session_client::send_random() {
+  if (has_user_workload())
+    return send_user_operations();
+  auto group = random_group();
   auto roll = random_.below(100);
   if (roll < stage_.drawn.reads_percent)
-    ask_read(group, draw_read(group));
+    send_read(group, draw_read(group));
   else if (roll < stage_.drawn.reads_percent + 5)
-    look_at(group);
+    start_watch(group);
   else
-    ask_write();
+    send_random_writes();
 }
 
-void session_client::ask_read(unsigned group, operation x) {
-  operation_writer alone;
-  put(x, {}, alone);
-  send(query_atom_v, {.operations = {begin(group, std::move(x))}}, alone);
+void session_client::send_read(unsigned group, operation x) {
+  operation_writer writer;
+  put(x, {}, writer);
+  send(query_atom_v, {.operations = {record_call(group, std::move(x))}}, writer);
 }
 
 /// Reads the register and the versions of the watched keys. The transaction follows when the reply arrives.
-void session_client::look_at(unsigned group) {
+void session_client::start_watch(unsigned group) {
   operation x{index_, operation::kind::command, {{"GET", key('r', group)}}};
   auto watched = draw_watched(group);
   operation_writer both;
   put(x, {}, both);
   both.versions(watched);
-  send(query_atom_v, {.operations = {begin(group, std::move(x))}, .watched = std::move(watched)}, both);
+  send(query_atom_v, {.operations = {record_call(group, std::move(x))}, .watched = std::move(watched)}, both);
 }
 
 /// Sends one to three operations in one request.
-void session_client::ask_write() {
+void session_client::send_random_writes() {
   std::vector<std::pair<unsigned, operation>> drawn;
   for (auto left = random_.below(4) == 0 ? random_.between(2, 3) : 1; left > 0; --left) {
-    auto group = some_group();
+    auto group = random_group();
     drawn.emplace_back(group, draw_write(group));
   }
-  ask_writes(std::move(drawn));
+  send_writes(std::move(drawn));
 }
 
-void session_client::ask_of_user() {
+void session_client::send_user_operations() {
   std::vector<std::pair<unsigned, operation>> writes;
   for (auto left = random_.below(4) == 0 ? random_.between(2, 3) : 1; left > 0; --left)
-    if (auto x = draw_of_user(); is_read(x))
-      ask_read(0, std::move(x));
+    if (auto x = draw_user_operation(); is_read(x))
+      send_read(0, std::move(x));
     else
       writes.emplace_back(0, std::move(x));
   if (!writes.empty())
-    ask_writes(std::move(writes));
+    send_writes(std::move(writes));
 }
 
-void session_client::ask_writes(std::vector<std::pair<unsigned, operation>>&& drawn) {
+void session_client::send_writes(std::vector<std::pair<unsigned, operation>>&& drawn) {
   operation_writer operations;
-  request asked;
+  request pending;
   for (auto& [group, x] : drawn) {
     x.stream = in_order;
     put(x, {}, operations);
-    asked.operations.push_back(begin(group, std::move(x)));
+    pending.operations.push_back(record_call(group, std::move(x)));
   }
-  send(perform_atom_v, std::move(asked), operations);
+  send(perform_atom_v, std::move(pending), operations);
 }
 
 /// Sends the transaction that `start_watch` has prepared.
-void session_client::ask_checked(const request& looked, schema::Reply::Reader versions) {
-  auto told = versions.isArray() ? versions.getArray().size() : 0;
-  if (told != looked.watched.size())
+void session_client::send_checked_transaction(const request& watch_read, schema::Reply::Reader versions) {
+  auto count = versions.isArray() ? versions.getArray().size() : 0;
+  if (count != watch_read.watched.size())
     return;
-  auto x = checked_transaction(looked.operations.front(), looked.watched);
+  auto x = checked_transaction(watch_read.operations.front(), watch_read.watched);
   x.stream = in_order;
   watched_keys watched;
-  for (unsigned i = 0; i < told; ++i)
-    watched.emplace_back(looked.watched[i], static_cast<uint64_t>(versions.getArray()[i].getInteger()));
-  operation_writer alone;
-  put(x, watched, alone);
-  send(perform_atom_v, {.operations = {begin(looked.operations.front().group, std::move(x))}}, alone);
+  for (unsigned i = 0; i < count; ++i)
+    watched.emplace_back(watch_read.watched[i], static_cast<uint64_t>(versions.getArray()[i].getInteger()));
+  operation_writer writer;
+  put(x, watched, writer);
+  send(perform_atom_v, {.operations = {record_call(watch_read.operations.front().group, std::move(x))}}, writer);
 }
 
-void session_client::ask_last() {
-  ask_last_write();
-  for (auto& [group, x] : last_reads())
-    ask_read(group, std::move(x));
+void session_client::send_final_operations() {
+  send_final_write();
+  for (auto& [group, x] : final_reads())
+    send_read(group, std::move(x));
 }
 
 /// `on_fault` calls this again until a write succeeds.
-void session_client::ask_last_write() {
-  auto group = some_group();
-  auto x = last_write(group);
-  last_write_ = x.has_value(); // A user's workload may have no writes.
+void session_client::send_final_write() {
+  auto group = random_group();
+  auto x = final_write(group);
+  final_write_pending_ = x.has_value(); // A user's workload may have no writes.
   if (!x)
     return;
   x->stream = in_order;
-  operation_writer alone;
-  put(*x, {}, alone);
-  send(perform_atom_v, {.operations = {begin(group, *x)}, .last = true}, alone);
+  operation_writer writer;
+  put(*x, {}, writer);
+  send(perform_atom_v, {.operations = {record_call(group, *x)}, .last = true}, writer);
 }
 
-std::string session_client::waits_for() const {
-  if (!asked_.empty())
-    return describe(at(asked_.begin()->second.operations.front()));
-  return last_write_ ? name_ + " has not completed its final write" : "";
+std::string session_client::describe_pending() const {
+  if (!in_flight_.empty())
+    return describe(at(in_flight_.begin()->second.operations.front()));
+  return final_write_pending_ ? name_ + " has not completed its final write" : "";
 }
 
 template <class Atom>
-void session_client::send(Atom what, request asked, const operation_writer& operations) {
-  asked_.emplace(++last_asked_, std::move(asked));
+void session_client::send(Atom what, request pending, const operation_writer& operations) {
+  in_flight_.emplace(++last_request_id_, std::move(pending));
   stage_.time.as(strand_, [&] {
     caf::actor_cast<caf::abstract_actor*>(roles_.front().handle)
-      ->enqueue(caf::actor_cast<caf::strong_actor_ptr>(user_), caf::make_message_id(last_asked_),
+      ->enqueue(caf::actor_cast<caf::strong_actor_ptr>(user_), caf::make_message_id(last_request_id_),
                 caf::make_message(what, packed(operations)), nullptr);
   });
 }
 
 // -- replies ------------------------------------------------------------------
 
-void session_client::take(uint64_t number, const caf::message& content) {
-  auto found = asked_.extract(number);
+void session_client::on_response(uint64_t number, const caf::message& content) {
+  auto found = in_flight_.extract(number);
   if (!found)
     return;
   if (content.match_elements<message<schema::Replies>>())
@@ -214,29 +216,29 @@ void session_client::take(uint64_t number, const caf::message& content) {
     on_fault(found.mapped(), content.get_as<caf::error>(0));
 }
 
-void session_client::on_replies(const request& asked, const message<schema::Replies>& told) {
-  auto replies = told->getReplies();
-  for (unsigned i = 0; i < asked.operations.size(); ++i) {
+void session_client::on_replies(const request& pending, const message<schema::Replies>& response) {
+  auto replies = response->getReplies();
+  for (unsigned i = 0; i < pending.operations.size(); ++i) {
     auto reply = reply_text(replies[i]);
-    end(asked.operations[i], reply == result_gone ? std::nullopt : std::optional{reply});
+    record_return(pending.operations[i], reply == result_gone ? std::nullopt : std::optional{reply});
   }
-  last_write_ &= !asked.last;
-  if (!asked.watched.empty() && !finishing_)
-    ask_checked(asked, replies[static_cast<unsigned>(asked.operations.size())]);
+  final_write_pending_ &= !pending.last;
+  if (!pending.watched.empty() && !finishing_)
+    send_checked_transaction(pending, replies[static_cast<unsigned>(pending.operations.size())]);
 }
 
 /// A request rejected for lack of a session or by overload has no effect. A request in flight when its session closed may have
 /// one.
-void session_client::on_fault(const request& asked, const caf::error& why) {
+void session_client::on_fault(const request& pending, const caf::error& why) {
   auto what = fault_of(why);
   if (what != client_fault::not_performed && what != client_fault::outcome_unknown)
     return stage_.checks->fail("client",
                                fmt::format("{} received an unexpected error: {}", name_, stage_.time.system().render(why)));
   if (what == client_fault::not_performed)
-    for (auto each : asked.operations)
+    for (auto each : pending.operations)
       withdraw(each);
-  if (asked.last)
-    ask_last_write();
+  if (pending.last)
+    send_final_write();
 }
 
 } // namespace synod::simulation

@@ -14,7 +14,7 @@ namespace synod::simulation {
 /// each write performed once, in order, and return its result. Pauses while `plan::pipeline` requests are in flight.
 class session_client : public workload_client, public participant {
 public:
-  session_client(stage& on, uint32_t index, record_book& book);
+  session_client(stage& context, uint32_t index, record_book& book);
   // participant
   const std::string& name() const override { return name_; }
   bool alive() const override { return true; }
@@ -23,8 +23,8 @@ public:
 
   // workload_client
   void start() override;
-  void ask_last() override;
-  std::string waits_for() const override;
+  void send_final_operations() override;
+  std::string describe_pending() const override;
   void end_process() override;
 
 private:
@@ -32,34 +32,34 @@ private:
 
   /// A request in flight to the client actor.
   struct request {
-    std::vector<place> operations;      // one reply each
-    std::vector<std::string> watched{}; // keys for the next transaction; an extra reply has their versions
-    bool last = false;                  // the final write
+    std::vector<operation_id> operations; // one reply each
+    std::vector<std::string> watched{};   // keys for the next transaction; an extra reply has their versions
+    bool last = false;                    // the final write
   };
 
-  void take(uint64_t number, const caf::message& content);
-  void on_replies(const request& asked, const message<schema::Replies>& told);
-  void on_fault(const request& asked, const caf::error& why);
+  void on_response(uint64_t number, const caf::message& content);
+  void on_replies(const request& pending, const message<schema::Replies>& response);
+  void on_fault(const request& pending, const caf::error& why);
 
   void next();
-  void ask();
-  void ask_write();
-  void ask_of_user();
-  void ask_writes(std::vector<std::pair<unsigned, operation>>&& drawn);
-  void ask_last_write();
-  void ask_read(unsigned group, operation x);
-  void look_at(unsigned group);
-  void ask_checked(const request& looked, schema::Reply::Reader versions);
+  void send_random();
+  void send_random_writes();
+  void send_user_operations();
+  void send_writes(std::vector<std::pair<unsigned, operation>>&& drawn);
+  void send_final_write();
+  void send_read(unsigned group, operation x);
+  void start_watch(unsigned group);
+  void send_checked_transaction(const request& watch_read, schema::Reply::Reader versions);
   template <class Atom>
-  void send(Atom what, request asked, const operation_writer& operations);
+  void send(Atom what, request pending, const operation_writer& operations);
 
   std::string name_;
   strand strand_;
   caf::actor user_;         // sends the requests and receives the replies
   std::vector<role> roles_; // only the client actor
-  std::map<uint64_t, request> asked_;
-  uint64_t last_asked_ = 0;
-  bool last_write_ = false; // the final write is pending
+  std::map<uint64_t, request> in_flight_;
+  uint64_t last_request_id_ = 0;
+  bool final_write_pending_ = false; // the final write is pending
 };
 
 } // namespace synod::simulation

@@ -4,7 +4,7 @@ namespace synod::simulation {
 
 run_options shrink(const run_options& failing, const outcome& first, const registry& known) {
   auto best = failing;
-  auto fails = [&](const run_options& candidate) { return run_apart(candidate, known).what != outcome::kind::passed; };
+  auto fails = [&](const run_options& candidate) { return run_in_child(candidate, known).what != outcome::kind::passed; };
   auto try_with = [&](auto change) {
     auto candidate = best;
     change(candidate);

@@ -11,17 +11,17 @@ namespace synod::simulation {
 
 namespace {
 
-constexpr int64_t beginning_us = 1'700'000'000'000'000; // initial value of all wall clocks, since 1970
+constexpr int64_t start_time_us = 1'700'000'000'000'000; // initial value of all wall clocks, since 1970
 
 /// Copies the roles' log lines into the trace.
 class trace_sink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 public:
-  trace_sink(const timeline& time, trace& told) : time_{time}, trace_{told} {}
+  trace_sink(const timeline& time, trace& tracer) : time_{time}, trace_{tracer} {}
 
 protected:
   void sink_it_(const spdlog::details::log_msg& x) override {
-    trace_.say(time_.now(), "{} logs: {}", std::string_view{x.logger_name.data(), x.logger_name.size()},
-               std::string_view{x.payload.data(), x.payload.size()});
+    trace_.record(time_.now(), "{} logs: {}", std::string_view{x.logger_name.data(), x.logger_name.size()},
+                  std::string_view{x.payload.data(), x.payload.size()});
   }
   void flush_() override {}
 
@@ -32,15 +32,15 @@ private:
 
 } // namespace
 
-simulated_host::simulated_host(stage& on, uint32_t index)
-  : stage_{on},
+simulated_host::simulated_host(stage& context, uint32_t index)
+  : stage_{context},
     index_{index},
-    description_{on.drawn.config->nodes[index]},
-    disk_{on.drawn.options.seed, index},
-    random_{on.drawn.options.seed, "host", index},
-    log_{std::make_shared<spdlog::logger>(description_.name, std::make_shared<trace_sink>(on.time, on.told))},
-    disk_times_{on.drawn.options.seed, "disk times", index} {
-  log_->set_level(on.told.on() ? spdlog::level::debug : spdlog::level::off);
+    description_{context.drawn.config->nodes[index]},
+    disk_{context.drawn.options.seed, index},
+    random_{context.drawn.options.seed, "host", index},
+    log_{std::make_shared<spdlog::logger>(description_.name, std::make_shared<trace_sink>(context.time, context.tracer))},
+    disk_times_{context.drawn.options.seed, "disk times", index} {
+  log_->set_level(context.tracer.on() ? spdlog::level::debug : spdlog::level::off);
 }
 
 simulated_host::~simulated_host() = default;
@@ -48,11 +48,11 @@ simulated_host::~simulated_host() = default;
 int64_t simulated_host::wall_clock_us() const {
   auto us = [](duration x) { return std::chrono::duration_cast<std::chrono::microseconds>(x).count(); };
   auto now = stage_.time.now();
-  return beginning_us + us(now) + ahead_us_ + us(now - drift_since_) * drift_per_million_ / 1'000'000;
+  return start_time_us + us(now) + ahead_us_ + us(now - drift_since_) * drift_per_million_ / 1'000'000;
 }
 
-int64_t simulated_host::beginning_ms() {
-  return beginning_us / 1000;
+int64_t simulated_host::start_time_ms() {
+  return start_time_us / 1000;
 }
 
 void simulated_host::set_clock(int64_t ahead_us, int64_t drift_per_million) {
@@ -127,7 +127,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   if (has_left())
     return;
   alive_ = true;
-  stage_.told.say(time.now(), "{} STARTS (start {})", name(), ++starts_);
+  stage_.tracer.record(time.now(), "{} STARTS (start {})", name(), ++starts_);
   environment_ = std::make_shared<simulated_environment>(*this);
   if (operations)
     disk_.unplug_after(*operations);
@@ -135,17 +135,17 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   main_.process = ++stage_.processes;
   start_roles();
   if (alive_ && !disk_.plugged()) {
-    stop(end::power);
+    stop(stop_mode::power);
     if (on_end)
       on_end();
   }
   if (!alive_)
     return;
-  disk_.go_on();
+  disk_.cancel_unplug();
   auto* found = find<acceptor>();
   cuts_ += found && found->was_cut();
-  stage_.checks->begin(index_, found, find<leader>(), find<replica>(), find<gateway>());
-  stage_.net->begin(index_);
+  stage_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
+  stage_.net->on_start(index_);
 }
 
 /// Follows the startup of a real process (actors/node/process/process.hpp). Stops at the first error.
@@ -154,21 +154,21 @@ void simulated_host::start_roles() {
   directory_ = {};
   known_ = std::make_shared<peer_identities>();
   hello_.reset();
-  if (auto problem = find_members(); ends_by(problem))
+  if (auto problem = load_members(); stops_on(problem))
     return;
-  auto wrong =
+  auto failure =
     directory_.open(files, environment_->data_directory(), {config_->name, name(), description_.id, {}}, random_.next());
-  if (ends_by(wrong ? wrong->text : std::string{}))
+  if (stops_on(failure ? failure->text : std::string{}))
     return;
   auto problem = known_->open(files, environment_->data_directory());
-  if (ends_by(problem ? text_of(problem) : std::string{}))
+  if (stops_on(problem ? text_of(problem) : std::string{}))
     return;
   problem = members_.needs_storing() ? members_.remember(files, environment_->data_directory())() : caf::error{};
-  if (ends_by(problem ? text_of(problem) : std::string{}))
+  if (stops_on(problem ? text_of(problem) : std::string{}))
     return;
   hello_.emplace(config_, description_.id, directory_.token(), known_);
-  spawn_ears();
-  if (stage_.drawn.options.of_user) // No built-in role uses it.
+  spawn_node_stub();
+  if (stage_.drawn.options.user_workload) // No built-in role uses it.
     spawn_directory();
   for (auto& role_name : description_.roles) {
     stage_.time.as(main_, [&] {
@@ -185,33 +185,33 @@ void simulated_host::start_roles() {
     if (!alive_ || !disk_.plugged())
       return;
   }
-  wrong = directory_.seal(files, description_.roles);
-  has_started_ |= !ends_by(wrong ? wrong->text : std::string{});
+  failure = directory_.seal(files, description_.roles);
+  has_started_ |= !stops_on(failure ? failure->text : std::string{});
 }
 
 /// Loads the configurations from the disk, the initial cluster file or a member. Returns an error message, or an empty string.
-std::string simulated_host::find_members() {
+std::string simulated_host::load_members() {
   members_ = {};
   if (auto problem = members_.read(environment_->files(), environment_->data_directory()))
     return text_of(problem);
   auto joins = stage_.drawn.joins(index_);
-  auto file = joins ? stage_.drawn.config : stage_.drawn.begun;
+  auto file = joins ? stage_.drawn.config : stage_.drawn.initial_config;
   if (members_.empty() && !joins)
     members_.begin(*file);
   if (members_.empty()) {
-    auto told = stage_.ask_member(index_);
-    if (!told)
+    auto received = stage_.ask_member(index_);
+    if (!received)
       return "cannot join: no member is running (simulated)";
-    members_.join(*told);
+    members_.join(*received);
   }
   config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
   return {};
 }
 
 /// Replaces the node actor (actors/node/members/node_members.cpp): handles progress reports of the local replica and other nodes.
-class simulated_host::ears : public caf::event_based_actor {
+class simulated_host::node_stub : public caf::event_based_actor {
 public:
-  ears(caf::actor_config& config, simulated_host* of) : caf::event_based_actor{config}, host_{of} {}
+  node_stub(caf::actor_config& config, simulated_host* of) : caf::event_based_actor{config}, host_{of} {}
 
   caf::behavior make_behavior() override {
     return {
@@ -221,8 +221,8 @@ public:
         else if (x.role == "node")
           others_.erase(x.node);
       },
-      [this](const message<schema::Performed>& told) { host_->learn(configurations_of(told->getConfigurations())); },
-      [this](const message<schema::Durable>& told) { host_->on_durable(told, others_); },
+      [this](const message<schema::Performed>& report) { host_->learn(configurations_of(report->getConfigurations())); },
+      [this](const message<schema::Durable>& report) { host_->on_durable(report, others_); },
     };
   }
   void on_exit() override { others_.clear(); }
@@ -233,10 +233,10 @@ private:
   std::map<node_id, caf::strong_actor_ptr> others_;
 };
 
-void simulated_host::spawn_ears() {
+void simulated_host::spawn_node_stub() {
   auto& time = stage_.time;
   time.as(main_, [&] {
-    auto actor = caf::actor_cast<caf::actor>(time.system().spawn<ears>(this));
+    auto actor = caf::actor_cast<caf::actor>(time.system().spawn<node_stub>(this));
     time.pin(actor, main_);
     roles_.push_back({"node", actor, &main_});
   });
@@ -251,40 +251,40 @@ void simulated_host::spawn_directory() {
   actors_ = {roles_.back().handle, id()};
 }
 
-void simulated_host::learn(const configurations& told) {
-  if (!alive_ || !members_.learn(told))
+void simulated_host::learn(const configurations& received) {
+  if (!alive_ || !members_.learn(received))
     return;
-  stage_.told.say(stage_.time.now(), "{} knows configuration {}", name(), members_.number());
-  auto file = stage_.drawn.joins(index_) ? stage_.drawn.config : stage_.drawn.begun;
+  stage_.tracer.record(stage_.time.now(), "{} knows configuration {}", name(), members_.number());
+  auto file = stage_.drawn.joins(index_) ? stage_.drawn.config : stage_.drawn.initial_config;
   config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
   hello_.emplace(config_, description_.id, directory_.token(), known_);
   submit(disk::lane::background,
          {members_.remember(environment_->files(), environment_->data_directory())}); // May fail on a full disk.
 }
 
-void simulated_host::on_durable(const message<schema::Durable>& told, const std::map<node_id, caf::strong_actor_ptr>& others) {
-  if (told->getNode() == description_.id) {
+void simulated_host::on_durable(const message<schema::Durable>& report, const std::map<node_id, caf::strong_actor_ptr>& others) {
+  if (report->getNode() == description_.id) {
     for (auto& [node, handle] : others)
       if (node != description_.id && members_.was_removed(node))
-        caf::anon_send(caf::actor_cast<caf::actor>(handle), told);
+        caf::anon_send(caf::actor_cast<caf::actor>(handle), report);
     return;
   }
-  learn(configurations_of(told->getConfigurations()));
-  members_.note_durable(told->getNode(), told->getLatest());
+  learn(configurations_of(report->getConfigurations()));
+  members_.note_durable(report->getNode(), report->getLatest());
   if (alive_ && members_.may_leave(description_.id))
     leave();
 }
 
 void simulated_host::leave() {
-  stage_.told.say(stage_.time.now(), "{} LEAVES", name());
+  stage_.tracer.record(stage_.time.now(), "{} LEAVES", name());
   stage_.checks->leaves(index_);
   members_.leave();
   static_cast<void>(members_.remember(environment_->files(), environment_->data_directory())());
   alive_ = false;
-  stage_.checks->end(index_);
+  stage_.checks->on_stop(index_);
   stage_.time.after(duration{0}, [this, process = main_.process] {
     if (main_.process == process)
-      stop(end::kill);
+      stop(stop_mode::kill);
   });
 }
 
@@ -297,9 +297,9 @@ void simulated_host::propose(const configuration& next) {
 }
 
 /// Stops the process if `problem` is not empty. Returns whether the process has stopped or lost power.
-bool simulated_host::ends_by(const std::string& wrong) {
-  if (disk_.plugged() && !wrong.empty())
-    die(wrong);
+bool simulated_host::stops_on(const std::string& problem) {
+  if (disk_.plugged() && !problem.empty())
+    die(problem);
   return !disk_.plugged() || !alive_;
 }
 
@@ -308,21 +308,21 @@ bool simulated_host::admits(participant& other) {
   auto* node = dynamic_cast<simulated_host*>(&other);
   if (!node)
     return true; // A client.
-  auto shown = node->hello_->opening();
-  if (auto why = hello_->refusal_of(*shown); !why.empty()) {
-    stage_.told.say(stage_.time.now(), "{} rejects {}: {}", name(), node->name(), why);
+  auto peer_hello = node->hello_->opening();
+  if (auto why = hello_->refusal_of(*peer_hello); !why.empty()) {
+    stage_.tracer.record(stage_.time.now(), "{} rejects {}: {}", name(), node->name(), why);
     return false;
   }
-  learn(configurations_of(shown->getConfigurations()));
-  auto told = hello_->directories_in(*shown);
-  if (known_->has(told))
+  learn(configurations_of(peer_hello->getConfigurations()));
+  auto identities = hello_->directories_in(*peer_hello);
+  if (known_->has(identities))
     return true;
-  auto failure = known_->remember_now(environment_->files(), told);
-  return !ends_by(failure ? text_of(failure) : std::string{});
+  auto failure = known_->remember_now(environment_->files(), identities);
+  return !stops_on(failure ? text_of(failure) : std::string{});
 }
 
 void simulated_host::lose_disk() {
-  stage_.told.say(stage_.time.now(), "{} LOSES ITS DISK", name());
+  stage_.tracer.record(stage_.time.now(), "{} LOSES ITS DISK", name());
   lost_its_disk_ = true;
   has_started_ = false;
   disk_.erase();
@@ -340,11 +340,11 @@ void simulated_host::submit(disk::lane where, lane::job x) {
   auto usual = where == disk::lane::durable ? std::chrono::microseconds{200} : std::chrono::microseconds{2000};
   // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
   auto stalls = stall > duration{0} && to.free_at <= stage_.time.now() && disk_times_.chance(200'000);
-  to.asked.push_back(std::move(x));
+  to.jobs.push_back(std::move(x));
   auto begins = std::max(to.free_at, stage_.time.now());
   to.free_at = begins + disk_times_.around(stalls ? stall : usual);
-  if (when_writing && where == disk::lane::durable)
-    stage_.time.at(disk_times_.between(begins, to.free_at - duration{1}), std::exchange(when_writing, nullptr));
+  if (on_next_write && where == disk::lane::durable)
+    stage_.time.at(disk_times_.between(begins, to.free_at - duration{1}), std::exchange(on_next_write, nullptr));
   stage_.time.at(to.free_at, [this, &to, process = main_.process] {
     if (main_.process == process && alive_)
       finish_one(to);
@@ -352,24 +352,24 @@ void simulated_host::submit(disk::lane where, lane::job x) {
 }
 
 void simulated_host::finish_one(lane& from) {
-  auto next = std::move(from.asked.front());
-  from.asked.pop_front();
+  auto next = std::move(from.jobs.front());
+  from.jobs.pop_front();
   auto failure = next.work();
   stage_.time.as(main_, [&] { next.done.notify(std::move(failure)); });
 }
 
 /// Runs none, a part or all of the queued jobs of a dying process. A durable write has up to three operations (open, write,
 /// sync), and may be interrupted at any of them.
-void simulated_host::end_work() {
+void simulated_host::interrupt_disk_jobs() {
   for (auto& each : lanes_) {
-    auto asked = std::exchange(each.asked, {});
+    auto jobs = std::exchange(each.jobs, {});
     each.free_at = duration{0};
     auto how_far = disk_times_.below(4);
-    if (asked.empty() || how_far == 0)
+    if (jobs.empty() || how_far == 0)
       continue;
     if (how_far < 3)
       disk_.unplug_after(disk_times_.below(3));
-    for (auto i = asked.begin(); i != asked.end() && disk_.plugged(); ++i)
+    for (auto i = jobs.begin(); i != jobs.end() && disk_.plugged(); ++i)
       static_cast<void>(i->work()); // The process is dead, so there is no completion.
   }
   disk_.unplug();
@@ -407,38 +407,38 @@ uint64_t simulated_host::leased_since_start() const {
 void simulated_host::die(const std::string& why) {
   if (!alive_)
     return;
-  stage_.told.say(stage_.time.now(), "{} EXITS: {}", name(), why);
+  stage_.tracer.record(stage_.time.now(), "{} EXITS: {}", name(), why);
   if (why.find("(simulated)") == std::string::npos)
     stage_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
   if (has_started_ && why.find("No space left") != std::string::npos)
     stage_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
   alive_ = false; // Discards everything that the process still sends or writes.
-  end_work();
+  interrupt_disk_jobs();
   stage_.time.after(duration{0}, [this, process = main_.process] {
     if (main_.process != process)
       return;
-    stop(end::kill);
+    stop(stop_mode::kill);
     if (on_end)
       on_end();
   });
 }
 
-void simulated_host::stop(end how) {
+void simulated_host::stop(stop_mode how) {
   if (!runs())
     return;
   auto& time = stage_.time;
-  stage_.told.say(time.now(), "{} {}", name(),
-                  how == end::power  ? "LOSES ITS POWER"
-                  : how == end::kill ? "IS KILLED"
-                                     : "shuts down");
+  stage_.tracer.record(time.now(), "{} {}", name(),
+                       how == stop_mode::power  ? "LOSES ITS POWER"
+                       : how == stop_mode::kill ? "IS KILLED"
+                                                : "shuts down");
   alive_ = false;
   leased_rounds_ += leased_since_start();
-  end_work();
-  if (how == end::power)
+  interrupt_disk_jobs();
+  if (how == stop_mode::power)
     disk_.cut_power();
-  stage_.checks->end(index_);
-  stage_.net->end(index_, how == end::power);
-  stage_.connections->end(index_, how == end::power);
+  stage_.checks->on_stop(index_);
+  stage_.net->on_stop(index_, how == stop_mode::power);
+  stage_.connections->on_stop(index_, how == stop_mode::power);
   for (auto& each : roles_)
     time.as(*each.on, [&] { caf::anon_send_exit(each.handle, caf::exit_reason::kill); });
   time.drain({&main_});

@@ -23,7 +23,7 @@ namespace synod::simulation {
 /// The objects shared by all parts of a run.
 struct stage {
   timeline& time;
-  trace& told;
+  trace& tracer;
   const plan& drawn;
   const registry& known;
   network* net = nullptr;
@@ -37,7 +37,7 @@ struct stage {
 /// One node of the cluster, running the real roles. Its process can be killed and restarted; its disk and clocks persist.
 class simulated_host : public participant {
 public:
-  simulated_host(stage& on, uint32_t index);
+  simulated_host(stage& context, uint32_t index);
   ~simulated_host() override;
 
   const std::string& name() const override { return description_.name; }
@@ -46,7 +46,7 @@ public:
   void on_peer(uint32_t other, const std::string& name, const caf::strong_actor_ptr& handle) override;
   bool admits(participant& other) override;
 
-  enum class end {
+  enum class stop_mode {
     kill,  ///< only the process dies; written data survives
     power, ///< the host loses power; unsynced data may be lost
     quiet, ///< the run is over
@@ -54,7 +54,7 @@ public:
 
   /// Starts the process. If startup needs more than `operations` modifying disk operations, the power fails at that point.
   void start(std::optional<uint64_t> operations = std::nullopt);
-  void stop(end how);
+  void stop(stop_mode how);
   /// Pauses or resumes the process.
   void pause(bool on);
   /// Makes every step of the process take `cost`.
@@ -84,11 +84,11 @@ public:
   void set_rate(int64_t per_million);
   duration boot_clock() const;
   /// Returns the correct wall-clock time at the start of a run, in milliseconds since 1970.
-  static int64_t beginning_ms();
+  static int64_t start_time_ms();
   bool has(const std::string& role) const { return description_.has(role); }
 
   /// Called once, during the next durable write.
-  std::function<void()> when_writing;
+  std::function<void()> on_next_write;
   /// Called when the process has stopped by itself, for example after a disk error.
   std::function<void()> on_end;
   uint32_t starts() const { return starts_; }
@@ -108,7 +108,7 @@ public:
 
 private:
   class simulated_environment;
-  class ears;
+  class node_stub;
 
   template <class Role>
   const Role* find() const;
@@ -119,23 +119,23 @@ private:
       std::function<caf::error()> work;
       disk::completion done{};
     };
-    std::deque<job> asked;
+    std::deque<job> jobs;
     duration free_at{0};
   };
 
   void start_roles();
-  std::string find_members();
-  void spawn_ears();
+  std::string load_members();
+  void spawn_node_stub();
   void spawn_directory();
-  void learn(const configurations& told);
-  void on_durable(const message<schema::Durable>& told, const std::map<node_id, caf::strong_actor_ptr>& others);
+  void learn(const configurations& received);
+  void on_durable(const message<schema::Durable>& report, const std::map<node_id, caf::strong_actor_ptr>& others);
   void leave();
-  bool ends_by(const std::string& wrong);
+  bool stops_on(const std::string& problem);
   caf::expected<caf::actor> spawn(const std::string& role);
   void die(const std::string& why);
   void submit(disk::lane where, lane::job x);
   void finish_one(lane& from);
-  void end_work();
+  void interrupt_disk_jobs();
 
   stage& stage_;
   uint32_t index_;

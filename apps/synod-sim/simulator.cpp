@@ -29,19 +29,20 @@ double processor_seconds() {
 void print_numbers(const run_options& options, const run_numbers& x) {
   auto cpu = processor_seconds();
   auto virtual_seconds = static_cast<double>(x.virtual_ms) / 1000;
-  say(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", x.runs, options.seed, options.seed + x.runs - 1);
-  say(stdout, "{:.0f} virtual seconds in {:.1f} s of processor time: {:.0f} per second\n", virtual_seconds, cpu,
-      virtual_seconds / cpu);
-  say(stdout, "{} operations of clients ({} with an unknown outcome), {} slots, {} messages between roles, {} steps of actors\n",
-      x.operations, x.unknown, x.slots, x.messages, x.steps);
-  say(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", x.fault_events, x.starts, x.cuts);
+  print_to(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", x.runs, options.seed, options.seed + x.runs - 1);
+  print_to(stdout, "{:.0f} virtual seconds in {:.1f} s of processor time: {:.0f} per second\n", virtual_seconds, cpu,
+           virtual_seconds / cpu);
+  print_to(stdout,
+           "{} operations of clients ({} with an unknown outcome), {} slots, {} messages between roles, {} steps of actors\n",
+           x.operations, x.unknown, x.slots, x.messages, x.steps);
+  print_to(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", x.fault_events, x.starts, x.cuts);
   if (x.leased_rounds > 0)
-    say(stdout, "{} read rounds were answered under a lease\n", x.leased_rounds);
+    print_to(stdout, "{} read rounds were answered under a lease\n", x.leased_rounds);
   if (x.max_wait_ms > 0)
-    say(stdout, "during faults, a healthy majority answered within {:.1f} s\n", static_cast<double>(x.max_wait_ms) / 1000);
+    print_to(stdout, "during faults, a healthy majority answered within {:.1f} s\n", static_cast<double>(x.max_wait_ms) / 1000);
   if (x.undecided > 0)
-    say(stdout, "the linearizability search reached its step limit for {} histories; they passed all other checks\n",
-        x.undecided);
+    print_to(stdout, "the linearizability search reached its step limit for {} histories; they passed all other checks\n",
+             x.undecided);
 }
 
 int report(const run_options& options, const failure& failed, const registry& known) {
@@ -50,22 +51,22 @@ int report(const run_options& options, const failure& failed, const registry& kn
   switch (failed.what.what) {
     case outcome::kind::crashed:
       if (failed.what.signal == 0)
-        say(stdout, "seed {} ends its process\n", failed.seed);
+        print_to(stdout, "seed {} ends its process\n", failed.seed);
       else
-        say(stdout, "seed {} ends with signal {} ({})\n", failed.seed, failed.what.signal, ::strsignal(failed.what.signal));
+        print_to(stdout, "seed {} ends with signal {} ({})\n", failed.seed, failed.what.signal, ::strsignal(failed.what.signal));
       break;
     case outcome::kind::hung:
-      say(stdout, "seed {} has not ended after {} minutes\n", failed.seed, max_run.count());
-      say(stdout, "\nTo repeat it: {}\n", command_line(failing));
+      print_to(stdout, "seed {} has not ended after {} minutes\n", failed.seed, max_run_time.count());
+      print_to(stdout, "\nTo repeat it: {}\n", command_line(failing));
       return exit_status::failed; // Shrinking would wait for the timeout many times.
     default:
-      say(stdout, "seed {} breaks {}; making it smaller ...\n", failed.seed, failed.what.invariant);
+      print_to(stdout, "seed {} breaks {}; making it smaller ...\n", failed.seed, failed.what.invariant);
   }
   std::fflush(stdout);
   auto small = shrink(failing, failed.what, known);
-  say(stdout, "\n");
-  run_apart(small, known, true);
-  say(stdout, "\nTo repeat it:     {}\nAs it was found:  {}\n", command_line(small), command_line(failing));
+  print_to(stdout, "\n");
+  run_in_child(small, known, true);
+  print_to(stdout, "\nTo repeat it:     {}\nAs it was found:  {}\n", command_line(small), command_line(failing));
   return exit_status::failed;
 }
 
@@ -152,16 +153,16 @@ int run_simulator(const registry& known, int argc, char** argv) {
   return simulate(known, {}, argc, argv);
 }
 
-int run_simulator(const registry& known, const workload& of_user, int argc, char** argv) {
+int run_simulator(const registry& known, const workload& user_workload, int argc, char** argv) {
   run_options options;
   options.program = std::filesystem::path{argv[0]}.filename();
-  options.of_user = &of_user;
+  options.user_workload = &user_workload;
   std::string problem;
-  if (auto* machine = known.machine(of_user.machine); !machine)
-    problem = "the registry has no state machine '" + of_user.machine + "'";
-  else if (!of_user.next)
+  if (auto* machine = known.machine(user_workload.machine); !machine)
+    problem = "the registry has no state machine '" + user_workload.machine + "'";
+  else if (!user_workload.next)
     problem = "the workload has no 'next' function to generate commands";
-  for (auto& role : of_user.roles)
+  for (auto& role : user_workload.roles)
     if (!known.role(role))
       problem = "the registry has no role '" + role + "'";
   if (!problem.empty())

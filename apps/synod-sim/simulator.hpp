@@ -12,6 +12,6 @@ namespace synod::simulation {
 int run_simulator(const registry& known, int argc, char** argv);
 
 /// Runs the simulator with a user's state machine, roles and commands.
-int run_simulator(const registry& known, const workload& of_user, int argc, char** argv);
+int run_simulator(const registry& known, const workload& user_workload, int argc, char** argv);
 
 } // namespace synod::simulation

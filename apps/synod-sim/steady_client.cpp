@@ -8,41 +8,42 @@ namespace synod::simulation {
 
 namespace {
 
-constexpr std::chrono::seconds time_to_begin{5}; // time for the cluster to start before the first probe
-constexpr std::chrono::seconds pause{1};         // between probes and between retries
+constexpr std::chrono::seconds startup_time{5}; // time for the cluster to start before the first probe
+constexpr std::chrono::seconds pause{1};        // between probes and between retries
 
 } // namespace
 
-steady_client::steady_client(stage& on) : stage_{on}, random_{on.drawn.options.seed, "steady client"} {
-  strand_.process = ++on.processes;
-  roles_.push_back(
-    {"client", make_client_endpoint(on.time, [this](uint64_t, const caf::message& content) { take(content); }), &strand_});
+steady_client::steady_client(stage& context) : stage_{context}, random_{context.drawn.options.seed, "steady client"} {
+  strand_.process = ++context.processes;
+  roles_.push_back({"client",
+                    make_client_endpoint(context.time, [this](uint64_t, const caf::message& content) { on_message(content); }),
+                    &strand_});
 }
 
-void steady_client::take(const caf::message& content) {
+void steady_client::on_message(const caf::message& content) {
   if (content.match_elements<message<schema::Opened>>()) {
     if (auto& x = content.get_as<message<schema::Opened>>(0); x->isSession() || x->isTooMany())
-      on_answer(x->getNumber(), &asked::opened);
+      on_answer(x->getNumber(), &probe::opened);
   } else if (content.match_elements<message<schema::Answers>>()) {
     if (auto& x = content.get_as<message<schema::Answers>>(0); !x->getRefused())
-      on_answer(x->getNumber(), &asked::read);
+      on_answer(x->getNumber(), &probe::read);
   }
 }
 
 void steady_client::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
   if (role_name == "replica")
-    asked_[other].replica = handle;
+    probes_[other].replica = handle;
 }
 
 void steady_client::start() {
   if (!stage_.drawn.spared.empty())
-    stage_.time.after(time_to_begin, [this] { look(); });
+    stage_.time.after(startup_time, [this] { probe_replicas(); });
 }
 
-void steady_client::look() {
+void steady_client::probe_replicas() {
   if (finished_)
     return;
-  for (auto& [node, x] : asked_) {
+  for (auto& [node, x] : probes_) {
     if (!stage_.drawn.spares(node))
       continue;
     if (x.number == 0) {
@@ -54,39 +55,39 @@ void steady_client::look() {
         "liveness", fmt::format("a majority is healthy and connected, but replica {} has not answered {} for {} s",
                                 stage_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", max_wait.count()));
     }
-    ask(x);
+    send_probe(x);
   }
-  stage_.time.after(pause, [this] { look(); });
+  stage_.time.after(pause, [this] { probe_replicas(); });
 }
 
-void steady_client::read_last(const std::vector<uint32_t>& nodes) {
-  last_ = nodes;
+void steady_client::start_final_reads(const std::vector<uint32_t>& nodes) {
+  final_nodes_ = nodes;
   for (auto node : nodes) {
-    auto& x = asked_[node];
+    auto& x = probes_[node];
     x.number = random_.next() | 1;
     x.since = stage_.time.now();
     x.opened = true; // Skip opening a session, which would be a write.
     x.read = false;
   }
-  read_again();
+  retry_final_reads();
 }
 
-void steady_client::read_again() {
-  for (auto node : last_)
-    ask(asked_[node]);
-  if (!waits_for().empty())
-    stage_.time.after(pause, [this] { read_again(); });
+void steady_client::retry_final_reads() {
+  for (auto node : final_nodes_)
+    send_probe(probes_[node]);
+  if (!describe_pending().empty())
+    stage_.time.after(pause, [this] { retry_final_reads(); });
 }
 
-std::string steady_client::waits_for() const {
+std::string steady_client::describe_pending() const {
   std::string names;
-  for (auto node : last_)
-    if (!asked_.at(node).read)
+  for (auto node : final_nodes_)
+    if (!probes_.at(node).read)
       names += (names.empty() ? "" : ", ") + stage_.drawn.config->nodes[node].name;
   return names;
 }
 
-void steady_client::ask(asked& x) {
+void steady_client::send_probe(probe& x) {
   if (!x.replica)
     return;
   if (!x.opened) {
@@ -104,14 +105,14 @@ void steady_client::ask(asked& x) {
   }
 }
 
-void steady_client::on_answer(uint64_t number, bool asked::*which) {
-  for (auto& [node, x] : asked_)
+void steady_client::on_answer(uint64_t number, bool probe::*which) {
+  for (auto& [node, x] : probes_)
     if (x.number == number) {
       x.*which = true;
       if (!x.opened || !x.read)
         continue;
       x.number = 0;
-      if (last_.empty())
+      if (final_nodes_.empty())
         longest_ = std::max(longest_, stage_.time.now() - x.since);
     }
 }

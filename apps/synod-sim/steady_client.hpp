@@ -18,7 +18,7 @@ public:
   /// Generous, because faulty leaders may have to be replaced several times, with growing timeouts.
   static constexpr std::chrono::seconds max_wait{20};
 
-  explicit steady_client(stage& on);
+  explicit steady_client(stage& context);
 
   const std::string& name() const override { return name_; }
   bool alive() const override { return true; }
@@ -29,14 +29,14 @@ public:
   /// Stops the periodic probes.
   void finish() { finished_ = true; }
   /// Sends a read to the replica of each of `nodes`, and retries until it answers.
-  void read_last(const std::vector<uint32_t>& nodes);
+  void start_final_reads(const std::vector<uint32_t>& nodes);
   /// Returns the names of the nodes that have not answered the final read.
-  std::string waits_for() const;
+  std::string describe_pending() const;
   /// Returns the longest response time of a periodic probe.
   duration longest() const { return longest_; }
 
 private:
-  struct asked {
+  struct probe {
     caf::strong_actor_ptr replica; // null: unreachable
     uint64_t number = 0;           // of the probe in flight; 0: none
     duration since{0};
@@ -44,19 +44,19 @@ private:
     bool read = false;
   };
 
-  void take(const caf::message& content);
-  void look();
-  void read_again();
-  void ask(asked& x);
-  void on_answer(uint64_t number, bool asked::*which);
+  void on_message(const caf::message& content);
+  void probe_replicas();
+  void retry_final_reads();
+  void send_probe(probe& x);
+  void on_answer(uint64_t number, bool probe::*which);
 
   stage& stage_;
   std::string name_ = "steady client";
   strand strand_;
   std::vector<role> roles_;
   random_stream random_;
-  std::map<uint32_t, asked> asked_; // by node
-  std::vector<uint32_t> last_;      // nodes that get a final read
+  std::map<uint32_t, probe> probes_;  // by node
+  std::vector<uint32_t> final_nodes_; // nodes that get a final read
   bool finished_ = false;
   duration longest_{0};
 };

@@ -9,7 +9,7 @@ namespace synod::simulation {
 /// A gateway's end of all its connections.
 class tcp::listener : public sockets {
 public:
-  listener(tcp& of, uint32_t node, strand& on) : of_{of}, node_{node}, strand_{on} {}
+  listener(tcp& owner, uint32_t node, strand& on) : tcp_{owner}, node_{node}, strand_{on} {}
 
   uint16_t port() const override { return 6379; }
   void start() override {}
@@ -18,7 +18,7 @@ public:
   void stop() override {
     events_ = nullptr;
     std::vector<uint64_t> mine;
-    for (auto& [number, x] : of_.connections_)
+    for (auto& [number, x] : tcp_.connections_)
       if (x.server.get() == this)
         mine.push_back(number);
     for (auto number : mine)
@@ -26,38 +26,38 @@ public:
   }
 
   void send(uint64_t number, std::string& bytes) override {
-    auto found = of_.connections_.find(number);
-    if (found == of_.connections_.end() || bytes.empty() || dead_)
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end() || bytes.empty() || dead_)
       return bytes.clear();
     found->second.unread_bytes += bytes.size();
-    of_.network_.carry_bytes(node_, found->second.from,
-                             [&of = of_, number, sent = std::exchange(bytes, {})] { of.deliver(number, sent); });
+    tcp_.network_.carry_bytes(node_, found->second.from,
+                              [&owner = tcp_, number, sent = std::exchange(bytes, {})] { owner.deliver(number, sent); });
   }
 
   size_t unsent_bytes(uint64_t number) const override {
-    auto found = of_.connections_.find(number);
-    if (found == of_.connections_.end())
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end())
       return 0;
-    return found->second.unread_bytes - std::min(found->second.unread_bytes, of_.socket_buffer_bytes_);
+    return found->second.unread_bytes - std::min(found->second.unread_bytes, tcp_.socket_buffer_bytes_);
   }
 
   void read(uint64_t number, bool on) override {
-    auto found = of_.connections_.find(number);
-    if (found == of_.connections_.end() || std::exchange(found->second.wanted, on) == on || !on)
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end() || std::exchange(found->second.reads_enabled, on) == on || !on)
       return;
     if (!found->second.held.empty())
-      of_.arrive(number, std::exchange(found->second.held, {}));
+      tcp_.arrive(number, std::exchange(found->second.held, {}));
     if (found->second.ended)
-      of_.arrive_end(number);
+      tcp_.arrive_end(number);
   }
 
   void close(uint64_t number) override {
-    auto found = of_.connections_.find(number);
-    if (found == of_.connections_.end() || found->second.server.get() != this)
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end() || found->second.server.get() != this)
       return;
     found->second.server = nullptr;
     if (!dead_)
-      of_.network_.carry_bytes(node_, found->second.from, [&of = of_, number] { of.close_client(number); });
+      tcp_.network_.carry_bytes(node_, found->second.from, [&owner = tcp_, number] { owner.close_client(number); });
     if (events_)
       events_->on_close(number);
   }
@@ -70,7 +70,7 @@ public:
   /// Queues a socket event on the gateway's strand. `calls_` keeps the order, because the timeline picks jobs at random.
   void push(std::function<void(socket_events&)> call) {
     calls_.push_back(std::move(call));
-    of_.timeline_.push(strand_, [keep = of_.listeners_[node_]] {
+    tcp_.timeline_.push(strand_, [keep = tcp_.listeners_[node_]] {
       auto next = std::move(keep->calls_.front());
       keep->calls_.pop_front();
       if (keep->events_ && !keep->dead_)
@@ -83,7 +83,7 @@ public:
   void die() { dead_ = true; }
 
 private:
-  tcp& of_;
+  tcp& tcp_;
   uint32_t node_;
   strand& strand_;
   socket_events* events_ = nullptr;
@@ -95,7 +95,7 @@ std::shared_ptr<sockets> tcp::listen(uint32_t node, strand& on) {
   return listeners_[node] = std::make_shared<listener>(*this, node, on);
 }
 
-void tcp::end(uint32_t node, bool silently) {
+void tcp::on_stop(uint32_t node, bool silently) {
   auto found = listeners_.find(node);
   if (found == listeners_.end())
     return;
@@ -113,19 +113,19 @@ void tcp::end(uint32_t node, bool silently) {
 
 // -- the client's side --------------------------------------------------------
 
-uint64_t tcp::connect(uint32_t from, uint32_t node, client_end& who) {
+uint64_t tcp::connect(uint32_t from, uint32_t node, client_end& client) {
   auto number = next_++;
   auto& x = connections_[number];
   x.from = from;
   x.node = node;
-  x.who = &who;
+  x.client = &client;
   network_.carry_bytes(from, node, [this, number] { accept(number); });
   return number;
 }
 
 void tcp::accept(uint64_t number) {
   auto found = connections_.find(number);
-  if (found == connections_.end() || !found->second.who)
+  if (found == connections_.end() || !found->second.client)
     return forget(number);
   auto& x = found->second;
   auto listening = listeners_.find(x.node);
@@ -141,11 +141,11 @@ void tcp::accept(uint64_t number) {
     std::string refusal;
     auto taken = events.on_connect(number, "10.0.0." + std::to_string(accepted.from) + ":40000", "10.0.0.1:6379", refusal);
     network_.carry_bytes(accepted.node, accepted.from, [this, number, taken] {
-      auto told = connections_.find(number);
-      if (told == connections_.end() || !told->second.who)
+      auto entry = connections_.find(number);
+      if (entry == connections_.end() || !entry->second.client)
         return;
       if (taken)
-        return told->second.who->on_connected(number);
+        return entry->second.client->on_connected(number);
       close_client(number);
     });
     if (!taken)
@@ -165,18 +165,18 @@ void tcp::arrive(uint64_t number, std::string bytes) {
   auto found = connections_.find(number);
   if (found == connections_.end() || !found->second.server)
     return;
-  if (!found->second.wanted) {
+  if (!found->second.reads_enabled) {
     found->second.held += bytes;
     return;
   }
-  found->second.server->push([number, came = std::move(bytes)](socket_events& events) { events.on_bytes(number, came); });
+  found->second.server->push([number, received = std::move(bytes)](socket_events& events) { events.on_bytes(number, received); });
 }
 
 void tcp::close(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end())
     return;
-  found->second.who = nullptr;
+  found->second.client = nullptr;
   network_.carry_bytes(found->second.from, found->second.node, [this, number] {
     auto closed = connections_.find(number);
     if (closed != connections_.end() && closed->second.server)
@@ -197,14 +197,14 @@ void tcp::arrive_end(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end() || !found->second.server)
     return;
-  found->second.ended = !found->second.wanted;
-  if (found->second.wanted)
+  found->second.ended = !found->second.reads_enabled;
+  if (found->second.reads_enabled)
     found->second.server->push([number](socket_events& events) { events.on_end(number); });
 }
 
-void tcp::slow_down(uint64_t number, duration reading) {
+void tcp::slow_down(uint64_t number, duration read_delay) {
   if (auto found = connections_.find(number); found != connections_.end())
-    found->second.reading = reading;
+    found->second.read_delay = read_delay;
 }
 
 /// Handles bytes that arrive at the client's host. The client reads them after its read delay.
@@ -213,7 +213,7 @@ void tcp::deliver(uint64_t number, std::string bytes) {
   if (found == connections_.end())
     return;
   auto& x = found->second;
-  x.read_until = std::max(x.read_until, timeline_.now()) + x.reading;
+  x.read_until = std::max(x.read_until, timeline_.now()) + x.read_delay;
   timeline_.at(x.read_until, [this, number, read = std::move(bytes)] { read_by_client(number, read); });
 }
 
@@ -231,8 +231,8 @@ void tcp::read_by_client(uint64_t number, const std::string& bytes) {
     if (was_full && sender->second.unread_bytes <= socket_buffer_bytes_ && sender->second.server)
       sender->second.server->push([number](socket_events& events) { events.on_sent(number); });
   });
-  if (x.who)
-    x.who->on_bytes(number, bytes);
+  if (x.client)
+    x.client->on_bytes(number, bytes);
 }
 
 /// Reports the close to the client once it has read all earlier bytes.
@@ -247,10 +247,10 @@ void tcp::end_client(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end())
     return;
-  auto* who = found->second.who;
+  auto* client = found->second.client;
   forget(number);
-  if (who)
-    who->on_closed(number);
+  if (client)
+    client->on_closed(number);
 }
 
 void tcp::forget(uint64_t number) {

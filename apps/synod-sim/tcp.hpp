@@ -26,22 +26,22 @@ public:
   };
 
   /// A gateway can send `socket_buffer_bytes` to a client that does not read before the socket is full.
-  tcp(timeline& in, network& over, size_t socket_buffer_bytes)
-    : timeline_{in}, network_{over}, socket_buffer_bytes_{socket_buffer_bytes} {}
+  tcp(timeline& time, network& over, size_t socket_buffer_bytes)
+    : timeline_{time}, network_{over}, socket_buffer_bytes_{socket_buffer_bytes} {}
 
   /// Returns the sockets for the gateway of `node`. Their events run on the strand `on`.
   std::shared_ptr<sockets> listen(uint32_t node, strand& on);
   /// Closes the connections of a stopped process. With `silently`, the clients are not notified.
-  void end(uint32_t node, bool silently);
+  void on_stop(uint32_t node, bool silently);
 
   /// Connects the participant `from` to the gateway of `node`. Returns the connection's number, which is never 0.
-  uint64_t connect(uint32_t from, uint32_t node, client_end& who);
+  uint64_t connect(uint32_t from, uint32_t node, client_end& client);
   void write(uint64_t connection, std::string bytes);
   void close(uint64_t connection);
   /// Half-closes the connection: the client stops writing and continues to read.
   void end_writing(uint64_t connection);
   /// Sets the time that the client needs to read each chunk of bytes.
-  void slow_down(uint64_t connection, duration reading);
+  void slow_down(uint64_t connection, duration read_delay);
 
 private:
   class listener;
@@ -49,13 +49,13 @@ private:
   struct connection {
     uint32_t from = 0;
     uint32_t node = 0;
-    client_end* who = nullptr;        // null: the client has closed it
+    client_end* client = nullptr;     // null: the client has closed it
     std::shared_ptr<listener> server; // null: not accepted, or closed
-    bool wanted = true;               // the gateway has reading enabled
+    bool reads_enabled = true;        // the gateway has reading enabled
     std::string held;                 // arrived, not read by the gateway
     bool ended = false;               // end of file follows `held`
     size_t unread_bytes = 0;          // sent to the client, not read by it
-    duration reading{0};
+    duration read_delay{0};
     duration read_until{0};
   };
 

@@ -22,14 +22,14 @@ timeline::~timeline() {
     static_cast<void>(actors_.release());
 }
 
-void timeline::at(duration when, std::function<void()> what) {
-  events_.push_back({std::max(when, now_), next_event_++, std::move(what)});
+void timeline::at(duration when, std::function<void()> action) {
+  events_.push_back({std::max(when, now_), next_event_++, std::move(action)});
   std::push_heap(events_.begin(), events_.end());
 }
 
 void timeline::pin(const caf::actor& actor, strand& on) {
   if (auto* runs = dynamic_cast<caf::resumable*>(caf::actor_cast<caf::abstract_actor*>(actor)))
-    where_[runs] = &on;
+    strand_of_[runs] = &on;
 }
 
 /// Moves newly runnable actors from the coordinator to their strands.
@@ -38,15 +38,15 @@ void timeline::claim() {
   while (!jobs.empty()) {
     auto* actor = jobs.front();
     jobs.pop_front();
-    auto& known = where_[actor];
+    auto& known = strand_of_[actor];
     // A scout or commander runs where it was spawned. Its address may be reused from an actor of another process.
     if (current_ && (!known || known->process != current_->process))
       known = current_;
-    place({known, actor, {}});
+    schedule_job({known, actor, {}});
   }
 }
 
-void timeline::place(job x) {
+void timeline::schedule_job(job x) {
   if (x.on->held || x.on->free_at > now_)
     return park(std::move(x));
   ready_.push_back(std::move(x));
@@ -54,7 +54,7 @@ void timeline::place(job x) {
 
 void timeline::park(job x) {
   auto& on = *x.on;
-  on.waiting.push_back(std::move(x));
+  on.parked.push_back(std::move(x));
   if (!on.held && !on.wake_set) {
     on.wake_set = true;
     at(on.free_at, [this, &on, process = on.process] {
@@ -66,8 +66,8 @@ void timeline::park(job x) {
 
 void timeline::wake(strand& on) {
   on.wake_set = false;
-  for (auto& each : std::exchange(on.waiting, {}))
-    place(std::move(each));
+  for (auto& each : std::exchange(on.parked, {}))
+    schedule_job(std::move(each));
 }
 
 void timeline::release(strand& on) {
@@ -116,14 +116,14 @@ void timeline::run(job x) {
 void timeline::pass_time(duration to) {
   auto& clock = coordinator_.clock();
   now_ = std::max(now_, to);
-  auto behind = now_ - std::chrono::duration_cast<duration>(clock.now().time_since_epoch());
-  clock.advance_time(std::max(behind, duration{0}));
+  auto lag = now_ - std::chrono::duration_cast<duration>(clock.now().time_since_epoch());
+  clock.advance_time(std::max(lag, duration{0}));
   claim();
   while (!events_.empty() && events_.front().when <= now_) {
     std::pop_heap(events_.begin(), events_.end());
-    auto what = std::move(events_.back().what);
+    auto action = std::move(events_.back().action);
     events_.pop_back();
-    what();
+    action();
     claim();
   }
 }
@@ -153,7 +153,7 @@ void timeline::settle(const std::vector<strand*>& on) {
 
 void timeline::drain(const std::vector<strand*>& dead) {
   settle(dead);
-  std::erase_if(where_, [&](auto& x) { return std::find(dead.begin(), dead.end(), x.second) != dead.end(); });
+  std::erase_if(strand_of_, [&](auto& x) { return std::find(dead.begin(), dead.end(), x.second) != dead.end(); });
 }
 
 } // namespace synod::simulation

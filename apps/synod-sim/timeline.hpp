@@ -28,7 +28,7 @@ struct strand {
     caf::resumable* actor = nullptr; // owns one reference; if null, `call` runs instead
     std::function<void()> call;
   };
-  std::deque<job> waiting; // jobs parked while the strand is held or busy
+  std::deque<job> parked; // jobs parked while the strand is held or busy
 };
 
 /// Drives CAF's test coordinator. The seed determines which runnable actor is next, and time advances only when no actor is
@@ -44,21 +44,21 @@ public:
   duration now() const { return now_; }
 
   /// Schedules `action` for the time `when`. Events with equal times run in the order of scheduling.
-  void at(duration when, std::function<void()> what);
-  void after(duration pause, std::function<void()> what) { at(now_ + pause, std::move(what)); }
+  void at(duration when, std::function<void()> action);
+  void after(duration pause, std::function<void()> action) { at(now_ + pause, std::move(action)); }
 
   /// Runs one job, or advances time to the next event. Returns false if time has reached `end`.
   bool step(duration end);
 
   /// Sets a callback that runs after every job, with the job's strand.
-  void on_step(std::function<void(strand&)> look) { on_step_ = std::move(look); }
+  void on_step(std::function<void(strand&)> callback) { on_step_ = std::move(callback); }
 
   /// Calls `action` in the context of a strand. Actors that become runnable during the call are assigned to that strand.
   template <class Do>
-  void as(strand& on, Do&& something) {
+  void as(strand& on, Do&& action) {
     claim(); // Actors that are already runnable belong to the previous strand.
     auto* before = std::exchange(current_, &on);
-    something();
+    action();
     claim();
     current_ = before;
   }
@@ -66,7 +66,7 @@ public:
   /// Assigns an actor to a strand, so that timers and network events wake it there.
   void pin(const caf::actor& actor, strand& on);
   /// Queues `call` as a job of the strand.
-  void push(strand& on, std::function<void()> call) { place({&on, nullptr, std::move(call)}); }
+  void push(strand& on, std::function<void()> call) { schedule_job({&on, nullptr, std::move(call)}); }
 
   /// Runs the actors of these strands until they are idle, even if the strands are held or busy. Discards queued calls.
   void settle(const std::vector<strand*>& on);
@@ -90,7 +90,7 @@ private:
   struct event {
     duration when;
     uint64_t number;
-    std::function<void()> what;
+    std::function<void()> action;
     bool operator<(const event& other) const {
       return when != other.when ? when > other.when : number > other.number; // the earliest on top of the heap
     }
@@ -99,7 +99,7 @@ private:
   using job = strand::job;
 
   void claim();
-  void place(job x);
+  void schedule_job(job x);
   void park(job x);
   void wake(strand& on);
   void run(job x);
@@ -112,7 +112,7 @@ private:
   std::vector<event> events_; // a heap
   uint64_t next_event_ = 0;
   std::vector<job> ready_;
-  std::unordered_map<caf::resumable*, strand*> where_;
+  std::unordered_map<caf::resumable*, strand*> strand_of_;
   strand* current_ = nullptr;
   std::function<void(strand&)> on_step_;
   uint64_t steps_ = 0;

@@ -34,13 +34,13 @@ std::string describe(schema::Batch::Reader value) {
   if (requests.size() == 0 && value.getTime() == 0)
     return "no-op";
   auto text = fmt::format("#{:04x}", fingerprint(value) & 0xffff);
-  constexpr unsigned most = 2;
-  for (unsigned i = 0; i < requests.size() && i < most; ++i)
+  constexpr unsigned max_shown = 2;
+  for (unsigned i = 0; i < requests.size() && i < max_shown; ++i)
     text += (i == 0 ? ": " : ", ") + describe(requests[i]);
   return text
-         + (requests.size() > most ? fmt::format(" and {} more", requests.size() - most)
-            : requests.size() == 0 ? ": time only"
-                                   : "");
+         + (requests.size() > max_shown ? fmt::format(" and {} more", requests.size() - max_shown)
+            : requests.size() == 0      ? ": time only"
+                                        : "");
 }
 
 std::string describe(schema::Pvalue::Reader pvalue) {

@@ -20,15 +20,15 @@ public:
   static constexpr size_t kept_lines = 60;
 
   /// Turns tracing on. If `file` is null, only the last lines are kept.
-  void begin(std::FILE* file) {
+  void start(std::FILE* file) {
     on_ = true;
     file_ = file;
   }
-  void end() { on_ = false; }
+  void stop() { on_ = false; }
   bool on() const { return on_; }
 
   template <class... Ts>
-  void say(duration now, fmt::format_string<Ts...> text, Ts&&... xs) {
+  void record(duration now, fmt::format_string<Ts...> text, Ts&&... xs) {
     if (on_)
       write(now, fmt::format(text, std::forward<Ts>(xs)...));
   }

@@ -39,7 +39,7 @@ struct workload {
   /// Returns the next command of a client. Use only `random` for choices, so that the same seed gives the same run. The command
   /// must match the state machine's command table and have at most `max_command_bytes`.
   std::function<std::vector<std::string>(random_stream& random, uint32_t client)> next;
-  static constexpr size_t max_command = 512;
+  static constexpr size_t max_command_bytes = 512;
 
   /// An optional check at the end of a run. `state` results from the decided commands. `all` has the clients' commands in the
   /// order of their calls. Returns a description of the problem, or `nullopt` if there is none.

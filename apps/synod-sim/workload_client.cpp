@@ -30,11 +30,12 @@ operation workload_client::draw_read(unsigned group) {
   return {index_, operation::kind::command, {command()}};
 }
 
-operation workload_client::checked_transaction(place looked, std::vector<std::string> watched) {
-  auto group = looked.group;
-  auto& before = at(looked);
-  operation x{
-    index_, operation::kind::transaction, {{"SET", key('r', group), fresh_value()}, {"INCRBY", key('c', group), fresh_number()}}};
+operation workload_client::checked_transaction(operation_id watch_read, std::vector<std::string> watched) {
+  auto group = watch_read.group;
+  auto& before = at(watch_read);
+  operation x{index_,
+              operation::kind::transaction,
+              {{"SET", key('r', group), unique_value()}, {"INCRBY", key('c', group), unique_number()}}};
   x.expects = before.reply;
   x.watched = {std::move(watched), before.called, before.returned, before.number, before.stream != 0, before.earliest_log_time};
   return x;
@@ -48,16 +49,16 @@ std::vector<std::string> workload_client::draw_watched(unsigned group) {
   return keys;
 }
 
-std::optional<operation> workload_client::last_write(unsigned group) {
-  if (of_user())
-    return draw_of_user(false);
-  return operation{index_, operation::kind::command, {{"INCRBY", key('c', group), fresh_number()}}};
+std::optional<operation> workload_client::final_write(unsigned group) {
+  if (has_user_workload())
+    return draw_user_operation(false);
+  return operation{index_, operation::kind::command, {{"INCRBY", key('c', group), unique_number()}}};
 }
 
-std::vector<std::pair<unsigned, operation>> workload_client::last_reads() {
+std::vector<std::pair<unsigned, operation>> workload_client::final_reads() {
   std::vector<std::pair<unsigned, operation>> all;
-  if (of_user()) {
-    if (auto x = draw_of_user(true))
+  if (has_user_workload()) {
+    if (auto x = draw_user_operation(true))
       all.emplace_back(0, std::move(*x));
     return all;
   }
@@ -69,8 +70,8 @@ std::vector<std::pair<unsigned, operation>> workload_client::last_reads() {
   return all;
 }
 
-operation workload_client::draw_of_user() {
-  operation x{index_, operation::kind::command, {stage_.drawn.options.of_user->next(random_, index_)}};
+operation workload_client::draw_user_operation() {
+  operation x{index_, operation::kind::command, {stage_.drawn.options.user_workload->next(random_, index_)}};
   auto& command = x.commands.front();
   auto known = stage_.checks->expected().machine().commands();
   auto found = std::find_if(known.begin(), known.end(), [&](auto& spec) {
@@ -80,7 +81,7 @@ operation workload_client::draw_of_user() {
     std::accumulate(command.begin(), command.end(), size_t{0}, [](size_t sum, auto& each) { return sum + each.size(); });
   auto arity = found == known.end() ? 0 : found->arity;
   auto count = static_cast<int>(command.size());
-  if (found == known.end() || (arity < 0 ? count < -arity : count != arity) || size > workload::max_command)
+  if (found == known.end() || (arity < 0 ? count < -arity : count != arity) || size > workload::max_command_bytes)
     stage_.checks->fail("workload",
                         "the workload generated a command that is unknown, too large or has the wrong number of arguments: "
                           + describe(x));
@@ -88,10 +89,10 @@ operation workload_client::draw_of_user() {
   return x;
 }
 
-std::optional<operation> workload_client::draw_of_user(bool reads) {
+std::optional<operation> workload_client::draw_user_operation(bool reads) {
   constexpr int max_draws = 1000;
   for (int i = 0; i < max_draws && !stage_.checks->broken(); ++i)
-    if (auto x = draw_of_user(); x.reads == reads)
+    if (auto x = draw_user_operation(); x.reads == reads)
       return x;
   return std::nullopt;
 }
@@ -105,60 +106,60 @@ operation workload_client::draw_write(unsigned group) {
   x.what = count > 1 ? operation::kind::transaction : operation::kind::command;
   x.commands.push_back(draw_command(group));
   for (; count > 1; --count)
-    x.commands.push_back(random_.below(2) == 0 ? draw_command(group) : draw_more(group));
+    x.commands.push_back(random_.below(2) == 0 ? draw_command(group) : draw_non_unique(group));
   return x;
 }
 
 /// Draws a unique write, so that each performed command identifies its operation. The write has a unique value, a unique
 /// increment, or a unique second key that never exists.
 std::vector<std::string> workload_client::draw_command(unsigned group) {
-  auto number = [this](int64_t least, int64_t most) { return std::to_string(random_.between(least, most)); };
+  auto number = [this](int64_t min, int64_t max) { return std::to_string(random_.between(min, max)); };
   auto r = key('r', group), c = key('c', group), l = key('l', group);
   auto roll = random_.below(100);
   if (roll < 18)
-    return {"SET", r, fresh_value()};
+    return {"SET", r, unique_value()};
   if (roll < 26)
-    return {"SET", r, fresh_value(), "PX", number(10, 3000)};
+    return {"SET", r, unique_value(), "PX", number(10, 3000)};
   if (roll < 30)
-    return {"SET", r, fresh_value(), "PXAT",
-            std::to_string(random_.between(-200, 3000) + simulated_host::beginning_ms()
+    return {"SET", r, unique_value(), "PXAT",
+            std::to_string(random_.between(-200, 3000) + simulated_host::start_time_ms()
                            + std::chrono::duration_cast<milliseconds>(stage_.time.now()).count())};
   if (roll < 37)
     return draw_set(group);
   if (roll < 43)
-    return {"GETSET", r, fresh_value()};
+    return {"GETSET", r, unique_value()};
   if (roll < 47)
-    return {"DEL", r, fresh_value()};
+    return {"DEL", r, unique_value()};
   if (roll < 53)
-    return {"APPEND", r, fresh_value()};
+    return {"APPEND", r, unique_value()};
   if (roll < 58)
-    return {"SETRANGE", r, "0", fresh_value()};
+    return {"SETRANGE", r, "0", unique_value()};
   if (roll < 75)
-    return {"INCRBY", c, fresh_number()};
+    return {"INCRBY", c, unique_number()};
   if (roll < 79)
     return {random_.of<const char*>({"INCRBY", "DECRBY", "INCRBYFLOAT"}), key(random_.of<char>({'r', 'c'}), group),
-            fresh_number()};
+            unique_number()};
   if (roll < 91)
     return {"APPEND", l, fmt::format("{}.{};", index_, ++values_)};
   if (roll < 95)
-    return {"DEL", l, fresh_value()};
+    return {"DEL", l, unique_value()};
   if (roll < 96)
-    return {"DEL", c, fresh_value()};
+    return {"DEL", c, unique_value()};
   switch (random_.below(4)) {
     case 0:
-      return {"SETNX", r, fresh_value()};
+      return {"SETNX", r, unique_value()};
     case 1:
-      return {"PSETEX", r, number(10, 3000), fresh_value()};
+      return {"PSETEX", r, number(10, 3000), unique_value()};
     case 2:
-      return {"MSET", r, fresh_value(), c, fresh_number()};
+      return {"MSET", r, unique_value(), c, unique_number()};
     default:
-      return {"MSETNX", r, fresh_value(), c, fresh_number()};
+      return {"MSETNX", r, unique_value(), c, unique_number()};
   }
 }
 
 /// Draws a SET with a valid combination of options.
 std::vector<std::string> workload_client::draw_set(unsigned group) {
-  std::vector<std::string> command{"SET", key('r', group), fresh_value()};
+  std::vector<std::string> command{"SET", key('r', group), unique_value()};
   if (auto roll = random_.below(3); roll > 0)
     command.emplace_back(roll == 1 ? "NX" : "XX");
   if (random_.below(2) == 0)
@@ -171,8 +172,8 @@ std::vector<std::string> workload_client::draw_set(unsigned group) {
 }
 
 /// Draws a command that is not unique. Use it only in a transaction, after a unique command.
-std::vector<std::string> workload_client::draw_more(unsigned group) {
-  auto number = [this](int64_t least, int64_t most) { return std::to_string(random_.between(least, most)); };
+std::vector<std::string> workload_client::draw_non_unique(unsigned group) {
+  auto number = [this](int64_t min, int64_t max) { return std::to_string(random_.between(min, max)); };
   auto r = key('r', group), c = key('c', group), l = key('l', group);
   switch (random_.below(14)) {
     case 0:
@@ -205,37 +206,37 @@ std::vector<std::string> workload_client::draw_more(unsigned group) {
       return draw_read(group).commands.front();
   }
 }
-std::string workload_client::fresh_value() {
+std::string workload_client::unique_value() {
   auto large = stage_.drawn.large_value_bytes > 0 && random_.below(4) == 0;
   return fmt::format("v{}.{}", index_, ++values_)
          + (large ? std::string(1 + random_.below(stage_.drawn.large_value_bytes), 'x') : "");
 }
 
-std::string workload_client::fresh_number() {
+std::string workload_client::unique_number() {
   return std::to_string(100 * ++values_ + index_);
 }
 
-workload_client::place workload_client::begin(unsigned group, operation x) {
+workload_client::operation_id workload_client::record_call(unsigned group, operation x) {
   x.called = stage_.time.now();
   x.earliest_log_time = stage_.checks->expected().log_time();
   x.number = ++book_.operations;
   ++book_.unknown;
-  if (of_user() && is_read(x))
+  if (has_user_workload() && is_read(x))
     stage_.checks->expected().begin_read(x.number, x.commands.front());
   book_.groups[group].push_back(std::move(x));
   return {group, book_.groups[group].size() - 1};
 }
 
-void workload_client::end(place where, std::optional<std::string> reply) {
+void workload_client::record_return(operation_id where, std::optional<std::string> reply) {
   auto& x = at(where);
   x.returned = stage_.time.now();
   x.reply = std::move(reply);
   x.latest_log_time = stage_.checks->latest_time();
-  x.possible = stage_.checks->expected().end_read(x.number);
+  x.valid_replies = stage_.checks->expected().end_read(x.number);
   --book_.unknown;
 }
 
-void workload_client::withdraw(place where) {
+void workload_client::withdraw(operation_id where) {
   at(where).withdrawn = true;
   stage_.checks->expected().end_read(at(where).number);
   --book_.unknown;

@@ -40,21 +40,21 @@ current table. To regenerate the table:
 )";
 
 /// Returns the seed that has found this mutant according to `table`, or 1.
-uint64_t recorded_seed(const std::string& table, const mutant& wrong) {
+uint64_t recorded_seed(const std::string& table, const mutant& variant) {
   std::ifstream in{table};
   for (std::string row; std::getline(in, row);)
-    if (row.starts_with(fmt::format("| `{}` |", wrong.name)))
+    if (row.starts_with(fmt::format("| `{}` |", variant.name)))
       return std::max<uint64_t>(1, std::strtoull(&row[row.rfind("| ") + 1], nullptr, 10));
   return 1;
 }
 
 /// Tries the seeds from 1 to `max_runs`, with `first_seed` and 1 swapped. Prints one row. Returns whether a check has failed.
-bool find(const mutant& wrong, bool as_table, uint64_t first_seed) {
-  auto known = registry_with(wrong);
+bool find(const mutant& variant, bool as_table, uint64_t first_seed) {
+  auto known = registry_with(variant);
   simulation::run_options options;
-  if (wrong.faults) {
+  if (variant.faults) {
     options.draws_faults = false;
-    static_cast<void>(simulation::parse_faults(wrong.faults, options.faults));
+    static_cast<void>(simulation::parse_faults(variant.faults, options.faults));
   }
   for (uint64_t run = 1; run <= max_runs; ++run) {
     options.seed = run == 1 ? first_seed : run == first_seed ? 1 : run;
@@ -62,13 +62,13 @@ bool find(const mutant& wrong, bool as_table, uint64_t first_seed) {
     if (!result.broken)
       continue;
     if (as_table)
-      fmt::print("| `{}` | {} | {} | {} |\n", wrong.name, wrong.what, result.broken->invariant, options.seed);
+      fmt::print("| `{}` | {} | {} | {} |\n", variant.name, variant.what, result.broken->invariant, options.seed);
     else
-      fmt::print("{}: {} with seed {}: {}\n", wrong.name, result.broken->invariant, options.seed,
+      fmt::print("{}: {} with seed {}: {}\n", variant.name, result.broken->invariant, options.seed,
                  result.broken->text.substr(0, result.broken->text.find('\n')));
     return true;
   }
-  fmt::print("{}: NOT FOUND within {} runs: {}\n", wrong.name, max_runs, wrong.what);
+  fmt::print("{}: NOT FOUND within {} runs: {}\n", variant.name, max_runs, variant.what);
   return false;
 }
 
@@ -87,8 +87,8 @@ const mutant* mutant_of(std::string_view name) {
 int main(int argc, char** argv) {
   std::vector<std::string_view> names(argv + 1, argv + argc);
   if (names.size() > 1 && names[0] == "--run") {
-    auto* wrong = mutant_of(names[1]);
-    return wrong ? simulation::run_simulator(registry_with(*wrong), argc - 2, argv + 2) : unknown(names[1]);
+    auto* variant = mutant_of(names[1]);
+    return variant ? simulation::run_simulator(registry_with(*variant), argc - 2, argv + 2) : unknown(names[1]);
   }
   std::string table; // A recorded seed usually finds its mutant again, which saves hundreds of runs.
   if (names.size() > 1 && names[0] == "--seeds") {

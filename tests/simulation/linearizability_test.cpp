@@ -22,7 +22,7 @@ words split(const std::string& text) {
 struct line {
   int called, returned;
   std::string command, reply;
-  uint64_t place = 0;
+  uint64_t position = 0;
   int64_t earliest_log_time = 0, latest_log_time = INT64_MAX;
   uint64_t stream = 0; // all streams belong to client 0
 };
@@ -36,7 +36,7 @@ history history_of(const std::vector<line>& lines) {
       each.returned = milliseconds{x.returned};
       each.reply = x.reply;
     }
-    each.place = x.place;
+    each.position = x.position;
     each.stream = x.stream;
     if (x.stream != 0)
       each.client = 0;
@@ -104,7 +104,7 @@ TEST_CASE("an operation with an unknown outcome may take effect late or never") 
 TEST_CASE("the decided order is only a hint for the search") {
   std::vector<line> right{{1, 10, "SET r a", "OK", 2}, {1, 10, "SET r b", "OK", 1}, {11, 12, "GET r", "\"a\""}};
   CHECK(linearizable(right));
-  std::swap(right[0].place, right[1].place);
+  std::swap(right[0].position, right[1].position);
   CHECK(linearizable(right));
   CHECK_FALSE(linearizable({{1, 2, "SET r a", "OK", 2}, {3, 4, "SET r b", "OK", 1}, {11, 12, "GET r", "\"a\""}}));
 }

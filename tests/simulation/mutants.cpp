@@ -14,9 +14,9 @@ const std::vector<mutant>& mutants() {
   return all;
 }
 
-registry registry_with(const mutant& wrong) {
+registry registry_with(const mutant& variant) {
   auto known = built_in();
-  known.add(wrong.role());
+  known.add(variant.role());
   return known;
 }
 

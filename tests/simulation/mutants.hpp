@@ -24,6 +24,6 @@ std::vector<mutant> wrong_replicas();
 std::vector<mutant> wrong_gateways();
 
 /// Returns the built-in roles, with one replaced by the mutant.
-registry registry_with(const mutant& wrong);
+registry registry_with(const mutant& variant);
 
 } // namespace synod::test

@@ -72,7 +72,7 @@ run_result run_employers(uint64_t seed, counts& seen) {
   workload load{"key-value", {}, {"employer"}, [](auto&, uint32_t) { return std::vector<std::string>{"GET", "n"}; }, {}};
   run_options options;
   options.seed = seed;
-  options.of_user = &load;
+  options.user_workload = &load;
   options.clients = 1;
   options.virtual_time = std::chrono::seconds{15};
   return run(options, known);

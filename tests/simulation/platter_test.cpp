@@ -18,7 +18,7 @@ struct disk_owner {
   explicit disk_owner(uint64_t seed) : disk{seed, 0}, random{seed, "lives"} {}
 
   /// Simulates one process: opens the log, checks its records, and appends more. Returns whether the log could be opened.
-  bool live() {
+  bool run_process() {
     auto files = disk.plug();
     if (random.below(4) == 0)
       disk.unplug_after(random.below(150));
@@ -30,16 +30,17 @@ struct disk_owner {
       return false;
     }
     auto& found = opened.found;
-    CHECK_MESSAGE(static_cast<int64_t>(found.size()) >= told, found.size(), " records are there, ", told, " were acknowledged");
+    CHECK_MESSAGE(static_cast<int64_t>(found.size()) >= acknowledged, found.size(), " records are there, ", acknowledged,
+                  " were acknowledged");
     CHECK(found == numbers(1, static_cast<int64_t>(found.size())));
-    told = static_cast<int64_t>(found.size());
+    acknowledged = static_cast<int64_t>(found.size());
     cuts += !opened.log->cut().empty();
     append(*opened.log);
     return true;
   }
 
   void append(write_ahead_log& log) {
-    auto last = told;
+    auto last = acknowledged;
     for (auto left = random.below(100); left > 0; --left) {
       log.append(record_kind::pvalue, numbered(++last));
       if (random.below(3) > 0)
@@ -47,7 +48,7 @@ struct disk_owner {
       if (log.settle())
         return; // The log is unusable after an error.
       if (disk.plugged())
-        told = last;
+        acknowledged = last;
     }
     if (random.below(10) == 0)
       static_cast<void>(log.close().append());
@@ -57,7 +58,7 @@ struct disk_owner {
 
   platter disk;
   random_stream random;
-  int64_t told = 0;
+  int64_t acknowledged = 0;
   int cuts = 0;
 };
 
@@ -72,12 +73,12 @@ TEST_CASE("the log keeps acknowledged records across kills, power cuts and faile
     for (int life = 0; life < 40; ++life) {
       subject.disk.behaviour().torn = subject.random.below(2) == 0;
       subject.disk.behaviour().error_per_million = subject.random.below(3) == 0 ? 30'000 : 0;
-      lives += subject.live();
+      lives += subject.run_process();
       subject.disk.unplug();
       if (subject.random.below(2) == 0)
         subject.disk.cut_power();
     }
-    CHECK(subject.told > 0);
+    CHECK(subject.acknowledged > 0);
     cuts += subject.cuts;
   }
   CHECK(lives > 1000);
@@ -231,7 +232,7 @@ TEST_CASE("a file is replaced atomically, whenever the power fails") {
     auto files = subject.plug();
     subject.unplug_after(seed % 7);
     static_cast<void>(write_atomically(*files, "/d/f", content('b')));
-    auto told = subject.plugged();
+    auto acknowledged = subject.plugged();
     subject.cut_power();
     auto next = subject.plug();
     auto file = next->open("/d/f");
@@ -241,7 +242,7 @@ TEST_CASE("a file is replaced atomically, whenever the power fails") {
     REQUIRE(!(*file)->read(0, found));
     auto is_new = found == content('b');
     CHECK((is_new || found == content('a')));
-    if (told)
+    if (acknowledged)
       CHECK(is_new);
     (is_new ? after : before)++;
   }
@@ -292,7 +293,7 @@ TEST_CASE("on a full disk, files cannot grow but can be overwritten") {
   auto files = on.plug();
   std::vector<std::byte> bytes(1000, std::byte{1});
   std::span<const std::byte> part{bytes};
-  CHECK(*files->free_bytes("/d") == platter::plenty_bytes);
+  CHECK(*files->free_bytes("/d") == platter::unlimited_bytes);
   REQUIRE(!write_atomically(*files, "/d/one", part));
   on.fill(1500);
   CHECK(*files->free_bytes("/d") == 1500);

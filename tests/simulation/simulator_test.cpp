@@ -111,15 +111,15 @@ TEST_CASE("without faults, all outcomes are known and nodes restart only for the
 }
 
 TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes leased reads stale") {
-  workload one_counts; // Only client 0 writes, so the others never block on a write at an isolated leader.
-  one_counts.machine = "key-value";
-  one_counts.next = [](random_stream&, uint32_t client) -> std::vector<std::string> {
+  workload one_writer; // Only client 0 writes, so the others never block on a write at an isolated leader.
+  one_writer.machine = "key-value";
+  one_writer.next = [](random_stream&, uint32_t client) -> std::vector<std::string> {
     if (client == 0)
       return {"INCR", "n"};
     return {"GET", "n"};
   };
   run_options options;
-  options.of_user = &one_counts;
+  options.user_workload = &one_writer;
   options.draws_faults = false;
   options.clients = 6;
   REQUIRE(!parse_faults("partition,cut,drift", options.faults));
@@ -152,10 +152,10 @@ TEST_CASE("a failing seed is reproducible and can be minimized") {
   CHECK(first.broken->text == again.broken->text);
   CHECK(first.last == again.last);
 
-  auto apart = run_apart(seed(1), known);
-  REQUIRE(apart.what == outcome::kind::broken);
-  CHECK(apart.invariant == first.broken->invariant);
-  auto small = shrink(seed(1), apart, known);
+  auto in_child = run_in_child(seed(1), known);
+  REQUIRE(in_child.what == outcome::kind::broken);
+  CHECK(in_child.invariant == first.broken->invariant);
+  auto small = shrink(seed(1), in_child, known);
   CHECK(small.faults.count() < first.faults.count());
   CHECK(small.clients.value_or(99) <= first.clients);
   CHECK(run(small, known).broken);
@@ -169,7 +169,7 @@ TEST_CASE("a run that crashes is reported as a failure") {
     std::abort();
   };
   known.add(role);
-  auto x = run_apart(seed(1), known);
+  auto x = run_in_child(seed(1), known);
   CHECK(x.what == outcome::kind::crashed);
   CHECK(x.signal == SIGABRT);
 }

@@ -41,7 +41,7 @@ caf::expected<caf::actor> without_first_kept(const role_context& context) {
 }
 
 /// Assumes a cluster with one acceptor, in which a single durable replica allows truncation.
-caf::expected<caf::actor> collects_for_one(const role_context& context) {
+caf::expected<caf::actor> truncates_for_one(const role_context& context) {
   auto before = acceptor_memory(context);
   if (!before)
     return before.error();
@@ -55,9 +55,9 @@ caf::expected<caf::actor> collects_for_one(const role_context& context) {
 // -- altered disks ------------------------------------------------------------
 
 /// Forwards all calls to the real disk.
-class same_disk : public disk {
+class forwarding_disk : public disk {
 public:
-  explicit same_disk(disk& real) : real_{real} {}
+  explicit forwarding_disk(disk& real) : real_{real} {}
 
   caf::expected<std::vector<std::string>> list(const std::filesystem::path& directory) override { return real_.list(directory); }
   caf::error make_directory(const std::filesystem::path& directory) override { return real_.make_directory(directory); }
@@ -81,19 +81,19 @@ private:
 };
 
 /// Reports durable writes as complete immediately, but runs them only when 20 have accumulated.
-class hasty_disk : public same_disk {
+class hasty_disk : public forwarding_disk {
 public:
-  using same_disk::same_disk;
+  using forwarding_disk::forwarding_disk;
 
   void submit(lane where, std::function<caf::error()> work, completion done) override {
     if (where != lane::durable)
-      return same_disk::submit(where, std::move(work), std::move(done));
+      return forwarding_disk::submit(where, std::move(work), std::move(done));
     done.notify({});
     held_back_.push_back(std::move(work));
     if (held_back_.size() < 20)
       return;
     for (auto& each : std::exchange(held_back_, {}))
-      same_disk::submit(where, std::move(each), {});
+      forwarding_disk::submit(where, std::move(each), {});
   }
 
 private:
@@ -101,12 +101,12 @@ private:
 };
 
 /// Ignores writes and syncs to log files with content until `started` is called.
-class untouched_disk : public same_disk {
+class untouched_disk : public forwarding_disk {
 public:
-  using same_disk::same_disk;
+  using forwarding_disk::forwarding_disk;
 
   caf::expected<std::unique_ptr<file>> open_to_append(const std::filesystem::path& path) override {
-    auto real = same_disk::open_to_append(path);
+    auto real = forwarding_disk::open_to_append(path);
     if (!real)
       return real;
     std::array<std::byte, 8> begin{};
@@ -166,7 +166,7 @@ caf::expected<caf::actor> with_a_hasty_disk(const role_context& context) {
   return acceptor_role().spawn({context.self, context.options, changed, context.has_stored});
 }
 
-caf::expected<caf::actor> with_an_unmended_tail(const role_context& context) {
+caf::expected<caf::actor> with_an_unrepaired_tail(const role_context& context) {
   auto changed = std::make_shared<environment_with<untouched_disk>>(context.environment);
   auto spawned = acceptor_role().spawn({context.self, context.options, changed, context.has_stored});
   changed->files().started();
@@ -195,68 +195,68 @@ struct p2a {
 };
 
 /// Sends a p2b for a pvalue that the acceptor never receives.
-void vote_for(const acceptor& self, const p2a& asked, const caf::strong_actor_ptr& leader) {
+void vote_for(const acceptor& self, const p2a& incoming, const caf::strong_actor_ptr& leader) {
   builder<schema::P2b> answer;
   answer->setAcceptor(self.limits().node);
-  write(asked.under, answer->initBallot());
-  answer->setAckOffset(asked.ack_offset);
-  answer->initSlots(1).set(0, asked.slot);
+  write(incoming.under, answer->initBallot());
+  answer->setAckOffset(incoming.ack_offset);
+  answer->initSlots(1).set(0, incoming.slot);
   caf::anon_send(caf::actor_cast<leader_actor>(leader), answer.finish());
 }
 
 struct below_its_ballot {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
-    p2a asked{content};
-    if (!asked.pvalue || asked.under >= self.promised())
+    p2a incoming{content};
+    if (!incoming.pvalue || incoming.under >= self.promised())
       return content;
-    vote_for(self, asked, sender);
+    vote_for(self, incoming, sender);
     return std::nullopt;
   }
 };
 
 struct the_lower_pvalue {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
-    p2a asked{content};
-    auto* known = asked.pvalue ? self.accepted().find(asked.slot) : nullptr;
-    if (!known || known->under >= asked.under || asked.under < self.promised())
+    p2a incoming{content};
+    auto* known = incoming.pvalue ? self.accepted().find(incoming.slot) : nullptr;
+    if (!known || known->under >= incoming.under || incoming.under < self.promised())
       return content;
-    vote_for(self, asked, sender);
+    vote_for(self, incoming, sender);
     return std::nullopt;
   }
 };
 
 struct retries_under_another_ballot {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    p2a asked{content};
-    auto* known = asked.pvalue ? self.accepted().find(asked.slot) : nullptr;
-    if (!known || known->under != asked.under || asked.under < self.promised())
+    p2a incoming{content};
+    auto* known = incoming.pvalue ? self.accepted().find(incoming.slot) : nullptr;
+    if (!known || known->under != incoming.under || incoming.under < self.promised())
       return content;
-    builder<schema::Pvalue> other{asked.pvalue->size_bytes() + 64};
-    other.setRoot(**asked.pvalue);
+    builder<schema::Pvalue> other{incoming.pvalue->size_bytes() + 64};
+    other.setRoot(**incoming.pvalue);
     auto root = other.getRoot<schema::Pvalue>();
-    root.getBallot().setIncarnation(asked.under.incarnation + 1);
-    return caf::make_message(p2a_atom_v, other.finish(), asked.ack_offset);
+    root.getBallot().setIncarnation(incoming.under.incarnation + 1);
+    return caf::make_message(p2a_atom_v, other.finish(), incoming.ack_offset);
   }
 };
 
-struct without_room {
+struct votes_with_full_disk {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
-    p2a asked{content};
-    if (!asked.pvalue || !self.full() || self.accepted().find(asked.slot) || asked.under < self.promised())
+    p2a incoming{content};
+    if (!incoming.pvalue || !self.full() || self.accepted().find(incoming.slot) || incoming.under < self.promised())
       return content;
-    vote_for(self, asked, sender);
+    vote_for(self, incoming, sender);
     return std::nullopt;
   }
 };
 
 struct the_highest_slot_too_early {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
-    auto* asked = part<message<schema::AskHighest>>(content);
-    if (!asked)
+    auto* incoming = part<message<schema::AskHighest>>(content);
+    if (!incoming)
       return content;
     builder<schema::Highest> answer;
     answer->setAcceptor(self.limits().node);
-    answer->setRound((*asked)->getRound());
+    answer->setRound((*incoming)->getRound());
     answer->setSlot(self.accepted().highest());
     caf::anon_send(caf::actor_cast<replica_actor>(sender), answer.finish());
     return std::nullopt;
@@ -266,13 +266,13 @@ struct the_highest_slot_too_early {
 /// Reports the highest slot as of the previous request.
 struct an_old_highest_slot {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
-    auto* asked = part<message<schema::AskHighest>>(content);
-    if (!asked)
+    auto* incoming = part<message<schema::AskHighest>>(content);
+    if (!incoming)
       return content;
     auto known = std::exchange(highest_, self.accepted().highest_durable());
     builder<schema::Highest> answer;
     answer->setAcceptor(self.limits().node);
-    answer->setRound((*asked)->getRound());
+    answer->setRound((*incoming)->getRound());
     answer->setSlot(known);
     caf::anon_send(caf::actor_cast<replica_actor>(sender), answer.finish());
     return std::nullopt;
@@ -282,14 +282,14 @@ struct an_old_highest_slot {
 };
 
 /// Adds 64 slots to the replicas' reports of durable state.
-struct collects_ahead {
+struct truncates_ahead {
   std::optional<caf::message> operator()(acceptor&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* told = part<message<schema::Durable>>(content);
-    if (!told || (*told)->getBelow() == 1)
+    auto* report = part<message<schema::Durable>>(content);
+    if (!report || (*report)->getBelow() == 1)
       return content;
     builder<schema::Durable> altered;
-    altered->setNode((*told)->getNode());
-    altered->setBelow((*told)->getBelow() + 64);
+    altered->setNode((*report)->getNode());
+    altered->setBelow((*report)->getBelow() + 64);
     return caf::make_message(altered.finish());
   }
 };
@@ -297,8 +297,8 @@ struct collects_ahead {
 /// Releases the current lease whenever a p1a with a higher ballot arrives.
 struct as_if_leases_were_given_up {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* asked = part<message<schema::P1a>>(content);
-    if (asked && ballot_of((*asked)->getBallot()) > self.promised()) {
+    auto* incoming = part<message<schema::P1a>>(content);
+    if (incoming && ballot_of((*incoming)->getBallot()) > self.promised()) {
       builder<schema::AskLease> given_up;
       write(self.promised(), given_up->initBallot());
       given_up->setGivesUp(true);
@@ -330,18 +330,19 @@ std::vector<mutant> wrong_acceptors() {
   return {
     {"forgets-ballot", "an acceptor forgets its ballot on restart", acceptor_that<without_a_ballot>},
     {"replies-before-sync", "an acceptor replies before the sync", acceptor_that<with_a_hasty_disk>},
-    {"tail-not-mended", "an acceptor does not repair the end of its log after a crash", acceptor_that<with_an_unmended_tail>},
+    {"tail-not-mended", "an acceptor does not repair the end of its log after a crash", acceptor_that<with_an_unrepaired_tail>},
     {"accepts-below-ballot", "an acceptor accepts below its ballot", acceptor_that<rewritten<below_its_ballot>>},
     {"keeps-lower-pvalue", "an acceptor keeps the pvalue with the lower ballot", acceptor_that<rewritten<the_lower_pvalue>>},
     {"retries-other-ballot", "an acceptor accepts a retransmitted p2a under another ballot",
      acceptor_that<rewritten<retries_under_another_ballot>>},
     {"votes-without-room", "an acceptor with a full disk votes without storing the pvalue",
-     acceptor_that<rewritten<without_room>>},
+     acceptor_that<rewritten<votes_with_full_disk>>},
     {"highest-too-early", "an acceptor reports a highest slot that is not durable",
      acceptor_that<rewritten<the_highest_slot_too_early>>},
     {"forgets-first-kept", "an acceptor forgets its first kept slot on restart", acceptor_that<without_first_kept>},
-    {"collects-for-one", "an acceptor truncates slots that only one replica holds durably", acceptor_that<collects_for_one>},
-    {"collects-ahead", "an acceptor truncates slots before replicas hold them durably", acceptor_that<rewritten<collects_ahead>>},
+    {"collects-for-one", "an acceptor truncates slots that only one replica holds durably", acceptor_that<truncates_for_one>},
+    {"collects-ahead", "an acceptor truncates slots before replicas hold them durably",
+     acceptor_that<rewritten<truncates_ahead>>},
     {"highest-too-late", "an acceptor reports the highest slot as of the previous read",
      acceptor_that<rewritten<an_old_highest_slot>>},
     {"promises-under-a-lease", "an acceptor promises another leader's ballot during a lease",

@@ -79,15 +79,15 @@ struct without_pvalues {
 struct with_inverted_ballots {
   void operator()(leader&, schema::P1b::Builder x) {
     for (unsigned i = 0; i < x.getPvalues().size(); ++i) {
-      borrowed<schema::Pvalue> told{words_of(x.getPvalues()[i].asReader())};
-      auto under = ballot_of(told->getBallot());
-      builder<schema::Pvalue> inverted{told->totalSize().wordCount * sizeof(capnp::word) + 64};
+      borrowed<schema::Pvalue> report{words_of(x.getPvalues()[i].asReader())};
+      auto under = ballot_of(report->getBallot());
+      builder<schema::Pvalue> inverted{report->totalSize().wordCount * sizeof(capnp::word) + 64};
       write({std::numeric_limits<uint64_t>::max() - under.round, std::numeric_limits<node_id>::max() - under.leader,
              std::numeric_limits<uint32_t>::max() - under.incarnation},
             inverted->initBallot());
-      inverted->setSlot(told->getSlot());
-      inverted->setDecidedBelow(told->getDecidedBelow());
-      inverted->setValue(told->getValue());
+      inverted->setSlot(report->getSlot());
+      inverted->setDecidedBelow(report->getDecidedBelow());
+      inverted->setValue(report->getValue());
       x.getPvalues().set(i, inverted.finish().as_data());
     }
   }
@@ -113,7 +113,7 @@ struct as_if_time_stood_still {
   int64_t first_ = 0;
 };
 
-struct as_last_piece {
+struct as_last_chunk {
   void operator()(leader&, schema::P1b::Builder x) { x.setNextSlot(0); }
 };
 
@@ -135,7 +135,7 @@ struct as_promise {
 };
 
 /// Drops reports of higher ballots, so that an idle leader does not notice that it was preempted.
-struct deaf_to_higher_ballots {
+struct ignores_higher_ballots {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto higher = part<message<schema::HigherBallot>>(content) || (self.leads() && part<message<schema::Ping>>(content));
     return higher ? std::nullopt : std::optional{content};
@@ -180,19 +180,19 @@ private:
 template <class Alter>
 struct of_performed {
   std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* told = part<message<schema::Performed>>(content);
-    auto members = told ? configurations_of((*told)->getConfigurations()) : configurations{};
+    auto* report = part<message<schema::Performed>>(content);
+    auto members = report ? configurations_of((*report)->getConfigurations()) : configurations{};
     if (members.empty() || members.latest().number() == 0)
       return content;
     builder<schema::Performed> wrong{4096};
-    wrong->setNode((*told)->getNode());
-    wrong->setBelow((*told)->getBelow());
+    wrong->setNode((*report)->getNode());
+    wrong->setBelow((*report)->getBelow());
     write(Alter{}(members), wrong->initConfigurations());
     return caf::make_message(wrong.finish());
   }
 };
 
-struct as_if_the_latest_ruled_all {
+struct with_only_the_latest {
   configurations operator()(const configurations& members) { return configurations{members.latest()}; }
 };
 
@@ -216,15 +216,15 @@ std::vector<mutant> wrong_leaders() {
     {"time-stands-still", "a leader gives every batch the time of its first one", with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence",
      with_options([](auto& x) { x.leading.smallest_timeout = x.leading.max_timeout = std::chrono::seconds{40}; })},
-    {"deaf-leader", "an idle active leader ignores higher ballots", with_filter<deaf_to_higher_ballots>},
-    {"first-piece", "a scout treats the first chunk of a p1b as the whole answer", with_filter<of_p1b<as_last_piece>>},
+    {"deaf-leader", "an idle active leader ignores higher ballots", with_filter<ignores_higher_ballots>},
+    {"first-piece", "a scout treats the first chunk of a p1b as the whole answer", with_filter<of_p1b<as_last_chunk>>},
     {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", with_filter<of_p1b<as_promise>>},
     {"fills-decided-slots", "a leader proposes no-ops for slots that acceptors omitted as decided",
      with_filter<of_p1b<as_if_nothing_were_decided>>},
     {"skips-a-slot", "a leader treats the first undecided slot as decided", with_filter<of_p1b<as_if_one_more_were_decided>>},
     {"reuses-ballot", "a leader uses a ballot again after a restart", with_options([](auto& x) { x.incarnation = 1; })},
     {"asks-new-acceptors", "a leader uses a new configuration's acceptors for earlier slots",
-     with_filter<of_performed<as_if_the_latest_ruled_all>>},
+     with_filter<of_performed<with_only_the_latest>>},
     {"counts-old-votes", "a leader counts the votes of a configuration for the next one's slots",
      with_filter<of_performed<with_the_acceptors_before>>},
     {"lease-kept-beyond-its-bound", "a leader holds its lease for four times as long as acceptors grant it",

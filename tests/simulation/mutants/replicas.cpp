@@ -64,7 +64,7 @@ role_definition needs_fewer() {
 }
 
 /// Applies a configuration from the slot in which it is decided, instead of WINDOW slots later.
-role_definition rules_at_once() {
+role_definition applies_at_once() {
   auto role = replica_role();
   role.spawn = [](const role_context& context) {
     auto options = replica_options(context);
@@ -81,7 +81,8 @@ role_definition rules_at_once() {
 /// Throws after every 64th command. Used on one node only.
 class throws_here : public simulation::observed_machine {
 public:
-  explicit throws_here(std::unique_ptr<state_machine> inner) : observed_machine{std::move(inner), std::make_shared<nobody>()} {}
+  explicit throws_here(std::unique_ptr<state_machine> inner)
+    : observed_machine{std::move(inner), std::make_shared<null_observer>()} {}
 
   void apply(arguments command, reply answer) override {
     observed_machine::apply(command, answer);
@@ -90,7 +91,7 @@ public:
   }
 
 private:
-  struct nobody : observer {
+  struct null_observer : observer {
     void on_begin_batch(int64_t, uint64_t) override {}
     void on_apply(arguments) override {}
     void on_restore() override {}
@@ -236,28 +237,28 @@ private:
 template <class Alter>
 struct of_highest_slots {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* told = part<message<schema::Highest>>(content);
-    if (!told)
+    auto* report = part<message<schema::Highest>>(content);
+    if (!report)
       return content;
     builder<schema::Highest> altered;
-    altered->setAcceptor((*told)->getAcceptor());
-    altered->setRound((*told)->getRound());
-    altered->setSlot((*told)->getSlot());
+    altered->setAcceptor((*report)->getAcceptor());
+    altered->setRound((*report)->getRound());
+    altered->setSlot((*report)->getSlot());
     Alter{}(self, *altered);
     return caf::make_message(altered.finish());
   }
 };
 
 /// Makes leased reads skip the wait for the slots that the leader has proposed.
-struct has_all_that_is_leased {
+struct ignores_leased_slots {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* told = part<message<schema::Leased>>(content);
-    if (!told || (*told)->getUntil() == 0)
+    auto* report = part<message<schema::Leased>>(content);
+    if (!report || (*report)->getUntil() == 0)
       return content;
     builder<schema::Leased> altered;
-    altered->setUntil((*told)->getUntil());
+    altered->setUntil((*report)->getUntil());
     altered->setFreeSlot(1);
-    altered->setConfiguration((*told)->getConfiguration());
+    altered->setConfiguration((*report)->getConfiguration());
     return caf::make_message(altered.finish());
   }
 };
@@ -265,29 +266,29 @@ struct has_all_that_is_leased {
 /// Moves the cluster time one hour ahead, as if it came from a single wrong clock.
 struct an_hour_ahead {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* told = part<message<schema::Leading>>(content);
-    if (!told || (*told)->getClusterTime().getAtLeast() == 0)
+    auto* report = part<message<schema::Leading>>(content);
+    if (!report || (*report)->getClusterTime().getAtLeast() == 0)
       return content;
     constexpr int64_t hour_ms = 3'600'000;
     builder<schema::Leading> altered;
-    altered->setBallot((*told)->getBallot());
-    altered->setDecidedBelow((*told)->getDecidedBelow());
-    altered->setFreeSlot((*told)->getFreeSlot());
-    altered->initClusterTime().setAtLeast((*told)->getClusterTime().getAtLeast() + hour_ms);
-    altered->getClusterTime().setAtMost((*told)->getClusterTime().getAtMost() + hour_ms);
+    altered->setBallot((*report)->getBallot());
+    altered->setDecidedBelow((*report)->getDecidedBelow());
+    altered->setFreeSlot((*report)->getFreeSlot());
+    altered->initClusterTime().setAtLeast((*report)->getClusterTime().getAtLeast() + hour_ms);
+    altered->getClusterTime().setAtMost((*report)->getClusterTime().getAtMost() + hour_ms);
     return caf::make_message(altered.finish());
   }
 };
 
 /// Drops acknowledgements after slot 100, so that flow control eventually blocks the replica.
-struct without_marks {
+struct drops_acks {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     return part<message<schema::Received>>(content) && self.slot_out() > 100 ? std::nullopt : std::optional{content};
   }
 };
 
 /// Drops forwarded requests.
-struct forwards_in_vain {
+struct drops_forwards {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     return content.match_element<forward_atom>(0) ? std::nullopt : std::optional{content};
   }
@@ -296,23 +297,23 @@ struct forwards_in_vain {
 /// Opens a session without closing the session that it replaces.
 struct replaces_no_session {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* asked = part<message<schema::Request>>(content);
-    if (!asked || !(*asked)->isOpen())
+    auto* incoming = part<message<schema::Request>>(content);
+    if (!incoming || !(*incoming)->isOpen())
       return content;
     builder<schema::Request> altered;
     auto open = altered->initOpen();
-    open.setNumber((*asked)->getOpen().getNumber());
-    open.setKeepResults((*asked)->getOpen().getKeepResults());
+    open.setNumber((*incoming)->getOpen().getNumber());
+    open.setKeepResults((*incoming)->getOpen().getKeepResults());
     return caf::make_message(altered.finish());
   }
 };
 
 struct forgets_the_slot {
-  void operator()(replica&, schema::Highest::Builder told) { told.setSlot(0); }
+  void operator()(replica&, schema::Highest::Builder report) { report.setSlot(0); }
 };
 
 struct takes_any_round {
-  void operator()(replica& self, schema::Highest::Builder told) { told.setRound(self.reads().round()); }
+  void operator()(replica& self, schema::Highest::Builder report) { report.setRound(self.reads().round()); }
 };
 
 } // namespace
@@ -331,18 +332,18 @@ std::vector<mutant> wrong_replicas() {
     {"snapshot-without-sessions", "a snapshot has no sessions", replica_that<restores_no_sessions>},
     {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", replica_that<restores_a_slot_too_far>},
     {"fails-alone", "a state machine throws at only one replica", fails_here},
-    {"rules-at-once", "a configuration applies from the slot in which it is decided", rules_at_once},
+    {"rules-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
     {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},
     {"reads-at-once", "a replica answers reads without waiting for the highest slot",
      filtered<of_highest_slots<forgets_the_slot>>},
     {"leased-reads-at-once", "a replica answers leased reads without waiting for the leader's proposals",
-     filtered<has_all_that_is_leased>},
+     filtered<ignores_leased_slots>},
     {"reads-earlier-round", "a replica counts answers to an earlier round of reads", filtered<of_highest_slots<takes_any_round>>,
      "delay,duplicate,reorder"},
     {"learns-from-minority", "a replica learns a value with one vote too few", needs_fewer<0, 1>},
     {"believes-one-clock", "a replica trusts a clock that is an hour ahead", filtered<an_hour_ahead>},
-    {"forgets-marks", "a replica ignores acknowledgements", filtered<without_marks>},
-    {"drops-forwards", "a replica drops requests that other replicas forward", filtered<forwards_in_vain>},
+    {"forgets-marks", "a replica ignores acknowledgements", filtered<drops_acks>},
+    {"drops-forwards", "a replica drops requests that other replicas forward", filtered<drops_forwards>},
     {"local-expiry", "keys expire by the replica's own clock", execution_variant<expires_by_the_local_clock>},
   };
 }
