@@ -9,8 +9,8 @@ namespace synod::simulation {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-nemesis::nemesis(stage& context, std::vector<simulated_host*> hosts, size_t participants)
-  : stage_{context}, hosts_{std::move(hosts)}, participants_{participants} {
+nemesis::nemesis(run_context& context, std::vector<simulated_host*> hosts, size_t participants)
+  : context_{context}, hosts_{std::move(hosts)}, participants_{participants} {
   for (size_t i = 0; i < fault_count; ++i)
     streams_.emplace_back(context.drawn.options.seed, fault_descriptions()[i].name);
   for (uint32_t i = 0; i < hosts_.size(); ++i)
@@ -19,15 +19,15 @@ nemesis::nemesis(stage& context, std::vector<simulated_host*> hosts, size_t part
   for (uint32_t i = 0; i < hosts_.size(); ++i)
     hosts_[i]->on_end = [this, i] {
       auto& random = stream(fault::disk_error);
-      stage_.time.after(random.around(seconds{1}), [this, i] { start_node(i); }); // Also after the faults have stopped.
+      context_.time.after(random.around(seconds{1}), [this, i] { start_node(i); }); // Also after the faults have stopped.
     };
 }
 
 void nemesis::start() {
-  auto& drawn = stage_.drawn;
+  auto& drawn = context_.drawn;
   for (uint32_t i = 0; i < participants_; ++i)
     for (uint32_t j = 0; j < participants_; ++j) {
-      auto& link = stage_.net->between(i, j);
+      auto& link = context_.net->between(i, j);
       link.latency = drawn.latency;
       link.jitter = drawn.jitter;
       link.bytes_per_second = i < hosts_.size() && j < hosts_.size() ? drawn.bytes_per_second : 0;
@@ -42,14 +42,14 @@ void nemesis::start() {
 
 void nemesis::stop() {
   stopped_ = true;
-  stage_.tracer.record(stage_.time.now(), "FAULTS STOP");
+  context_.tracer.record(context_.time.now(), "FAULTS STOP");
   for (auto& [from, to] : std::exchange(cuts_, {}))
-    stage_.net->repair(from, to);
+    context_.net->repair(from, to);
   for (uint32_t i = 0; i < participants_; ++i)
     for (uint32_t j = 0; j < participants_; ++j) {
-      auto& link = stage_.net->between(i, j);
+      auto& link = context_.net->between(i, j);
       link.drop_per_million = link.duplicate_per_million = link.reorder_per_million = 0;
-      link.latency = stage_.drawn.latency;
+      link.latency = context_.drawn.latency;
       link.extra = duration{0};
     }
   for (uint32_t i = 0; i < hosts_.size(); ++i) {
@@ -67,13 +67,13 @@ void nemesis::stop() {
 
 void nemesis::restart(const std::vector<uint32_t>& nodes) {
   auto& random = stream(fault::kill);
-  stage_.tracer.record(stage_.time.now(), "ALL NODES STOP; {} will restart", nodes.size());
+  context_.tracer.record(context_.time.now(), "ALL NODES STOP; {} will restart", nodes.size());
   for (auto* each : hosts_)
     if (each->runs())
       each->stop(simulated_host::stop_mode::kill);
   for (auto each : nodes)
-    stage_.time.after(random.around(random.of<milliseconds>({milliseconds{50}, milliseconds{4000}})),
-                      [this, each] { start_node(each); });
+    context_.time.after(random.around(random.of<milliseconds>({milliseconds{50}, milliseconds{4000}})),
+                        [this, each] { start_node(each); });
 }
 
 void nemesis::start_all() {
@@ -90,7 +90,7 @@ void nemesis::every(fault kind, duration mean, action callback) {
 }
 
 void nemesis::schedule_next(fault kind, duration mean, const std::shared_ptr<action>& callback) {
-  stage_.time.after(stream(kind).around(mean), [this, kind, mean, callback] {
+  context_.time.after(stream(kind).around(mean), [this, kind, mean, callback] {
     if (stopped_)
       return;
     ++faults_;
@@ -101,7 +101,7 @@ void nemesis::schedule_next(fault kind, duration mean, const std::shared_ptr<act
 
 /// Schedules an action that is skipped if the faults have stopped by then.
 void nemesis::later(duration pause, std::function<void()> callback) {
-  stage_.time.after(pause, [this, callback = std::move(callback)] {
+  context_.time.after(pause, [this, callback = std::move(callback)] {
     if (!stopped_)
       callback();
   });
@@ -118,8 +118,8 @@ void nemesis::start_message_faults() {
     auto rate = static_cast<uint32_t>(random.of<int>({1'000, 10'000, 50'000, 150'000}));
     for (uint32_t i = 0; i < nodes; ++i)
       for (uint32_t j = 0; j < nodes; ++j)
-        if (i != j && !(stage_.drawn.spares(i) && stage_.drawn.spares(j)))
-          change(stage_.net->between(i, j), rate, random);
+        if (i != j && !(context_.drawn.spares(i) && context_.drawn.spares(j)))
+          change(context_.net->between(i, j), rate, random);
   };
   set(fault::drop, [](auto& link, uint32_t rate, auto&) { link.drop_per_million = rate; });
   set(fault::duplicate, [](auto& link, uint32_t rate, auto&) { link.duplicate_per_million = rate; });
@@ -132,17 +132,17 @@ void nemesis::start_message_faults() {
     if (random.below(2) == 0)
       std::swap(from, to);
     auto extra = random.around(random.template of<milliseconds>({milliseconds{5}, milliseconds{50}, milliseconds{400}}));
-    stage_.tracer.record(stage_.time.now(), "{} -> {} IS SLOW by {} ms", hosts_[from]->name(), hosts_[to]->name(),
-                         extra.count() / 1'000'000);
-    stage_.net->between(from, to).extra = extra;
-    later(random.around(seconds{2}), [this, from, to] { stage_.net->between(from, to).extra = duration{0}; });
+    context_.tracer.record(context_.time.now(), "{} -> {} IS SLOW by {} ms", hosts_[from]->name(), hosts_[to]->name(),
+                           extra.count() / 1'000'000);
+    context_.net->between(from, to).extra = extra;
+    later(random.around(seconds{2}), [this, from, to] { context_.net->between(from, to).extra = duration{0}; });
   });
   if (has(fault::slow_client)) {
     auto& random = stream(fault::slow_client);
     for (auto i = nodes; i < participants_; ++i)
       if (random.below(3) == 0)
         for (uint32_t j = 0; j < nodes; ++j)
-          for (auto* link : {&stage_.net->between(i, j), &stage_.net->between(j, i)})
+          for (auto* link : {&context_.net->between(i, j), &context_.net->between(j, i)})
             link->latency = random.between(milliseconds{10}, milliseconds{1500});
   }
 }
@@ -154,8 +154,8 @@ void nemesis::start_link_faults() {
     if (a == b)
       return;
     if (random.below(4) == 0) {
-      stage_.tracer.record(stage_.time.now(), "the connection of {} IS RESET", hosts_[a]->name());
-      return stage_.net->reset(a, b);
+      context_.tracer.record(context_.time.now(), "the connection of {} IS RESET", hosts_[a]->name());
+      return context_.net->reset(a, b);
     }
     std::vector<std::pair<uint32_t, uint32_t>> links{{a, b}};
     if (random.below(2) == 0)
@@ -169,10 +169,11 @@ void nemesis::start_link_faults() {
 
 void nemesis::cut(const std::vector<std::pair<uint32_t, uint32_t>>& links, duration length, bool holds, const char* why) {
   for (auto [from, to] : links) {
-    if (stage_.tracer.on())
-      stage_.tracer.record(stage_.time.now(), "{} -> {} IS CUT ({})", from < hosts_.size() ? hosts_[from]->name() : "a client",
-                           to < hosts_.size() ? hosts_[to]->name() : "a client", why);
-    stage_.net->cut(from, to, holds);
+    if (context_.tracer.on())
+      context_.tracer.record(context_.time.now(), "{} -> {} IS CUT ({})",
+                             from < hosts_.size() ? hosts_[from]->name() : "a client",
+                             to < hosts_.size() ? hosts_[to]->name() : "a client", why);
+    context_.net->cut(from, to, holds);
     cuts_.emplace_back(from, to);
   }
   later(length, [this, links] {
@@ -181,11 +182,11 @@ void nemesis::cut(const std::vector<std::pair<uint32_t, uint32_t>>& links, durat
       if (found == cuts_.end())
         continue;
       cuts_.erase(found);
-      stage_.net->repair(link.first, link.second);
-      if (stage_.tracer.on())
-        stage_.tracer.record(stage_.time.now(), "{} -> {} works again",
-                             link.first < hosts_.size() ? hosts_[link.first]->name() : "a client",
-                             link.second < hosts_.size() ? hosts_[link.second]->name() : "a client");
+      context_.net->repair(link.first, link.second);
+      if (context_.tracer.on())
+        context_.tracer.record(context_.time.now(), "{} -> {} works again",
+                               link.first < hosts_.size() ? hosts_[link.first]->name() : "a client",
+                               link.second < hosts_.size() ? hosts_[link.second]->name() : "a client");
     }
   });
 }
@@ -196,7 +197,7 @@ void nemesis::partition(random_stream& random) {
   auto bridge = random_node(random);
   std::vector<bool> side;
   for (size_t i = 0; i < hosts_.size(); ++i)
-    side.push_back(random.below(2) == 0 || stage_.drawn.spares(static_cast<uint32_t>(i)));
+    side.push_back(random.below(2) == 0 || context_.drawn.spares(static_cast<uint32_t>(i)));
   std::vector<std::pair<uint32_t, uint32_t>> links;
   for (uint32_t i = 0; i < hosts_.size(); ++i)
     for (uint32_t j = 0; j < hosts_.size(); ++j)
@@ -237,11 +238,11 @@ void nemesis::start_process_faults() {
     auto node = random_victim(random);
     if (!hosts_[node]->alive())
       return;
-    stage_.tracer.record(stage_.time.now(), "{} IS PAUSED", hosts_[node]->name());
+    context_.tracer.record(context_.time.now(), "{} IS PAUSED", hosts_[node]->name());
     hosts_[node]->pause(true);
     later(random.around(random.template of<milliseconds>({milliseconds{300}, milliseconds{2000}, milliseconds{5000}})),
           [this, node] {
-            stage_.tracer.record(stage_.time.now(), "{} resumes", hosts_[node]->name());
+            context_.tracer.record(context_.time.now(), "{} resumes", hosts_[node]->name());
             hosts_[node]->pause(false);
           });
   });
@@ -327,7 +328,7 @@ void nemesis::start_disk_faults() {
     auto node = random_victim(random);
     auto stall = random.around(
       random.template of<milliseconds>({milliseconds{20}, milliseconds{200}, milliseconds{1500}, milliseconds{5000}}));
-    stage_.tracer.record(stage_.time.now(), "{}'s DISK IS SLOW: {} ms", hosts_[node]->name(), stall.count() / 1'000'000);
+    context_.tracer.record(context_.time.now(), "{}'s DISK IS SLOW: {} ms", hosts_[node]->name(), stall.count() / 1'000'000);
     hosts_[node]->stall = stall;
     later(random.around(seconds{2}), [this, node] { hosts_[node]->stall = duration{0}; });
   });
@@ -341,10 +342,10 @@ void nemesis::fill_disks(random_stream& random) {
     if (hosts_[node]->disk().is_filled())
       continue;
     auto left_bytes = random.of<uint64_t>({0, 0, 1000, 20'000, 100'000, 300'000});
-    stage_.tracer.record(stage_.time.now(), "{}'s DISK IS FULL: {} bytes are left", hosts_[node]->name(), left_bytes);
+    context_.tracer.record(context_.time.now(), "{}'s DISK IS FULL: {} bytes are left", hosts_[node]->name(), left_bytes);
     hosts_[node]->disk().fill(left_bytes);
     later(length, [this, node] {
-      stage_.tracer.record(stage_.time.now(), "{}'s disk has free space again", hosts_[node]->name());
+      context_.tracer.record(context_.time.now(), "{}'s disk has free space again", hosts_[node]->name());
       hosts_[node]->disk().fill(std::nullopt);
     });
   }
@@ -352,17 +353,17 @@ void nemesis::fill_disks(random_stream& random) {
 
 /// Returns whether the node is the only acceptor, whose clock alone determines the cluster time.
 bool nemesis::is_only_acceptor(uint32_t node) const {
-  auto acceptors = stage_.drawn.initial_config->nodes_with("acceptor");
-  return acceptors.size() == 1 && acceptors.contains(stage_.drawn.config->nodes[node].id);
+  auto acceptors = context_.drawn.initial_config->nodes_with("acceptor");
+  return acceptors.size() == 1 && acceptors.contains(context_.drawn.config->nodes[node].id);
 }
 
 /// Returns whether the cluster works without the node, and all peers would detect its empty data directory.
 bool nemesis::can_lose_disk(uint32_t node) const {
   auto rest_has = [&](const char* role) {
-    auto all = stage_.drawn.config->nodes_with(role);
-    return all.size() > (all.contains(stage_.drawn.config->nodes[node].id) ? 1 : 0);
+    auto all = context_.drawn.config->nodes_with(role);
+    return all.size() > (all.contains(context_.drawn.config->nodes[node].id) ? 1 : 0);
   };
-  auto acceptors = stage_.drawn.config->nodes_with("acceptor").size();
+  auto acceptors = context_.drawn.config->nodes_with("acceptor").size();
   return acceptors >= 3 && rest_has("leader") && rest_has("replica") && (!hosts_[node]->has("gateway") || rest_has("gateway"))
          && std::all_of(hosts_.begin(), hosts_.end(),
                         [&](auto* x) { return !x->has_lost_its_disk() && (x == hosts_[node] || x->knows(*hosts_[node])); });
@@ -383,7 +384,7 @@ void nemesis::start_host_faults() {
     later(seconds{turn == 1 ? 0 : 16}, [this, node, jump, offset_us, drift, turn] {
       if (turn != clock_turns_)
         return;
-      stage_.tracer.record(stage_.time.now(), "{}'s CLOCK JUMPS by up to {} ms", hosts_[node]->name(), jump);
+      context_.tracer.record(context_.time.now(), "{}'s CLOCK JUMPS by up to {} ms", hosts_[node]->name(), jump);
       hosts_[node]->set_clock(offset_us, drift);
     });
   });
@@ -395,7 +396,7 @@ void nemesis::start_host_faults() {
     auto node = random_victim(random);
     auto cost = random.template of<std::chrono::microseconds>(
       {std::chrono::microseconds{100}, std::chrono::microseconds{1000}, std::chrono::microseconds{5000}});
-    stage_.tracer.record(stage_.time.now(), "{} IS SLOW", hosts_[node]->name());
+    context_.tracer.record(context_.time.now(), "{} IS SLOW", hosts_[node]->name());
     hosts_[node]->slow_down(cost);
     later(random.around(seconds{3}), [this, node] { hosts_[node]->slow_down(duration{0}); });
   });
@@ -405,13 +406,14 @@ void nemesis::start_host_faults() {
 /// `drift_beyond` produces the worst case, in which the active leader overestimates its lease.
 void nemesis::drift(uint32_t node, random_stream& random) {
   constexpr int64_t true_rate = 1'000'000;
-  auto max_drift = stage_.drawn.config->options_of("leader").number("lease-clock-drift");
+  auto max_drift = context_.drawn.config->options_of("leader").number("lease-clock-drift");
   auto rate = random.of<int64_t>(
     {true_rate + max_drift, true_rate - max_drift, true_rate, random.between(true_rate - max_drift, true_rate + max_drift)});
-  stage_.tracer.record(stage_.time.now(), "{}'s LEASE CLOCK runs at {} millionths of the true rate", hosts_[node]->name(), rate);
+  context_.tracer.record(context_.time.now(), "{}'s LEASE CLOCK runs at {} millionths of the true rate", hosts_[node]->name(),
+                         rate);
   hosts_[node]->set_rate(rate);
   for (auto* each : hosts_)
-    if (auto beyond = int64_t{stage_.drawn.options.drift_beyond}; beyond > 0)
+    if (auto beyond = int64_t{context_.drawn.options.drift_beyond}; beyond > 0)
       each->set_rate(each->leads() ? true_rate / beyond : true_rate * beyond);
 }
 
@@ -435,9 +437,9 @@ void nemesis::change_members(random_stream& random) {
   std::vector<member> joined;
   for (uint32_t i = 0; i < hosts_.size(); ++i) {
     auto& x = *hosts_[i];
-    if (stage_.drawn.joins(i) && reached.contains(x.id()) && !origin->members().all().knows(x.id()) && !now.find(x.id())
+    if (context_.drawn.joins(i) && reached.contains(x.id()) && !origin->members().all().knows(x.id()) && !now.find(x.id())
         && x.slot_out().value_or(0) + 256 > *out && random.below(4) > 0)
-      joined.push_back({x.id(), x.name(), "127.0.0.1", 1, stage_.drawn.config->nodes[i].roles, now.number() + 1});
+      joined.push_back({x.id(), x.name(), "127.0.0.1", 1, context_.drawn.config->nodes[i].roles, now.number() + 1});
   }
   auto next = now.nodes();
   auto kind = random.below(3);
@@ -458,7 +460,7 @@ void nemesis::change_members(random_stream& random) {
     return; // A majority of the acceptors' clocks must be correct.
   if (made.nodes() == now.nodes() || !refusal_of(made, now).empty() || !missing_quorum(made, reached).empty())
     return;
-  stage_.tracer.record(stage_.time.now(), "{} PROPOSES configuration {}", origin->name(), made.number());
+  context_.tracer.record(context_.time.now(), "{} PROPOSES configuration {}", origin->name(), made.number());
   origin->propose(made);
 }
 

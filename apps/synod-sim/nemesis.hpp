@@ -8,7 +8,7 @@ namespace synod::simulation {
 /// Injects the faults of a plan between `start` and `stop`. Each kind of fault has its own random stream.
 class nemesis {
 public:
-  nemesis(stage& context, std::vector<simulated_host*> hosts, size_t participants);
+  nemesis(run_context& context, std::vector<simulated_host*> hosts, size_t participants);
 
   void start();
   /// Stops all faults: repairs links, disks and clocks, and starts the nodes that are down.
@@ -24,7 +24,7 @@ private:
   using action = std::function<void(random_stream&)>;
 
   random_stream& stream(fault kind) { return streams_[static_cast<size_t>(kind)]; }
-  bool has(fault kind) const { return stage_.drawn.has(kind); }
+  bool has(fault kind) const { return context_.drawn.has(kind); }
   void every(fault kind, duration mean, action callback);
   void schedule_next(fault kind, duration mean, const std::shared_ptr<action>& callback);
   void later(duration pause, std::function<void()> callback);
@@ -53,7 +53,7 @@ private:
   void stop_node(uint32_t node, simulated_host::stop_mode how, duration length);
   void start_node(uint32_t node);
 
-  stage& stage_;
+  run_context& context_;
   std::vector<simulated_host*> hosts_;
   std::vector<uint32_t> victims_; // the nodes that are not spared
   size_t participants_;

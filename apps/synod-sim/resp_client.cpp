@@ -19,7 +19,7 @@ std::string encode(const std::vector<std::string>& command) {
 
 } // namespace
 
-resp_client::resp_client(stage& context, uint32_t index, record_book& book, uint32_t participant_index,
+resp_client::resp_client(run_context& context, uint32_t index, record_book& book, uint32_t participant_index,
                          std::vector<uint32_t> gateways)
   : workload_client{context, index, book},
     name_{fmt::format("client-{}", index)},
@@ -29,7 +29,7 @@ resp_client::resp_client(stage& context, uint32_t index, record_book& book, uint
 // -- requests -----------------------------------------------------------------
 
 void resp_client::start() {
-  stage_.time.after(random_.between(milliseconds{0}, milliseconds{500}), [this] {
+  context_.time.after(random_.between(milliseconds{0}, milliseconds{500}), [this] {
     connect();
     next();
   });
@@ -37,14 +37,14 @@ void resp_client::start() {
 }
 
 void resp_client::next() {
-  if (connected_ && !finishing_ && !closing_ && pending_.size() < stage_.drawn.pipeline) {
+  if (connected_ && !finishing_ && !closing_ && pending_.size() < context_.drawn.pipeline) {
     send_random();
     if (!watch_read_ && random_.below(50) == 0)
       close_gracefully();
     flush();
   }
   if (!finishing_)
-    stage_.time.after(random_.around(stage_.drawn.think), [this] { next(); });
+    context_.time.after(random_.around(context_.drawn.think), [this] { next(); });
 }
 
 /// Queues one to three operations, which are sent together.
@@ -58,7 +58,7 @@ void resp_client::send_random() {
     if (roll < 5)
       start_watch(group);
     else
-      send_operation(group, roll < stage_.drawn.reads_percent ? draw_read(group) : draw_write(group));
+      send_operation(group, roll < context_.drawn.reads_percent ? draw_read(group) : draw_write(group));
   }
 }
 
@@ -94,7 +94,7 @@ void resp_client::start_watch(unsigned group) {
 }
 
 void resp_client::send(const std::vector<std::string>& command, std::optional<operation_id> id, bool watch) {
-  stage_.tracer.record(stage_.time.now(), "{} sends {}", name_, fmt::join(command, " "));
+  context_.tracer.record(context_.time.now(), "{} sends {}", name_, fmt::join(command, " "));
   out_ += encode(command);
   pending_.push_back({id, watch});
 }
@@ -105,23 +105,23 @@ void resp_client::close_gracefully() {
   if (random_.below(2) == 0)
     return send({"QUIT"});
   flush();
-  stage_.connections->end_writing(connection_);
+  context_.connections->end_writing(connection_);
 }
 
 /// Sends the buffered bytes, sometimes in two parts.
 void resp_client::flush() {
   if (out_.size() > 1 && random_.below(8) == 0) {
     auto first = 1 + random_.below(out_.size() - 1);
-    stage_.connections->write(connection_, out_.substr(0, first));
+    context_.connections->write(connection_, out_.substr(0, first));
     out_.erase(0, first);
   }
   if (!out_.empty())
-    stage_.connections->write(connection_, std::exchange(out_, {}));
+    context_.connections->write(connection_, std::exchange(out_, {}));
 }
 
 void resp_client::send_final_operations() {
   connected_since_ = std::chrono::hours{1000}; // Exempts the existing connection from checks: its gateway may be dead.
-  stage_.connections->slow_down(connection_, duration{0});
+  context_.connections->slow_down(connection_, duration{0});
   final_operations_.emplace_back(0, std::nullopt);
   for (auto& each : final_reads())
     final_operations_.emplace_back(std::move(each));
@@ -222,9 +222,9 @@ bool resp_client::parse_reply(std::string& text, size_t& position) const {
 
 void resp_client::on_reply(const std::string& reply) {
   ++replies_;
-  stage_.tracer.record(stage_.time.now(), "{} receives {}", name_, reply);
+  context_.tracer.record(context_.time.now(), "{} receives {}", name_, reply);
   if (pending_.empty()) {
-    stage_.checks->fail("gateway", fmt::format("{} received {} without a pending command", name_, reply));
+    context_.checks->fail("gateway", fmt::format("{} received {} without a pending command", name_, reply));
     return disconnect();
   }
   auto [id, watch, fails] = pending_.front();
@@ -236,8 +236,9 @@ void resp_client::on_reply(const std::string& reply) {
   auto is_unknown = reply.starts_with("UNKNOWN") || reply.starts_with(reply_not_kept) || reply == result_gone;
   auto aborted = reply.starts_with("EXECABORT");
   if (aborted != fails && (aborted || reply.starts_with('[') || reply == "none"))
-    return stage_.checks->fail("gateway", fmt::format("{} has {}sent an invalid command in its transaction, but EXEC returned {}",
-                                                      name_, fails ? "" : "not ", reply));
+    return context_.checks->fail("gateway",
+                                 fmt::format("{} has {}sent an invalid command in its transaction, but EXEC returned {}", name_,
+                                             fails ? "" : "not ", reply));
   auto not_watched = reply == "none" && !at(*id).expects && !watches_; // EXEC aborts after a refused WATCH.
   if (aborted || not_watched || reply.starts_with("TRYAGAIN") || reply.starts_with("DISKFULL")
       || (is_read(at(*id)) && (reply.starts_with("TIMEOUT") || is_unknown)))
@@ -267,8 +268,8 @@ void resp_client::connect() {
   if (final_operations_.empty())
     gateway_ = random_.below(gateways_.size());
   is_final_connection_ = !final_operations_.empty();
-  stage_.tracer.record(stage_.time.now(), "{} connects to gateway {}", name_, gateway_);
-  connection_ = stage_.connections->connect(participant_index_, gateways_[gateway_], *this);
+  context_.tracer.record(context_.time.now(), "{} connects to gateway {}", name_, gateway_);
+  connection_ = context_.connections->connect(participant_index_, gateways_[gateway_], *this);
 }
 
 void resp_client::on_connected(uint64_t connection) {
@@ -276,27 +277,27 @@ void resp_client::on_connected(uint64_t connection) {
     return;
   connected_ = true;
   if (is_final_connection_) // An earlier attempt may have been accepted by a process that has died since.
-    connected_since_ = stage_.time.now();
-  if (stage_.drawn.has(fault::slow_client) && final_operations_.empty() && random_.below(3) == 0)
-    stage_.connections->slow_down(connection, random_.between(milliseconds{1}, milliseconds{300}));
+    connected_since_ = context_.time.now();
+  if (context_.drawn.has(fault::slow_client) && final_operations_.empty() && random_.below(3) == 0)
+    context_.connections->slow_down(connection, random_.between(milliseconds{1}, milliseconds{300}));
   send_next_final();
 }
 
 void resp_client::on_closed(uint64_t connection) {
   if (connection != connection_)
     return;
-  auto since_faults = !final_operations_.empty() && stage_.time.now() >= connected_since_;
+  auto since_faults = !final_operations_.empty() && context_.time.now() >= connected_since_;
   if (closing_ && since_faults && !pending_.empty())
-    stage_.checks->fail("gateway",
-                        fmt::format("the gateway closed the connection of {} with {} replies missing", name_, pending_.size()));
+    context_.checks->fail("gateway",
+                          fmt::format("the gateway closed the connection of {} with {} replies missing", name_, pending_.size()));
   disconnect();
 }
 
 /// Closes the connection and reconnects later. Operations in flight keep an unknown outcome; final reads are withdrawn and
 /// retried.
 void resp_client::disconnect() {
-  stage_.tracer.record(stage_.time.now(), "{} is disconnected from its gateway", name_);
-  stage_.connections->close(connection_);
+  context_.tracer.record(context_.time.now(), "{} is disconnected from its gateway", name_);
+  context_.connections->close(connection_);
   if (!connected_ || !pending_.empty())
     gateway_ = (gateway_ + 1) % gateways_.size(); // The gateway may be down or cut off from the majority.
   connection_ = 0;
@@ -307,17 +308,17 @@ void resp_client::disconnect() {
   watch_read_.reset();
   in_.clear();
   out_.clear();
-  stage_.time.after(random_.around(milliseconds{100}), [this] { connect(); });
+  context_.time.after(random_.around(milliseconds{100}), [this] { connect(); });
 }
 
 /// Drops a connection that is silent for too long. Silence is a violation if the connection was opened after the faults stopped.
 void resp_client::watch_silence(uint64_t before) {
-  auto timeout = std::chrono::seconds{7} + stage_.drawn.client_timeout; // Longer than a gateway's request-timeout.
-  stage_.time.after(timeout, [this, before, timeout] {
+  auto timeout = std::chrono::seconds{7} + context_.drawn.client_timeout; // Longer than a gateway's request-timeout.
+  context_.time.after(timeout, [this, before, timeout] {
     auto silent = connection_ != 0 && replies_ == before && (!connected_ || !pending_.empty() || closing_);
-    if (silent && connected_ && !final_operations_.empty() && stage_.time.now() >= connected_since_ + timeout)
-      stage_.checks->fail("gateway",
-                          fmt::format("{} received neither a reply nor an error although all faults have stopped", name_));
+    if (silent && connected_ && !final_operations_.empty() && context_.time.now() >= connected_since_ + timeout)
+      context_.checks->fail("gateway",
+                            fmt::format("{} received neither a reply nor an error although all faults have stopped", name_));
     if (silent)
       disconnect();
     watch_silence(replies_);

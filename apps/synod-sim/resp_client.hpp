@@ -12,7 +12,8 @@ namespace synod::simulation {
 /// too long. Commands in flight then have an unknown outcome and are not resent.
 class resp_client : public workload_client, public participant, private tcp::client_end {
 public:
-  resp_client(stage& context, uint32_t index, record_book& book, uint32_t participant_index, std::vector<uint32_t> gateways);
+  resp_client(run_context& context, uint32_t index, record_book& book, uint32_t participant_index,
+              std::vector<uint32_t> gateways);
 
   // participant
   const std::string& name() const override { return name_; }

@@ -45,7 +45,7 @@ private:
 class simulation {
 public:
   simulation(const run_options& options, const registry& known, tracing traced)
-    : plan_{draw(options, known)}, time_{options.seed, known}, stage_{time_, trace_, plan_, known}, book_{plan_.groups} {
+    : plan_{draw(options, known)}, time_{options.seed, known}, context_{time_, trace_, plan_, known}, book_{plan_.groups} {
     if (traced.on)
       trace_.start(traced.file);
     auto& config = *plan_.config;
@@ -56,11 +56,11 @@ public:
                 plan_.initial_config->members(), static_cast<uint64_t>(config.options_of("replica").number("window"))});
     if (plan_.options.user_workload)
       checks_->expected().keep_replies();
-    stage_.checks = checks_.get();
+    context_.checks = checks_.get();
     listener_ = std::make_unique<role_violation_scope>(*checks_);
     std::vector<participant*> all;
     for (uint32_t i = 0; i < config.nodes.size(); ++i) {
-      hosts_.push_back(std::make_unique<simulated_host>(stage_, i));
+      hosts_.push_back(std::make_unique<simulated_host>(context_, i));
       all.push_back(hosts_.back().get());
     }
     std::vector<uint32_t> gateways;
@@ -76,12 +76,12 @@ public:
       else
         all.push_back(add<session_client>());
     }
-    steady_ = std::make_unique<steady_client>(stage_);
+    steady_ = std::make_unique<steady_client>(context_);
     all.push_back(steady_.get());
     network_ = std::make_unique<network>(time_, trace_, options.seed, all, hosts_.size());
-    stage_.net = network_.get();
+    context_.net = network_.get();
     tcp_ = std::make_unique<tcp>(time_, *network_, plan_.socket_buffer_bytes);
-    stage_.connections = tcp_.get();
+    context_.connections = tcp_.get();
     network_->on_send = [this](uint32_t from, const caf::message& content) {
       auto is_leased = content.match_elements<message<schema::Leased>>();
       if (!is_leased || plan_.options.drift_beyond == 0) // Excessive drift must be detected in the clients' histories instead.
@@ -100,7 +100,7 @@ public:
     std::vector<simulated_host*> hosts;
     for (auto& each : hosts_)
       hosts.push_back(each.get());
-    nemesis_ = std::make_unique<nemesis>(stage_, hosts, all.size());
+    nemesis_ = std::make_unique<nemesis>(context_, hosts, all.size());
   }
 
   run_result run() {
@@ -108,12 +108,12 @@ public:
                   plan_.cluster_file);
     nemesis_->start();
     random_stream random{plan_.options.seed, "begin"};
-    stage_.ask_member = [this](uint32_t asker) -> std::optional<configurations> {
+    context_.ask_member = [this](uint32_t asker) -> std::optional<configurations> {
       std::vector<const simulated_host*> there;
       for (uint32_t i = 0; i < hosts_.size(); ++i)
         if (i != asker && hosts_[i]->alive() && hosts_[i]->has_started())
           there.push_back(hosts_[i].get());
-      random_stream which{plan_.options.seed, "who is asked", stage_.processes};
+      random_stream which{plan_.options.seed, "who is asked", context_.processes};
       return there.empty() ? std::nullopt : std::optional{there[which.below(there.size())]->members().all()};
     };
     for (auto& each : hosts_)
@@ -152,7 +152,7 @@ public:
 private:
   template <class Client, class... Ts>
   Client* add(Ts&&... xs) {
-    auto made = std::make_unique<Client>(stage_, static_cast<uint32_t>(clients_.size()), book_, std::forward<Ts>(xs)...);
+    auto made = std::make_unique<Client>(context_, static_cast<uint32_t>(clients_.size()), book_, std::forward<Ts>(xs)...);
     auto* added = made.get();
     clients_.push_back(std::move(made));
     return added;
@@ -312,7 +312,7 @@ private:
   plan plan_;
   trace trace_;
   timeline time_;
-  stage stage_;
+  run_context context_;
   record_book book_;
   std::unique_ptr<invariants> checks_;
   std::unique_ptr<role_violation_scope> listener_;

@@ -26,11 +26,11 @@ void put(const operation& x, const watched_keys& watched, operation_writer& into
 /// The minimal environment that a client actor needs.
 class session_client::host_environment : public environment {
 public:
-  host_environment(stage& context, const random_stream& random) : stage_{context}, random_{random} {}
+  host_environment(run_context& context, const random_stream& random) : context_{context}, random_{random} {}
 
-  caf::actor_system& system() override { return stage_.time.system(); }
+  caf::actor_system& system() override { return context_.time.system(); }
   uint64_t random() override { return random_.next(); }
-  void fatal(const std::string& why) override { stage_.checks->fail("client", why); }
+  void fatal(const std::string& why) override { context_.checks->fail("client", why); }
 
   // A client must not call these.
   int64_t wall_clock_us() const override { unsupported(); }
@@ -44,11 +44,11 @@ public:
 private:
   [[noreturn]] static void unsupported() { throw std::logic_error{"a client has no clock, no files and no log"}; }
 
-  stage& stage_;
+  run_context& context_;
   random_stream random_;
 };
 
-session_client::session_client(stage& context, uint32_t index, record_book& book)
+session_client::session_client(run_context& context, uint32_t index, record_book& book)
   : workload_client{context, index, book}, name_{fmt::format("client-{}", index)} {
   strand_.process = ++context.processes;
   user_ =
@@ -67,30 +67,30 @@ session_client::session_client(stage& context, uint32_t index, record_book& book
 
 void session_client::end_process() {
   in_flight_.clear();
-  stage_.time.as(strand_, [&] { caf::anon_send_exit(roles_.front().handle, caf::exit_reason::user_shutdown); });
+  context_.time.as(strand_, [&] { caf::anon_send_exit(roles_.front().handle, caf::exit_reason::user_shutdown); });
   roles_.clear();
-  stage_.time.drain({&strand_});
+  context_.time.drain({&strand_});
 }
 
 void session_client::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
   if (role_name != "replica")
     return;
-  auto node = stage_.drawn.config->nodes[other].id;
-  stage_.time.as(strand_, [&] { caf::anon_send(roles_.front().handle, peer{node, role_name, handle}); });
+  auto node = context_.drawn.config->nodes[other].id;
+  context_.time.as(strand_, [&] { caf::anon_send(roles_.front().handle, peer{node, role_name, handle}); });
 }
 
 // -- requests -----------------------------------------------------------------
 
 void session_client::start() {
-  stage_.time.after(random_.between(milliseconds{0}, milliseconds{500}), [this] { next(); });
+  context_.time.after(random_.between(milliseconds{0}, milliseconds{500}), [this] { next(); });
 }
 
 void session_client::next() {
   if (finishing_)
     return;
-  if (in_flight_.size() < stage_.drawn.pipeline)
+  if (in_flight_.size() < context_.drawn.pipeline)
     send_random();
-  stage_.time.after(random_.around(stage_.drawn.think), [this] { next(); });
+  context_.time.after(random_.around(context_.drawn.think), [this] { next(); });
 }
 
 void session_client::send_random() {
@@ -98,9 +98,9 @@ void session_client::send_random() {
     return send_user_operations();
   auto group = random_group();
   auto roll = random_.below(100);
-  if (roll < stage_.drawn.reads_percent)
+  if (roll < context_.drawn.reads_percent)
     send_read(group, draw_read(group));
-  else if (roll < stage_.drawn.reads_percent + 5)
+  else if (roll < context_.drawn.reads_percent + 5)
     start_watch(group);
   else
     send_random_writes();
@@ -197,7 +197,7 @@ std::string session_client::describe_pending() const {
 template <class Atom>
 void session_client::send(Atom what, request pending, const operation_writer& operations) {
   in_flight_.emplace(++last_request_id_, std::move(pending));
-  stage_.time.as(strand_, [&] {
+  context_.time.as(strand_, [&] {
     caf::actor_cast<caf::abstract_actor*>(roles_.front().handle)
       ->enqueue(caf::actor_cast<caf::strong_actor_ptr>(user_), caf::make_message_id(last_request_id_),
                 caf::make_message(what, packed(operations)), nullptr);
@@ -232,8 +232,8 @@ void session_client::on_replies(const request& pending, const message<schema::Re
 void session_client::on_fault(const request& pending, const caf::error& why) {
   auto what = fault_of(why);
   if (what != client_fault::not_performed && what != client_fault::outcome_unknown)
-    return stage_.checks->fail("client",
-                               fmt::format("{} received an unexpected error: {}", name_, stage_.time.system().render(why)));
+    return context_.checks->fail("client",
+                                 fmt::format("{} received an unexpected error: {}", name_, context_.time.system().render(why)));
   if (what == client_fault::not_performed)
     for (auto each : pending.operations)
       withdraw(each);

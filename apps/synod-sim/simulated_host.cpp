@@ -32,8 +32,8 @@ private:
 
 } // namespace
 
-simulated_host::simulated_host(stage& context, uint32_t index)
-  : stage_{context},
+simulated_host::simulated_host(run_context& context, uint32_t index)
+  : context_{context},
     index_{index},
     description_{context.drawn.config->nodes[index]},
     disk_{context.drawn.options.seed, index},
@@ -47,7 +47,7 @@ simulated_host::~simulated_host() = default;
 
 int64_t simulated_host::wall_clock_us() const {
   auto us = [](duration x) { return std::chrono::duration_cast<std::chrono::microseconds>(x).count(); };
-  auto now = stage_.time.now();
+  auto now = context_.time.now();
   return start_time_us + us(now) + ahead_us_ + us(now - drift_since_) * drift_per_million_ / 1'000'000;
 }
 
@@ -58,25 +58,25 @@ int64_t simulated_host::start_time_ms() {
 void simulated_host::set_clock(int64_t ahead_us, int64_t drift_per_million) {
   ahead_us_ = ahead_us;
   drift_per_million_ = drift_per_million;
-  drift_since_ = stage_.time.now();
+  drift_since_ = context_.time.now();
 }
 
 void simulated_host::set_rate(int64_t per_million) {
   boot_clock_ = boot_clock();
-  rate_since_ = stage_.time.now();
+  rate_since_ = context_.time.now();
   rate_per_million_ = per_million;
 }
 
 duration simulated_host::boot_clock() const {
-  auto passed_us = std::chrono::duration_cast<std::chrono::microseconds>(stage_.time.now() - rate_since_).count();
+  auto passed_us = std::chrono::duration_cast<std::chrono::microseconds>(context_.time.now() - rate_since_).count();
   return boot_clock_ + duration{passed_us * rate_per_million_ / 1000};
 }
 
 void simulated_host::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
-  auto& nodes = stage_.drawn.config->nodes;
+  auto& nodes = context_.drawn.config->nodes;
   auto id = other < nodes.size() ? nodes[other].id : node_id{0}; // Clients have no node id.
   for (auto& each : roles_)
-    stage_.time.as(*each.on, [&] { caf::anon_send(each.handle, peer{id, role_name, handle}); });
+    context_.time.as(*each.on, [&] { caf::anon_send(each.handle, peer{id, role_name, handle}); });
 }
 
 /// The environment of one process. Roles of a dead process may still hold it.
@@ -88,21 +88,21 @@ public:
     });
   }
 
-  caf::actor_system& system() override { return host_.stage_.time.system(); }
+  caf::actor_system& system() override { return host_.context_.time.system(); }
   int64_t wall_clock_us() const override { return host_.wall_clock_us(); }
   std::chrono::nanoseconds boot_clock() const override { return host_.boot_clock(); }
   uint64_t random() override { return host_.random_.next(); }
   synod::disk& files() override { return *files_; }
   const std::filesystem::path& data_directory() const override { return directory_; }
   caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override {
-    return host_.stage_.connections->listen(host_.index_, host_.main_);
+    return host_.context_.connections->listen(host_.index_, host_.main_);
   }
   std::unique_ptr<state_machine> make_state_machine() override {
     auto& config = *host_.config_;
-    auto made = host_.stage_.known.machine(config.state_machine)->make(config.machine_options, random());
+    auto made = host_.context_.known.machine(config.state_machine)->make(config.machine_options, random());
     // A replica also creates state machines after it was spawned, to restore snapshots.
     auto is_replica = host_.spawning_ == "replica" || host_.spawning_.empty();
-    return is_replica ? host_.stage_.checks->observe(host_.index_, std::move(made)) : std::move(made);
+    return is_replica ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
   spdlog::logger& log() override { return *host_.log_; }
   void fatal(const std::string& why) override { host_.die(why); }
@@ -115,24 +115,24 @@ private:
 
 caf::expected<caf::actor> simulated_host::spawn(const std::string& role_name) {
   spawning_ = role_name;
-  return stage_.known.role(role_name)->spawn({{config_, description_.id, directory_.incarnation()},
-                                              config_->options_of(role_name),
-                                              environment_,
-                                              directory_.has_stored(role_name),
-                                              actors_});
+  return context_.known.role(role_name)->spawn({{config_, description_.id, directory_.incarnation()},
+                                                config_->options_of(role_name),
+                                                environment_,
+                                                directory_.has_stored(role_name),
+                                                actors_});
 }
 
 void simulated_host::start(std::optional<uint64_t> operations) {
-  auto& time = stage_.time;
+  auto& time = context_.time;
   if (has_left())
     return;
   alive_ = true;
-  stage_.tracer.record(time.now(), "{} STARTS (start {})", name(), ++starts_);
+  context_.tracer.record(time.now(), "{} STARTS (start {})", name(), ++starts_);
   environment_ = std::make_shared<simulated_environment>(*this);
   if (operations)
     disk_.unplug_after(*operations);
   main_ = strand{};
-  main_.process = ++stage_.processes;
+  main_.process = ++context_.processes;
   start_roles();
   if (alive_ && !disk_.plugged()) {
     stop(stop_mode::power);
@@ -144,8 +144,8 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   disk_.cancel_unplug();
   auto* found = find<acceptor>();
   cuts_ += found && found->was_cut();
-  stage_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
-  stage_.net->on_start(index_);
+  context_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
+  context_.net->on_start(index_);
 }
 
 /// Follows the startup of a real process (actors/node/process/process.hpp). Stops at the first error.
@@ -168,20 +168,20 @@ void simulated_host::start_roles() {
     return;
   hello_.emplace(config_, description_.id, directory_.token(), known_);
   spawn_node_stub();
-  if (stage_.drawn.options.user_workload) // No built-in role uses it.
+  if (context_.drawn.options.user_workload) // No built-in role uses it.
     spawn_directory();
   for (auto& role_name : description_.roles) {
-    stage_.time.as(main_, [&] {
+    context_.time.as(main_, [&] {
       auto spawned = spawn(role_name);
       if (spawned) {
-        stage_.time.pin(*spawned, main_);
+        context_.time.pin(*spawned, main_);
         roles_.push_back({role_name, *spawned, &main_});
       } else if (disk_.plugged()) {
         die(text_of(spawned.error()));
       }
     });
     spawning_.clear();
-    stage_.time.settle({&main_}); // Run the role's initialization.
+    context_.time.settle({&main_}); // Run the role's initialization.
     if (!alive_ || !disk_.plugged())
       return;
   }
@@ -194,12 +194,12 @@ std::string simulated_host::load_members() {
   members_ = {};
   if (auto problem = members_.read(environment_->files(), environment_->data_directory()))
     return text_of(problem);
-  auto joins = stage_.drawn.joins(index_);
-  auto file = joins ? stage_.drawn.config : stage_.drawn.initial_config;
+  auto joins = context_.drawn.joins(index_);
+  auto file = joins ? context_.drawn.config : context_.drawn.initial_config;
   if (members_.empty() && !joins)
     members_.begin(*file);
   if (members_.empty()) {
-    auto received = stage_.ask_member(index_);
+    auto received = context_.ask_member(index_);
     if (!received)
       return "cannot join: no member is running (simulated)";
     members_.join(*received);
@@ -234,7 +234,7 @@ private:
 };
 
 void simulated_host::spawn_node_stub() {
-  auto& time = stage_.time;
+  auto& time = context_.time;
   time.as(main_, [&] {
     auto actor = caf::actor_cast<caf::actor>(time.system().spawn<node_stub>(this));
     time.pin(actor, main_);
@@ -244,9 +244,9 @@ void simulated_host::spawn_node_stub() {
 }
 
 void simulated_host::spawn_directory() {
-  stage_.time.as(main_, [&] {
-    roles_.push_back({actor_directory_name, spawn_actor_directory(stage_.known, environment_, id()), &main_});
-    stage_.time.pin(roles_.back().handle, main_);
+  context_.time.as(main_, [&] {
+    roles_.push_back({actor_directory_name, spawn_actor_directory(context_.known, environment_, id()), &main_});
+    context_.time.pin(roles_.back().handle, main_);
   });
   actors_ = {roles_.back().handle, id()};
 }
@@ -254,8 +254,8 @@ void simulated_host::spawn_directory() {
 void simulated_host::learn(const configurations& received) {
   if (!alive_ || !members_.learn(received))
     return;
-  stage_.tracer.record(stage_.time.now(), "{} knows configuration {}", name(), members_.number());
-  auto file = stage_.drawn.joins(index_) ? stage_.drawn.config : stage_.drawn.initial_config;
+  context_.tracer.record(context_.time.now(), "{} knows configuration {}", name(), members_.number());
+  auto file = context_.drawn.joins(index_) ? context_.drawn.config : context_.drawn.initial_config;
   config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
   hello_.emplace(config_, description_.id, directory_.token(), known_);
   submit(disk::lane::background,
@@ -276,13 +276,13 @@ void simulated_host::on_durable(const message<schema::Durable>& report, const st
 }
 
 void simulated_host::leave() {
-  stage_.tracer.record(stage_.time.now(), "{} LEAVES", name());
-  stage_.checks->leaves(index_);
+  context_.tracer.record(context_.time.now(), "{} LEAVES", name());
+  context_.checks->leaves(index_);
   members_.leave();
   static_cast<void>(members_.remember(environment_->files(), environment_->data_directory())());
   alive_ = false;
-  stage_.checks->on_stop(index_);
-  stage_.time.after(duration{0}, [this, process = main_.process] {
+  context_.checks->on_stop(index_);
+  context_.time.after(duration{0}, [this, process = main_.process] {
     if (main_.process == process)
       stop(stop_mode::kill);
   });
@@ -293,7 +293,7 @@ void simulated_host::propose(const configuration& next) {
   write(next, request->initConfiguration());
   for (auto& each : roles_)
     if (each.name == "replica")
-      stage_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(each.handle), request.finish()); });
+      context_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(each.handle), request.finish()); });
 }
 
 /// Stops the process if `problem` is not empty. Returns whether the process has stopped or lost power.
@@ -310,7 +310,7 @@ bool simulated_host::admits(participant& other) {
     return true; // A client.
   auto peer_hello = node->hello_->opening();
   if (auto why = hello_->refusal_of(*peer_hello); !why.empty()) {
-    stage_.tracer.record(stage_.time.now(), "{} rejects {}: {}", name(), node->name(), why);
+    context_.tracer.record(context_.time.now(), "{} rejects {}: {}", name(), node->name(), why);
     return false;
   }
   learn(configurations_of(peer_hello->getConfigurations()));
@@ -322,11 +322,11 @@ bool simulated_host::admits(participant& other) {
 }
 
 void simulated_host::lose_disk() {
-  stage_.tracer.record(stage_.time.now(), "{} LOSES ITS DISK", name());
+  context_.tracer.record(context_.time.now(), "{} LOSES ITS DISK", name());
   lost_its_disk_ = true;
   has_started_ = false;
   disk_.erase();
-  stage_.checks->lost_disk(index_);
+  context_.checks->lost_disk(index_);
 }
 
 // -- disk jobs ----------------------------------------------------------------
@@ -339,13 +339,13 @@ void simulated_host::submit(disk::lane where, lane::job x) {
   auto& to = lanes_[static_cast<size_t>(where)];
   auto usual = where == disk::lane::durable ? std::chrono::microseconds{200} : std::chrono::microseconds{2000};
   // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
-  auto stalls = stall > duration{0} && to.free_at <= stage_.time.now() && disk_times_.chance(200'000);
+  auto stalls = stall > duration{0} && to.free_at <= context_.time.now() && disk_times_.chance(200'000);
   to.jobs.push_back(std::move(x));
-  auto begins = std::max(to.free_at, stage_.time.now());
+  auto begins = std::max(to.free_at, context_.time.now());
   to.free_at = begins + disk_times_.around(stalls ? stall : usual);
   if (on_next_write && where == disk::lane::durable)
-    stage_.time.at(disk_times_.between(begins, to.free_at - duration{1}), std::exchange(on_next_write, nullptr));
-  stage_.time.at(to.free_at, [this, &to, process = main_.process] {
+    context_.time.at(disk_times_.between(begins, to.free_at - duration{1}), std::exchange(on_next_write, nullptr));
+  context_.time.at(to.free_at, [this, &to, process = main_.process] {
     if (main_.process == process && alive_)
       finish_one(to);
   });
@@ -355,7 +355,7 @@ void simulated_host::finish_one(lane& from) {
   auto next = std::move(from.jobs.front());
   from.jobs.pop_front();
   auto failure = next.work();
-  stage_.time.as(main_, [&] { next.done.notify(std::move(failure)); });
+  context_.time.as(main_, [&] { next.done.notify(std::move(failure)); });
 }
 
 /// Runs none, a part or all of the queued jobs of a dying process. A durable write has up to three operations (open, write,
@@ -407,14 +407,14 @@ uint64_t simulated_host::leased_since_start() const {
 void simulated_host::die(const std::string& why) {
   if (!alive_)
     return;
-  stage_.tracer.record(stage_.time.now(), "{} EXITS: {}", name(), why);
+  context_.tracer.record(context_.time.now(), "{} EXITS: {}", name(), why);
   if (why.find("(simulated)") == std::string::npos)
-    stage_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
+    context_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
   if (has_started_ && why.find("No space left") != std::string::npos)
-    stage_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
+    context_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
   alive_ = false; // Discards everything that the process still sends or writes.
   interrupt_disk_jobs();
-  stage_.time.after(duration{0}, [this, process = main_.process] {
+  context_.time.after(duration{0}, [this, process = main_.process] {
     if (main_.process != process)
       return;
     stop(stop_mode::kill);
@@ -426,19 +426,19 @@ void simulated_host::die(const std::string& why) {
 void simulated_host::stop(stop_mode how) {
   if (!runs())
     return;
-  auto& time = stage_.time;
-  stage_.tracer.record(time.now(), "{} {}", name(),
-                       how == stop_mode::power  ? "LOSES ITS POWER"
-                       : how == stop_mode::kill ? "IS KILLED"
-                                                : "shuts down");
+  auto& time = context_.time;
+  context_.tracer.record(time.now(), "{} {}", name(),
+                         how == stop_mode::power  ? "LOSES ITS POWER"
+                         : how == stop_mode::kill ? "IS KILLED"
+                                                  : "shuts down");
   alive_ = false;
   leased_rounds_ += leased_since_start();
   interrupt_disk_jobs();
   if (how == stop_mode::power)
     disk_.cut_power();
-  stage_.checks->on_stop(index_);
-  stage_.net->on_stop(index_, how == stop_mode::power);
-  stage_.connections->on_stop(index_, how == stop_mode::power);
+  context_.checks->on_stop(index_);
+  context_.net->on_stop(index_, how == stop_mode::power);
+  context_.connections->on_stop(index_, how == stop_mode::power);
   for (auto& each : roles_)
     time.as(*each.on, [&] { caf::anon_send_exit(each.handle, caf::exit_reason::kill); });
   time.drain({&main_});
@@ -451,7 +451,7 @@ void simulated_host::pause(bool on) {
   if (on)
     main_.held = true;
   else
-    stage_.time.release(main_);
+    context_.time.release(main_);
 }
 
 void simulated_host::slow_down(duration cost) {

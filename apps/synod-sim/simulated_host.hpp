@@ -21,7 +21,7 @@
 namespace synod::simulation {
 
 /// The objects shared by all parts of a run.
-struct stage {
+struct run_context {
   timeline& time;
   trace& tracer;
   const plan& drawn;
@@ -37,7 +37,7 @@ struct stage {
 /// One node of the cluster, running the real roles. Its process can be killed and restarted; its disk and clocks persist.
 class simulated_host : public participant {
 public:
-  simulated_host(stage& context, uint32_t index);
+  simulated_host(run_context& context, uint32_t index);
   ~simulated_host() override;
 
   const std::string& name() const override { return description_.name; }
@@ -137,7 +137,7 @@ private:
   void finish_one(lane& from);
   void interrupt_disk_jobs();
 
-  stage& stage_;
+  run_context& context_;
   uint32_t index_;
   const node_description& description_;
   platter disk_;

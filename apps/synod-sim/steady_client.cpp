@@ -13,7 +13,7 @@ constexpr std::chrono::seconds pause{1};        // between probes and between re
 
 } // namespace
 
-steady_client::steady_client(stage& context) : stage_{context}, random_{context.drawn.options.seed, "steady client"} {
+steady_client::steady_client(run_context& context) : context_{context}, random_{context.drawn.options.seed, "steady client"} {
   strand_.process = ++context.processes;
   roles_.push_back({"client",
                     make_client_endpoint(context.time, [this](uint64_t, const caf::message& content) { on_message(content); }),
@@ -36,28 +36,28 @@ void steady_client::on_peer(uint32_t other, const std::string& role_name, const 
 }
 
 void steady_client::start() {
-  if (!stage_.drawn.spared.empty())
-    stage_.time.after(startup_time, [this] { probe_replicas(); });
+  if (!context_.drawn.spared.empty())
+    context_.time.after(startup_time, [this] { probe_replicas(); });
 }
 
 void steady_client::probe_replicas() {
   if (finished_)
     return;
   for (auto& [node, x] : probes_) {
-    if (!stage_.drawn.spares(node))
+    if (!context_.drawn.spares(node))
       continue;
     if (x.number == 0) {
       x.number = random_.next() | 1; // Never 0.
-      x.since = stage_.time.now();
+      x.since = context_.time.now();
       x.opened = x.read = false;
-    } else if (stage_.time.now() - x.since > max_wait) {
-      return stage_.checks->fail(
+    } else if (context_.time.now() - x.since > max_wait) {
+      return context_.checks->fail(
         "liveness", fmt::format("a majority is healthy and connected, but replica {} has not answered {} for {} s",
-                                stage_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", max_wait.count()));
+                                context_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", max_wait.count()));
     }
     send_probe(x);
   }
-  stage_.time.after(pause, [this] { probe_replicas(); });
+  context_.time.after(pause, [this] { probe_replicas(); });
 }
 
 void steady_client::start_final_reads(const std::vector<uint32_t>& nodes) {
@@ -65,7 +65,7 @@ void steady_client::start_final_reads(const std::vector<uint32_t>& nodes) {
   for (auto node : nodes) {
     auto& x = probes_[node];
     x.number = random_.next() | 1;
-    x.since = stage_.time.now();
+    x.since = context_.time.now();
     x.opened = true; // Skip opening a session, which would be a write.
     x.read = false;
   }
@@ -76,14 +76,14 @@ void steady_client::retry_final_reads() {
   for (auto node : final_nodes_)
     send_probe(probes_[node]);
   if (!describe_pending().empty())
-    stage_.time.after(pause, [this] { retry_final_reads(); });
+    context_.time.after(pause, [this] { retry_final_reads(); });
 }
 
 std::string steady_client::describe_pending() const {
   std::string names;
   for (auto node : final_nodes_)
     if (!probes_.at(node).read)
-      names += (names.empty() ? "" : ", ") + stage_.drawn.config->nodes[node].name;
+      names += (names.empty() ? "" : ", ") + context_.drawn.config->nodes[node].name;
   return names;
 }
 
@@ -113,7 +113,7 @@ void steady_client::on_answer(uint64_t number, bool probe::*which) {
         continue;
       x.number = 0;
       if (final_nodes_.empty())
-        longest_ = std::max(longest_, stage_.time.now() - x.since);
+        longest_ = std::max(longest_, context_.time.now() - x.since);
     }
 }
 

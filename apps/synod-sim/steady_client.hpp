@@ -18,7 +18,7 @@ public:
   /// Generous, because faulty leaders may have to be replaced several times, with growing timeouts.
   static constexpr std::chrono::seconds max_wait{20};
 
-  explicit steady_client(stage& context);
+  explicit steady_client(run_context& context);
 
   const std::string& name() const override { return name_; }
   bool alive() const override { return true; }
@@ -50,7 +50,7 @@ private:
   void send_probe(probe& x);
   void on_answer(uint64_t number, bool probe::*which);
 
-  stage& stage_;
+  run_context& context_;
   std::string name_ = "steady client";
   strand strand_;
   std::vector<role> roles_;

@@ -62,7 +62,7 @@ std::vector<std::pair<unsigned, operation>> workload_client::final_reads() {
       all.emplace_back(0, std::move(*x));
     return all;
   }
-  for (unsigned group = 0; group < stage_.drawn.groups; ++group)
+  for (unsigned group = 0; group < context_.drawn.groups; ++group)
     for (auto kind : {'r', 'c', 'l'}) {
       operation x{index_, operation::kind::command, {{"GET", key(kind, group)}}};
       all.emplace_back(group, x);
@@ -71,9 +71,9 @@ std::vector<std::pair<unsigned, operation>> workload_client::final_reads() {
 }
 
 operation workload_client::draw_user_operation() {
-  operation x{index_, operation::kind::command, {stage_.drawn.options.user_workload->next(random_, index_)}};
+  operation x{index_, operation::kind::command, {context_.drawn.options.user_workload->next(random_, index_)}};
   auto& command = x.commands.front();
-  auto known = stage_.checks->expected().machine().commands();
+  auto known = context_.checks->expected().machine().commands();
   auto found = std::find_if(known.begin(), known.end(), [&](auto& spec) {
     return !command.empty() && ::strcasecmp(spec.name, command.front().c_str()) == 0;
   });
@@ -82,16 +82,16 @@ operation workload_client::draw_user_operation() {
   auto arity = found == known.end() ? 0 : found->arity;
   auto count = static_cast<int>(command.size());
   if (found == known.end() || (arity < 0 ? count < -arity : count != arity) || size > workload::max_command_bytes)
-    stage_.checks->fail("workload",
-                        "the workload generated a command that is unknown, too large or has the wrong number of arguments: "
-                          + describe(x));
+    context_.checks->fail("workload",
+                          "the workload generated a command that is unknown, too large or has the wrong number of arguments: "
+                            + describe(x));
   x.reads = found != known.end() && found->access == command_spec::read;
   return x;
 }
 
 std::optional<operation> workload_client::draw_user_operation(bool reads) {
   constexpr int max_draws = 1000;
-  for (int i = 0; i < max_draws && !stage_.checks->broken(); ++i)
+  for (int i = 0; i < max_draws && !context_.checks->broken(); ++i)
     if (auto x = draw_user_operation(); x.reads == reads)
       return x;
   return std::nullopt;
@@ -123,7 +123,7 @@ std::vector<std::string> workload_client::draw_command(unsigned group) {
   if (roll < 30)
     return {"SET", r, unique_value(), "PXAT",
             std::to_string(random_.between(-200, 3000) + simulated_host::start_time_ms()
-                           + std::chrono::duration_cast<milliseconds>(stage_.time.now()).count())};
+                           + std::chrono::duration_cast<milliseconds>(context_.time.now()).count())};
   if (roll < 37)
     return draw_set(group);
   if (roll < 43)
@@ -207,9 +207,9 @@ std::vector<std::string> workload_client::draw_non_unique(unsigned group) {
   }
 }
 std::string workload_client::unique_value() {
-  auto large = stage_.drawn.large_value_bytes > 0 && random_.below(4) == 0;
+  auto large = context_.drawn.large_value_bytes > 0 && random_.below(4) == 0;
   return fmt::format("v{}.{}", index_, ++values_)
-         + (large ? std::string(1 + random_.below(stage_.drawn.large_value_bytes), 'x') : "");
+         + (large ? std::string(1 + random_.below(context_.drawn.large_value_bytes), 'x') : "");
 }
 
 std::string workload_client::unique_number() {
@@ -217,28 +217,28 @@ std::string workload_client::unique_number() {
 }
 
 workload_client::operation_id workload_client::record_call(unsigned group, operation x) {
-  x.called = stage_.time.now();
-  x.earliest_log_time = stage_.checks->expected().log_time();
+  x.called = context_.time.now();
+  x.earliest_log_time = context_.checks->expected().log_time();
   x.number = ++book_.operations;
   ++book_.unknown;
   if (has_user_workload() && is_read(x))
-    stage_.checks->expected().begin_read(x.number, x.commands.front());
+    context_.checks->expected().begin_read(x.number, x.commands.front());
   book_.groups[group].push_back(std::move(x));
   return {group, book_.groups[group].size() - 1};
 }
 
 void workload_client::record_return(operation_id where, std::optional<std::string> reply) {
   auto& x = at(where);
-  x.returned = stage_.time.now();
+  x.returned = context_.time.now();
   x.reply = std::move(reply);
-  x.latest_log_time = stage_.checks->latest_time();
-  x.valid_replies = stage_.checks->expected().end_read(x.number);
+  x.latest_log_time = context_.checks->latest_time();
+  x.valid_replies = context_.checks->expected().end_read(x.number);
   --book_.unknown;
 }
 
 void workload_client::withdraw(operation_id where) {
   at(where).withdrawn = true;
-  stage_.checks->expected().end_read(at(where).number);
+  context_.checks->expected().end_read(at(where).number);
   --book_.unknown;
 }
 

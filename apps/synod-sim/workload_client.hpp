@@ -12,8 +12,8 @@ constexpr const char* result_gone = "ERR the command was performed, its result i
 /// Generates random operations and records their calls and replies in the histories. Subclasses provide the transport.
 class workload_client {
 public:
-  workload_client(stage& context, uint32_t index, record_book& book)
-    : stage_{context}, index_{index}, random_{context.drawn.options.seed, "client", index}, book_{book} {}
+  workload_client(run_context& context, uint32_t index, record_book& book)
+    : context_{context}, index_{index}, random_{context.drawn.options.seed, "client", index}, book_{book} {}
   virtual ~workload_client() = default;
 
   virtual void start() = 0;
@@ -36,11 +36,11 @@ protected:
   /// Returns the name of a key. Each group has a register ('r'), a counter ('c') and a log ('l').
   static std::string key(char kind, unsigned group) { return kind + std::to_string(group); }
 
-  unsigned random_group() { return static_cast<unsigned>(random_.below(stage_.drawn.groups)); }
+  unsigned random_group() { return static_cast<unsigned>(random_.below(context_.drawn.groups)); }
   operation draw_read(unsigned group);
   operation draw_write(unsigned group);
   /// Returns whether the commands come from a user's workload.
-  bool has_user_workload() const { return stage_.drawn.options.user_workload != nullptr; }
+  bool has_user_workload() const { return context_.drawn.options.user_workload != nullptr; }
   operation draw_user_operation();
   /// The final operations of a run. A user's workload may have no write or no read.
   std::optional<operation> final_write(unsigned group);
@@ -58,7 +58,7 @@ protected:
   operation& at(operation_id where) { return book_.groups[where.group][where.index]; }
   const operation& at(operation_id where) const { return book_.groups[where.group][where.index]; }
 
-  stage& stage_;
+  run_context& context_;
   uint32_t index_;
   random_stream random_;
   bool finishing_ = false;
