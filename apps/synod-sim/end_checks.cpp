@@ -75,9 +75,9 @@ bool check_once(history& all, invariants& checks) {
 
 /// Checks that the writes of each session or connection were performed in the order of sending, even those with an unknown
 /// outcome. A user's commands need not be unique, so only the acknowledged ones can be identified and checked.
-bool check_order(const record_book& book, invariants& checks, bool are_unique) {
+bool check_order(const client_histories& histories, invariants& checks, bool are_unique) {
   std::vector<const operation*> performed;
-  for (auto& all : book.groups)
+  for (auto& all : histories.groups)
     for (auto& x : all)
       if (x.position != 0 && x.stream != 0 && (are_unique || is_acknowledged(x)))
         performed.push_back(&x);
@@ -216,15 +216,15 @@ void check_user_workload(const workload& user_workload, const history& all, inva
 
 } // namespace
 
-void check_histories(record_book& book, invariants& checks, const workload* user_workload, uint64_t& undecided) {
-  for (auto& all : book.groups)
+void check_histories(client_histories& histories, invariants& checks, const workload* user_workload, uint64_t& undecided) {
+  for (auto& all : histories.groups)
     if (!check_once(all, checks))
       return;
-  if (!check_order(book, checks, !user_workload))
+  if (!check_order(histories, checks, !user_workload))
     return;
   if (user_workload)
-    return check_user_workload(*user_workload, book.groups.front(), checks);
-  for (auto& all : book.groups) {
+    return check_user_workload(*user_workload, histories.groups.front(), checks);
+  for (auto& all : histories.groups) {
     std::erase_if(all, has_no_effect);
     for (auto& x : all)
       x.latest_log_time = std::min(x.latest_log_time, checks.latest_time());

@@ -66,8 +66,8 @@ inline bool is_read(const operation& op) {
 using history = std::vector<operation>;
 
 /// The operations of all clients, with one history per group of keys. No operation touches keys of two groups.
-struct record_book {
-  explicit record_book(unsigned group_count) : groups(group_count) {}
+struct client_histories {
+  explicit client_histories(unsigned group_count) : groups(group_count) {}
   std::vector<history> groups;
   uint64_t operations = 0;
   uint64_t unknown = 0; ///< operations with an unknown outcome

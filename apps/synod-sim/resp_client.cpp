@@ -19,9 +19,9 @@ std::string encode(const std::vector<std::string>& command) {
 
 } // namespace
 
-resp_client::resp_client(run_context& context, uint32_t index, record_book& book, uint32_t participant_index,
+resp_client::resp_client(run_context& context, uint32_t index, client_histories& histories, uint32_t participant_index,
                          std::vector<uint32_t> gateways)
-  : workload_client{context, index, book},
+  : workload_client{context, index, histories},
     name_{fmt::format("client-{}", index)},
     participant_index_{participant_index},
     gateways_{std::move(gateways)} {}

@@ -12,7 +12,7 @@ namespace synod::simulation {
 /// too long. Commands in flight then have an unknown outcome and are not resent.
 class resp_client : public workload_client, public participant, private tcp::client_end {
 public:
-  resp_client(run_context& context, uint32_t index, record_book& book, uint32_t participant_index,
+  resp_client(run_context& context, uint32_t index, client_histories& histories, uint32_t participant_index,
               std::vector<uint32_t> gateways);
 
   // participant

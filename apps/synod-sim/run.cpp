@@ -45,7 +45,7 @@ private:
 class simulation {
 public:
   simulation(const run_options& options, const registry& known, tracing traced)
-    : plan_{draw(options, known)}, time_{options.seed, known}, context_{time_, trace_, plan_, known}, book_{plan_.groups} {
+    : plan_{draw(options, known)}, time_{options.seed, known}, context_{time_, trace_, plan_, known}, histories_{plan_.groups} {
     if (traced.on)
       trace_.start(traced.file);
     auto& config = *plan_.config;
@@ -139,7 +139,7 @@ public:
     wait_until_idle("the last operations are still pending");
     check_convergence();
     if (!checks_->broken())
-      check_histories(book_, *checks_, plan_.options.user_workload, undecided_);
+      check_histories(histories_, *checks_, plan_.options.user_workload, undecided_);
     for (auto& each : hosts_)
       each->stop(simulated_host::stop_mode::quiet);
     for (auto& each : clients_)
@@ -152,7 +152,7 @@ public:
 private:
   template <class Client, class... Ts>
   Client* add(Ts&&... xs) {
-    auto made = std::make_unique<Client>(context_, static_cast<uint32_t>(clients_.size()), book_, std::forward<Ts>(xs)...);
+    auto made = std::make_unique<Client>(context_, static_cast<uint32_t>(clients_.size()), histories_, std::forward<Ts>(xs)...);
     auto* added = made.get();
     clients_.push_back(std::move(made));
     return added;
@@ -292,8 +292,8 @@ private:
                  static_cast<uint64_t>(virtual_ms),
                  time_.steps(),
                  network_->messages(),
-                 book_.operations,
-                 book_.unknown,
+                 histories_.operations,
+                 histories_.unknown,
                  checks_->chosen(),
                  nemesis_->faults(),
                  0,
@@ -313,7 +313,7 @@ private:
   trace trace_;
   timeline time_;
   run_context context_;
-  record_book book_;
+  client_histories histories_;
   std::unique_ptr<invariants> checks_;
   std::unique_ptr<role_violation_scope> listener_;
   std::vector<std::unique_ptr<workload_client>> clients_;

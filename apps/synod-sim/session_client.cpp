@@ -48,8 +48,8 @@ private:
   random_stream random_;
 };
 
-session_client::session_client(run_context& context, uint32_t index, record_book& book)
-  : workload_client{context, index, book}, name_{fmt::format("client-{}", index)} {
+session_client::session_client(run_context& context, uint32_t index, client_histories& histories)
+  : workload_client{context, index, histories}, name_{fmt::format("client-{}", index)} {
   strand_.process = ++context.processes;
   user_ =
     make_client_endpoint(context.time, [this](uint64_t number, const caf::message& content) { on_response(number, content); });

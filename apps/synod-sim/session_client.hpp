@@ -14,7 +14,7 @@ namespace synod::simulation {
 /// each write performed once, in order, and return its result. Pauses while `plan::pipeline` requests are in flight.
 class session_client : public workload_client, public participant {
 public:
-  session_client(run_context& context, uint32_t index, record_book& book);
+  session_client(run_context& context, uint32_t index, client_histories& histories);
   // participant
   const std::string& name() const override { return name_; }
   bool alive() const override { return true; }

@@ -219,12 +219,12 @@ std::string workload_client::unique_number() {
 workload_client::operation_id workload_client::record_call(unsigned group, operation x) {
   x.called = context_.time.now();
   x.earliest_log_time = context_.checks->expected().log_time();
-  x.number = ++book_.operations;
-  ++book_.unknown;
+  x.number = ++histories_.operations;
+  ++histories_.unknown;
   if (has_user_workload() && is_read(x))
     context_.checks->expected().begin_read(x.number, x.commands.front());
-  book_.groups[group].push_back(std::move(x));
-  return {group, book_.groups[group].size() - 1};
+  histories_.groups[group].push_back(std::move(x));
+  return {group, histories_.groups[group].size() - 1};
 }
 
 void workload_client::record_return(operation_id where, std::optional<std::string> reply) {
@@ -233,13 +233,13 @@ void workload_client::record_return(operation_id where, std::optional<std::strin
   x.reply = std::move(reply);
   x.latest_log_time = context_.checks->latest_time();
   x.valid_replies = context_.checks->expected().end_read(x.number);
-  --book_.unknown;
+  --histories_.unknown;
 }
 
 void workload_client::withdraw(operation_id where) {
   at(where).withdrawn = true;
   context_.checks->expected().end_read(at(where).number);
-  --book_.unknown;
+  --histories_.unknown;
 }
 
 } // namespace synod::simulation

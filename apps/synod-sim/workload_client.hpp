@@ -12,8 +12,8 @@ constexpr const char* result_gone = "ERR the command was performed, its result i
 /// Generates random operations and records their calls and replies in the histories. Subclasses provide the transport.
 class workload_client {
 public:
-  workload_client(run_context& context, uint32_t index, record_book& book)
-    : context_{context}, index_{index}, random_{context.drawn.options.seed, "client", index}, book_{book} {}
+  workload_client(run_context& context, uint32_t index, client_histories& histories)
+    : context_{context}, index_{index}, random_{context.drawn.options.seed, "client", index}, histories_{histories} {}
   virtual ~workload_client() = default;
 
   virtual void start() = 0;
@@ -55,8 +55,8 @@ protected:
   void record_return(operation_id where, std::optional<std::string> reply);
   /// Records that the operation has no effect, now or later.
   void withdraw(operation_id where);
-  operation& at(operation_id where) { return book_.groups[where.group][where.index]; }
-  const operation& at(operation_id where) const { return book_.groups[where.group][where.index]; }
+  operation& at(operation_id where) { return histories_.groups[where.group][where.index]; }
+  const operation& at(operation_id where) const { return histories_.groups[where.group][where.index]; }
 
   run_context& context_;
   uint32_t index_;
@@ -72,7 +72,7 @@ private:
   /// Draws from the user's workload until it yields a read (`reads`) or a write. Returns `nullopt` after 1,000 attempts.
   std::optional<operation> draw_user_operation(bool reads);
 
-  record_book& book_;
+  client_histories& histories_;
   uint64_t values_ = 0;
 };
 
