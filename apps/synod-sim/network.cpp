@@ -54,16 +54,17 @@ std::string role_name(const participant& process, const caf::strong_actor_ptr& a
 } // namespace
 
 /// The proxy for an actor at the other end of one connection.
-class stand_in : public caf::monitorable_actor {
+class simulated_proxy : public caf::monitorable_actor {
 public:
-  stand_in(caf::actor_config& config, network& net, network::connection& connection, int side, caf::strong_actor_ptr target)
+  simulated_proxy(caf::actor_config& config, network& net, network::connection& connection, int side,
+                  caf::strong_actor_ptr target)
     : caf::monitorable_actor{config}, network_{net}, connection_{connection}, side_{side}, target_{std::move(target)} {}
 
   static bool is_proxy(const caf::strong_actor_ptr& x) {
     auto* actor = x ? x->get() : nullptr;
-    return actor && typeid(*actor) == typeid(stand_in);
+    return actor && typeid(*actor) == typeid(simulated_proxy);
   }
-  static stand_in& of(const caf::strong_actor_ptr& x) { return *static_cast<stand_in*>(x->get()); }
+  static simulated_proxy& of(const caf::strong_actor_ptr& x) { return *static_cast<simulated_proxy*>(x->get()); }
 
   /// Returns the real actor, or null after `close`.
   const caf::strong_actor_ptr& target() const { return target_; }
@@ -207,13 +208,14 @@ void network::create_role_proxies(connection& x, int side) {
 /// Returns the proxy at `side` for an actor at the other end, and creates it if necessary.
 network::handle network::proxy_for(connection& x, int side, const handle& actor) {
   for (auto& each : x.proxies[side])
-    if (stand_in::of(each).target().get() == actor.get())
+    if (simulated_proxy::of(each).target().get() == actor.get())
       return each;
   auto& system = timeline_.system();
   caf::actor_config config;
-  auto made = caf::make_actor<stand_in, handle>(system.next_actor_id(), system.node(), &system, config, *this, x, side, actor);
+  auto made =
+    caf::make_actor<simulated_proxy, handle>(system.next_actor_id(), system.node(), &system, config, *this, x, side, actor);
   if (!x.up[side]) {
-    stand_in::of(made).close();
+    simulated_proxy::of(made).close();
     return made;
   }
   x.proxies[side].push_back(made);
@@ -225,20 +227,20 @@ network::handle network::proxy_for(connection& x, int side, const handle& actor)
 /// Closes `substitute` when `actor` has stopped and its earlier messages have arrived.
 void network::report_exit(connection& x, int side, const handle& actor, const handle& substitute) {
   actor->get()->attach_functor([this, &x, side, substitute](const caf::error& reason) {
-    if (!stand_in::of(substitute).target() || !x.up[1 - side])
+    if (!simulated_proxy::of(substitute).target() || !x.up[1 - side])
       return;
     carry_bytes(x.ends[1 - side], x.ends[side], [this, &x, side, substitute, reason] {
       if (std::erase(x.proxies[side], substitute) > 0)
-        on_strand_of(x.ends[side], [&] { stand_in::of(substitute).close(reason); });
+        on_strand_of(x.ends[side], [&] { simulated_proxy::of(substitute).close(reason); });
     });
   });
 }
 
 /// Translates a handle of the process `holder` into one that the process `viewer` may use.
 network::handle network::as_seen_by(uint32_t viewer, uint32_t holder, handle actor) {
-  if (stand_in::is_proxy(actor)) {
-    holder = stand_in::of(actor).process_of_target();
-    actor = handle{stand_in::of(actor).target()};
+  if (simulated_proxy::is_proxy(actor)) {
+    holder = simulated_proxy::of(actor).process_of_target();
+    actor = handle{simulated_proxy::of(actor).target()};
   }
   if (!actor)
     return nullptr;
@@ -271,7 +273,7 @@ void network::disconnect(connection& x, int side) {
   if (self.alive())
     trace_.record(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
   for (auto& each : std::exchange(x.proxies[side], {}))
-    on_strand_of(x.ends[side], [&] { stand_in::of(each).close(); });
+    on_strand_of(x.ends[side], [&] { simulated_proxy::of(each).close(); });
   auto announced = std::exchange(x.announced[side], {}); // Not `other.roles()`, which is empty if the peer has stopped.
   if (self.alive())
     for (auto& role : announced)
@@ -406,8 +408,8 @@ void network::arrive(const packet& x) {
                   describe(content));
   on_arrival(to, content);
   auto sender = translate(x.sender);
-  if (x.id.is_response() && stand_in::is_proxy(sender))
-    stand_in::of(sender).forget_request(x.receiver->id(), x.id);
+  if (x.id.is_response() && simulated_proxy::is_proxy(sender))
+    simulated_proxy::of(sender).forget_request(x.receiver->id(), x.id);
   x.receiver->enqueue(std::move(sender), x.id, std::move(content), nullptr);
 }
 

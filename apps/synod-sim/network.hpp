@@ -94,7 +94,7 @@ public:
   std::function<void(const std::string& why)> on_unsendable;
 
 private:
-  friend class stand_in;
+  friend class simulated_proxy;
 
   struct connection {
     uint32_t ends[2] = {0, 0};
