@@ -178,7 +178,7 @@ public:
     return std::nullopt;
   }
 
-  const run_numbers& numbers() const { return numbers_; }
+  const run_statistics& numbers() const { return numbers_; }
 
 private:
   struct worker {
@@ -233,13 +233,13 @@ private:
   clock::time_point started_at_;
   clock::time_point shown_ = clock::now();
   std::vector<worker> workers_;
-  run_numbers numbers_;
+  run_statistics numbers_;
 };
 
 } // namespace
 
 std::optional<failure> run_all(const run_options& options, uint64_t runs, unsigned jobs, const registry& known,
-                               run_numbers& numbers) {
+                               run_statistics& numbers) {
   pool all{options, runs, jobs, known};
   auto failed = all.wait();
   numbers = all.numbers();

@@ -17,7 +17,7 @@ struct outcome {
   kind what = kind::passed;
   int signal = 0;       ///< if crashed; 0: the process exited without a result
   char invariant[32]{}; ///< if broken
-  run_numbers numbers{};
+  run_statistics numbers{};
   // Parameters of the run:
   unsigned long faults = 0;
   unsigned clients = 0;
@@ -35,7 +35,7 @@ struct failure {
 /// Runs `runs` consecutive seeds from `options.seed`, `jobs` at a time. Prints progress to standard error and stores the totals
 /// in `numbers`. Returns the first failure, or `nullopt` if all runs passed.
 std::optional<failure> run_all(const run_options& options, uint64_t runs, unsigned jobs, const registry& known,
-                               run_numbers& numbers);
+                               run_statistics& numbers);
 
 /// Like `fmt::print`, but leaves write errors in the stream instead of throwing.
 template <class... Ts>

@@ -327,7 +327,7 @@ private:
 
 } // namespace
 
-void run_numbers::add(const run_numbers& other) {
+void run_statistics::add(const run_statistics& other) {
   runs += other.runs;
   virtual_ms += other.virtual_ms;
   steps += other.steps;

@@ -14,7 +14,7 @@ namespace synod::simulation {
 constexpr std::chrono::seconds liveness_limit{30};
 
 /// Statistics of one run, or the totals of several.
-struct run_numbers {
+struct run_statistics {
   uint64_t runs = 0;
   uint64_t virtual_ms = 0;
   uint64_t steps = 0;    ///< of actors
@@ -30,7 +30,7 @@ struct run_numbers {
   uint64_t undecided = 0;     ///< histories whose linearizability search reached its step limit
   uint64_t leased_rounds = 0; ///< read rounds answered under a lease
 
-  void add(const run_numbers& other);
+  void add(const run_statistics& other);
 };
 
 struct run_result {
@@ -39,7 +39,7 @@ struct run_result {
   fault_set faults;             ///< enabled in this run
   unsigned clients = 0;
   unsigned acceptors = 0;
-  run_numbers numbers;
+  run_statistics numbers;
 };
 
 struct tracing {

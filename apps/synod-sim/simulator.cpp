@@ -26,7 +26,7 @@ double processor_seconds() {
   return seconds(used.ru_utime) + seconds(used.ru_stime);
 }
 
-void print_numbers(const run_options& options, const run_numbers& x) {
+void print_numbers(const run_options& options, const run_statistics& x) {
   auto cpu = processor_seconds();
   auto virtual_seconds = static_cast<double>(x.virtual_ms) / 1000;
   print_to(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", x.runs, options.seed, options.seed + x.runs - 1);
@@ -140,7 +140,7 @@ int simulate(const registry& known, run_options options, int argc, char** argv) 
     options.seed = std::random_device{}();
   if (!trace_file.empty())
     return trace_one(options, known, trace_file);
-  run_numbers numbers;
+  run_statistics numbers;
   if (auto failed = run_all(options, runs, jobs, known, numbers))
     return report(options, *failed, known);
   print_numbers(options, numbers);
