@@ -204,13 +204,14 @@ bool check_replies(const history& all, invariants& checks) {
 void check_user_workload(const workload& user_workload, const history& all, invariants& checks) {
   if (!check_replies(all, checks) || !user_workload.check)
     return;
-  std::vector<asked_command> asked;
+  std::vector<asked_command> sent_commands;
   for (auto& x : all)
     if (!x.withdrawn) {
       auto known = x.returned != operation::never;
-      asked.push_back({x.commands.front(), x.client, x.called, known ? std::optional{x.returned} : std::nullopt, x.reply});
+      sent_commands.push_back(
+        {x.commands.front(), x.client, x.called, known ? std::optional{x.returned} : std::nullopt, x.reply});
     }
-  if (auto problem = user_workload.check(checks.expected().machine(), asked))
+  if (auto problem = user_workload.check(checks.expected().machine(), sent_commands))
     checks.fail("workload", *problem);
 }
 

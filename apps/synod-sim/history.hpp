@@ -13,7 +13,7 @@
 
 namespace synod::simulation {
 
-/// One command or transaction of a client, with its timing and outcome.
+/// A command or transaction of a client, with its timing and outcome.
 struct operation {
   enum class kind : uint8_t { command, transaction };
 

@@ -181,7 +181,7 @@ void invariants::check_replica(uint32_t node) {
 
 void invariants::check_gateway(uint32_t node) {
   auto& limits = gateways_[node]->limits();
-  // One command may exceed the limit, and its encoding is larger than its arguments.
+  // A command may exceed the limit, and its encoding is larger than its arguments.
   check_bound(node, "the gateway's commands in flight, bytes", gateways_[node]->outstanding_bytes(),
               limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
   // The limit is enforced at the end of each turn.

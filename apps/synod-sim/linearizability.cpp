@@ -77,7 +77,7 @@ private:
     std::string text; // of the state
   };
 
-  /// One level of the depth-first search: a state and the operations that may come next.
+  /// A level of the depth-first search: a state and the operations that may come next.
   struct frame {
     model state;
     size_t first;              // all operations before this index are done

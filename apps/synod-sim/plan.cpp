@@ -267,10 +267,10 @@ plan draw(const run_options& options, const registry& known) {
     x.spared.clear(); // Any node may be removed.
   if (random_stream width{options.seed, "width"}; width.below(3) == 0)
     x.bytes_per_second = width.of<uint64_t>({1'000'000, 10'000'000});
-  auto begun = *config;
-  std::erase_if(begun.nodes,
+  auto initial = *config;
+  std::erase_if(initial.nodes,
                 [&](auto& each) { return x.joins(static_cast<uint32_t>(config->find(each.id) - config->nodes.data())); });
-  x.initial_config = std::make_shared<const cluster>(std::move(begun));
+  x.initial_config = std::make_shared<const cluster>(std::move(initial));
   x.config = std::make_shared<const cluster>(std::move(*config));
   return x;
 }

@@ -90,9 +90,9 @@ void reference::evaluate_open_reads() {
 }
 
 void reference::evaluate_read(const std::vector<std::string>& command, std::set<std::string>& answers) const {
-  builder<schema::Reply> told;
-  machine_->query(std::vector<std::string_view>(command.begin(), command.end()), reply{*told});
-  answers.insert(reply_text(told->asReader()));
+  builder<schema::Reply> output;
+  machine_->query(std::vector<std::string_view>(command.begin(), command.end()), reply{*output});
+  answers.insert(reply_text(output->asReader()));
 }
 
 reference::occurrence reference::find(uint64_t sum) const {
@@ -129,8 +129,8 @@ void reference::perform(schema::Commands::Reader commands) {
 void reference::apply(const synod::operation& x, uint64_t session_id) {
   using kind = synod::operation::kind;
   uint64_t sum = 0;
-  builder<schema::Reply> told;
-  reply answer{*told};
+  builder<schema::Reply> output;
+  reply answer{*output};
   if (x.what() == kind::command)
     apply(x.texts(), answer, sum);
   if (x.what() == kind::close)
@@ -148,7 +148,7 @@ void reference::apply(const synod::operation& x, uint64_t session_id) {
   if (++found.times == 1)
     found = {operations_, log_time_, 1, {}};
   if (keeps_replies_)
-    found.replies.push_back(reply_text(told->asReader()));
+    found.replies.push_back(reply_text(output->asReader()));
   evaluate_open_reads();
 }
 

@@ -109,12 +109,12 @@ public:
     nemesis_->start();
     random_stream random{plan_.options.seed, "begin"};
     context_.ask_member = [this](uint32_t asker) -> std::optional<configurations> {
-      std::vector<const simulated_host*> there;
+      std::vector<const simulated_host*> reachable;
       for (uint32_t i = 0; i < hosts_.size(); ++i)
         if (i != asker && hosts_[i]->alive() && hosts_[i]->has_started())
-          there.push_back(hosts_[i].get());
+          reachable.push_back(hosts_[i].get());
       random_stream which{plan_.options.seed, "who is asked", context_.processes};
-      return there.empty() ? std::nullopt : std::optional{there[which.below(there.size())]->members().all()};
+      return reachable.empty() ? std::nullopt : std::optional{reachable[which.below(reachable.size())]->members().all()};
     };
     for (auto& each : hosts_)
       time_.after(random.between(milliseconds{0}, milliseconds{300}), [&each] {

@@ -1,4 +1,4 @@
-// One run of the simulation.
+// A run of the simulation.
 #pragma once
 
 #include "invariants.hpp"

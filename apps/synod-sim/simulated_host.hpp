@@ -34,7 +34,7 @@ struct run_context {
   std::function<std::optional<configurations>(uint32_t asker)> ask_member{};
 };
 
-/// One node of the cluster, running the real roles. Its process can be killed and restarted; its disk and clocks persist.
+/// A node of the cluster, running the real roles. Its process can be killed and restarted; its disk and clocks persist.
 class simulated_host : public participant {
 public:
   simulated_host(run_context& context, uint32_t index);

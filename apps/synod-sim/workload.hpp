@@ -14,7 +14,7 @@
 
 namespace synod::simulation {
 
-/// One command of one client, with its outcome.
+/// A command of one client, with its outcome.
 struct asked_command {
   std::span<const std::string> command;
   uint32_t client;

@@ -18,7 +18,7 @@ words split(const std::string& text) {
   return {std::istream_iterator<std::string>{in}, {}};
 }
 
-/// One operation of a history. `returned == 0` means an unknown outcome.
+/// An operation of a history. `returned == 0` means an unknown outcome.
 struct line {
   int called, returned;
   std::string command, reply;
