@@ -219,7 +219,7 @@ endpoint own_cluster::gateway_at() const {
 
 void own_cluster::end() {
   clients_.clear();
-  running_->end();
+  running_->stop();
   delete_temporary();
 }
 

@@ -10,10 +10,11 @@ namespace synod {
 
 namespace {
 
-/// The nodes of the next configuration, as they are made of the present ones.
+/// The next configuration while it is being edited. Each edit returns an error text, or an empty string on success.
 class draft {
 public:
-  explicit draft(const configuration& now) : number_{now.number() + 1}, nodes_{now.nodes()}, removed_{now.removed()} {}
+  explicit draft(const configuration& current)
+    : number_{current.number() + 1}, nodes_{current.nodes()}, removed_{current.removed()} {}
 
   std::string add(const std::string& name, const guest_finder& guests) {
     if (find(name) != nodes_.end())
@@ -27,8 +28,8 @@ public:
     auto same_id = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.id == added.id; });
     if (same_id != nodes_.end())
       return fmt::format("node '{}' has id {}, like node '{}': ids must be unique", name, added.id, same_id->name);
-    if (auto wrong = wrong_address(added.name, added.host, added.port); !wrong.empty())
-      return wrong;
+    if (auto problem = address_error(added.name, added.host, added.port); !problem.empty())
+      return problem;
     nodes_.push_back(std::move(added));
     return {};
   }
@@ -48,8 +49,8 @@ public:
       return unknown(name);
     if (found->host == host && found->port == port)
       return fmt::format("node '{}' is already at {}:{}", name, host, port);
-    if (auto wrong = wrong_address(name, host, port); !wrong.empty())
-      return wrong;
+    if (auto problem = address_error(name, host, port); !problem.empty())
+      return problem;
     found->host = host;
     found->port = port;
     return {};
@@ -63,7 +64,7 @@ public:
   }
 
 private:
-  std::string wrong_address(const std::string& name, const std::string& host, uint16_t port) const {
+  std::string address_error(const std::string& name, const std::string& host, uint16_t port) const {
     if (host.empty() || port == 0 || is_any_address(host))
       return fmt::format("expected an address (HOST:PORT) at which other nodes can reach node '{}', found {}:{}", name, host,
                          port);
@@ -92,39 +93,40 @@ private:
 
 } // namespace
 
-changed_configuration change(const configuration& now, schema::Change::Reader asked, const guest_finder& guests) {
-  draft next{now};
-  std::string wrong;
-  switch (asked.which()) {
+changed_configuration change(const configuration& current, schema::Change::Reader request, const guest_finder& guests) {
+  draft next{current};
+  std::string problem;
+  switch (request.which()) {
     case schema::Change::ADD_NODE:
-      wrong = next.add(asked.getAddNode().cStr(), guests);
+      problem = next.add(request.getAddNode().cStr(), guests);
       break;
     case schema::Change::REMOVE_NODE:
-      wrong = next.remove(asked.getRemoveNode().cStr());
+      problem = next.remove(request.getRemoveNode().cStr());
       break;
     case schema::Change::REPLACE_NODE:
-      wrong = next.remove(asked.getReplaceNode().getNode().cStr());
-      if (wrong.empty())
-        wrong = next.add(asked.getReplaceNode().getBy().cStr(), guests);
+      problem = next.remove(request.getReplaceNode().getNode().cStr());
+      if (problem.empty())
+        problem = next.add(request.getReplaceNode().getBy().cStr(), guests);
       break;
     case schema::Change::SET_ADDRESS: {
-      auto x = asked.getSetAddress();
-      wrong = next.move(x.getNode().cStr(), x.getHost().cStr(), x.getPort());
+      auto x = request.getSetAddress();
+      problem = next.move(x.getNode().cStr(), x.getHost().cStr(), x.getPort());
       break;
     }
     default:
-      wrong = "the request is not a configuration change";
+      problem = "the request is not a configuration change";
   }
-  if (!wrong.empty())
-    return {{}, std::move(wrong), next.lacks_guest()};
+  if (!problem.empty())
+    return {{}, std::move(problem), next.lacks_guest()};
   auto made = next.finish();
-  auto refusal = refusal_of(made, now);
+  auto refusal = refusal_of(made, current);
   return {std::move(made), std::move(refusal), false};
 }
 
-std::string missing_quorum(const configuration& next, const node_set& reached) {
+std::string missing_quorum(const configuration& next, const node_set& reachable) {
   auto among = [&](const node_set& members) {
-    return static_cast<size_t>(std::count_if(members.begin(), members.end(), [&](auto each) { return reached.contains(each); }));
+    return static_cast<size_t>(
+      std::count_if(members.begin(), members.end(), [&](auto each) { return reachable.contains(each); }));
   };
   auto needed = next.quorum(phase::accept).needed();
   if (auto alive = among(next.acceptors()); alive < needed)

@@ -1,4 +1,4 @@
-// What an operator wants to be changed.
+// Computes and checks the configuration that results from an operator's change request.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
@@ -9,21 +9,21 @@
 
 namespace synod {
 
-/// What the change asked for makes of a configuration, or why it cannot be had.
+/// The result of `change`: the next configuration, or the reason for refusing the request.
 struct changed_configuration {
   configuration next;
-  std::string refusal;   ///< empty: `next` can be proposed
-  bool may_come = false; ///< a node that is to be added has not joined: it may do so yet
+  std::string refusal;       ///< empty if `next` can be proposed
+  bool is_temporary = false; ///< the node to add has not joined, so the same request may succeed later
 };
 
-/// A node that has joined, and is no member yet: its id, name, address and roles, as it has greeted; null: there is none of that
-/// name.
+/// Returns the guest of that name as its hello described it, or null. A guest is a connected node that is not a member.
 using guest_finder = std::function<const member*(const std::string& name)>;
 
-changed_configuration change(const configuration& now, schema::Change::Reader asked, const guest_finder& guests);
+/// Applies a request to add, remove or replace a node, or to set its address. Proposes nothing.
+changed_configuration change(const configuration& current, schema::Change::Reader request, const guest_finder& guests);
 
-/// Why this configuration would be none that can go on: of its acceptors, replicas and leaders too few are among `reached`.
-/// Empty: enough are.
-std::string missing_quorum(const configuration& next, const node_set& reached);
+/// Returns an empty string if `reachable` contains a quorum of the acceptors, a leader and a replica of `next`. Otherwise returns
+/// a text that says which is missing.
+std::string missing_quorum(const configuration& next, const node_set& reachable);
 
 } // namespace synod

@@ -55,91 +55,93 @@ message<schema::Hello> hello_exchange::make(const std::vector<std::string>* role
   return built.finish();
 }
 
-const node_description* hello_exchange::sender_of(schema::Hello::Reader x) const {
-  auto* found = config_->find(std::string{x.getNode().cStr()});
+const node_description* hello_exchange::sender_of(schema::Hello::Reader hello) const {
+  auto* found = config_->find(std::string{hello.getNode().cStr()});
   return found && found->id != self_ && latest().find(found->id) ? found : nullptr;
 }
 
-uint64_t configuration_number_of(schema::Hello::Reader x) {
-  auto list = x.getConfigurations().getList();
+uint64_t configuration_number_of(schema::Hello::Reader hello) {
+  auto list = hello.getConfigurations().getList();
   return list.size() == 0 ? 0 : list[list.size() - 1].getConfiguration().getNumber();
 }
 
-uint64_t start_of(schema::Hello::Reader x) {
-  auto all = x.getStarts();
+uint64_t start_of(schema::Hello::Reader hello) {
+  auto all = hello.getStarts();
   return all.size() == 0 ? 0 : all[all.size() - 1].getNumber();
 }
 
-std::string hello_exchange::refusal_of(schema::Hello::Reader x) const {
-  if (x.getCluster() != config_->name.c_str())
-    return fmt::format("the peer belongs to cluster '{}', expected '{}'", x.getCluster().cStr(), config_->name);
-  if (auto wrong = refusal_of_members(x); !wrong.empty())
-    return wrong;
-  if (auto wrong = refusal_of_directories(x); !wrong.empty())
-    return wrong;
-  return x.getRefusal().size() > 0 ? fmt::format("refused by the peer: {}", x.getRefusal().cStr()) : std::string{};
+std::string hello_exchange::refusal_of(schema::Hello::Reader hello) const {
+  if (hello.getCluster() != config_->name.c_str())
+    return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), config_->name);
+  if (auto problem = refusal_of_members(hello); !problem.empty())
+    return problem;
+  if (auto problem = refusal_of_directories(hello); !problem.empty())
+    return problem;
+  return hello.getRefusal().size() > 0 ? fmt::format("refused by the peer: {}", hello.getRefusal().cStr()) : std::string{};
 }
 
-/// Who knows of a later configuration is right.
-std::string hello_exchange::refusal_of_members(schema::Hello::Reader x) const {
-  auto same = configuration_number_of(x) == latest().number();
-  auto* sender = sender_of(x);
-  if (!sender && same && !x.getJoins() && !was_member(x.getId()))
-    return fmt::format("node '{}' is not listed as a peer in the cluster file", x.getNode().cStr());
-  if (!sender && (x.getId() == 0 || x.getId() == self_ || latest().find(x.getId())))
-    return fmt::format("node '{}' has id {}, which is invalid or belongs to another node", x.getNode().cStr(), x.getId());
-  if (!sender && latest().find(std::string{x.getNode().cStr()}))
-    return fmt::format("a node named '{}' already exists", x.getNode().cStr());
-  if (auto told = configurations_of(x.getConfigurations());
+/// Members are compared only if both nodes know the same configuration. Otherwise the later one must extend the earlier one.
+std::string hello_exchange::refusal_of_members(schema::Hello::Reader hello) const {
+  auto same = configuration_number_of(hello) == latest().number();
+  auto* sender = sender_of(hello);
+  if (!sender && same && !hello.getJoins() && !was_member(hello.getId()))
+    return fmt::format("node '{}' is not listed as a peer in the cluster file", hello.getNode().cStr());
+  if (!sender && (hello.getId() == 0 || hello.getId() == self_ || latest().find(hello.getId())))
+    return fmt::format("node '{}' has id {}, which is invalid or belongs to another node", hello.getNode().cStr(), hello.getId());
+  if (!sender && latest().find(std::string{hello.getNode().cStr()}))
+    return fmt::format("a node named '{}' already exists", hello.getNode().cStr());
+  if (auto reported = configurations_of(hello.getConfigurations());
       !same
-      && (told.empty() || !(configuration_number_of(x) > latest().number() ? follows(told, members_) : follows(members_, told))))
+      && (reported.empty()
+          || !(configuration_number_of(hello) > latest().number() ? follows(reported, members_) : follows(members_, reported))))
     return fmt::format(
       "the nodes belong to different clusters: local configuration {} conflicts with the peer's configuration {}",
-      latest().number(), configuration_number_of(x));
-  std::string here = shared_settings_, there = x.getAgreement().cStr();
+      latest().number(), configuration_number_of(hello));
+  std::string here = shared_settings_, there = hello.getAgreement().cStr();
   auto differs = same ? disagreement(here, there) : disagreement(without_members(here), without_members(there));
   if (differs)
     return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
-  if (sender && sender->id != x.getId())
-    return fmt::format("node '{}' has id {}, expected {}", sender->name, x.getId(), sender->id);
+  if (sender && sender->id != hello.getId())
+    return fmt::format("node '{}' has id {}, expected {}", sender->name, hello.getId(), sender->id);
   return {};
 }
 
-/// The sender's own first: what it knows of others may be wrong, too, when it is another one.
-std::string hello_exchange::refusal_of_directories(schema::Hello::Reader x) const {
-  if (auto wrong = known_->differs({{x.getNode().cStr(), x.getToken()}}))
-    return another_directory(*wrong);
-  if (known_->is_older_copy(x.getNode().cStr(), history_of(x.getStarts(), x.getRecord())))
-    return older_copy(x.getNode().cStr());
-  if (auto* added = latest().find(x.getId()); added && added->token != 0 && added->token != x.getToken())
-    return another_directory({added->name, added->token, x.getToken()});
-  auto told = tokens_of(x.getKnown());
-  if (auto mine = told.find(self().name); mine != told.end() && mine->second.token != token_)
+/// Checks the sender's own directory first: if that was replaced, its claims about other nodes may also be wrong.
+std::string hello_exchange::refusal_of_directories(schema::Hello::Reader hello) const {
+  if (auto problem = known_->differs({{hello.getNode().cStr(), hello.getToken()}}))
+    return replaced_directory_error(*problem);
+  if (known_->is_older_copy(hello.getNode().cStr(), history_of(hello.getStarts(), hello.getRecord())))
+    return older_copy_error(hello.getNode().cStr());
+  if (auto* added = latest().find(hello.getId()); added && added->token != 0 && added->token != hello.getToken())
+    return replaced_directory_error({added->name, added->token, hello.getToken()});
+  auto reported = tokens_of(hello.getKnown());
+  if (auto mine = reported.find(self().name); mine != reported.end() && mine->second.token != token_)
     return "the peer knows this node with a different data directory: "
-           + another_directory({self().name, mine->second.token, token_});
-  if (auto wrong = known_->differs(directories_in(x)))
-    return fmt::format("the peer knows node '{}' with a different data directory: {}", wrong->node, another_directory(*wrong));
+           + replaced_directory_error({self().name, mine->second.token, token_});
+  if (auto problem = known_->differs(directories_in(hello)))
+    return fmt::format("the peer knows node '{}' with a different data directory: {}", problem->node,
+                       replaced_directory_error(*problem));
   return {};
 }
 
-bool hello_exchange::has_seen_later_start(schema::Hello::Reader x) const {
-  if (x.getCluster() != config_->name.c_str())
+bool hello_exchange::has_seen_later_start(schema::Hello::Reader hello) const {
+  if (hello.getCluster() != config_->name.c_str())
     return false;
-  for (auto each : x.getKnown().getNodes())
+  for (auto each : hello.getKnown().getNodes())
     if (each.getNode() == self().name.c_str() && each.getToken() == token_ && each.getStart() != 0)
       return !known_->own.contains({each.getStart(), each.getRecord()});
   return false;
 }
 
-peer_identities::tokens hello_exchange::directories_in(schema::Hello::Reader x) const {
-  auto told = tokens_of(x.getKnown());
-  std::erase_if(told, [this](auto& each) {
+peer_identities::tokens hello_exchange::directories_in(schema::Hello::Reader hello) const {
+  auto reported = tokens_of(hello.getKnown());
+  std::erase_if(reported, [this](auto& each) {
     auto* node = config_->find(each.first);
     return !node || node->id == self_ || !is_remembered(*node);
   });
-  if (auto* sender = sender_of(x); sender && is_remembered(*sender))
-    told.insert_or_assign(sender->name, peer_identities::directory{x.getToken(), start_of(x)});
-  return told;
+  if (auto* sender = sender_of(hello); sender && is_remembered(*sender))
+    reported.insert_or_assign(sender->name, peer_identities::directory{hello.getToken(), start_of(hello)});
+  return reported;
 }
 
 } // namespace synod

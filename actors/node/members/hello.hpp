@@ -1,4 +1,4 @@
-// What two nodes show each other before they take each other.
+// The hello: the exchange after the TLS handshake in which two node actors decide whether to accept each other.
 #pragma once
 
 #include "synod/actors/node/members/peer_identities.hpp"
@@ -13,37 +13,41 @@
 
 namespace synod {
 
-/// This node's side of greetings (schema::Hello): what it shows, and what it thinks of what others show. It takes a node whose
-/// cluster file says the same (agreement.hpp), which has the data directory that it always had (known_nodes.hpp), and which
-/// knows others, this node too, as they are known here. Where one of the two knows of later configurations the other learns them,
-/// so members are compared only between those that know the same. A node that wants to join, and one that was removed and has not
-/// left yet, is taken, too: it counts for nothing.
+/// Builds this node's hellos (schema::Hello) and checks those of its peers. Sends and stores nothing.
+///
+/// A peer is accepted if it has the same shared settings (shared_settings.hpp) and its original data directory
+/// (peer_identities.hpp). Both nodes must also agree on the data directory of every node that both know.
+///
+/// Members are compared only between nodes that know the same configuration; otherwise the lagging node first learns the later
+/// one. Joining nodes, and removed nodes that have not left, are also accepted although they are not members.
 class hello_exchange {
 public:
-  /// `config`: as the node knows the cluster now. `token`: of this node's data directory.
+  /// `config` is the cluster as this node currently knows it. `token` identifies this node's data directory.
   hello_exchange(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
                  std::shared_ptr<const peer_identities> known);
 
-  /// To see the other's.
+  /// Returns the hello of step 1, which describes this node and comes without role handles.
   message<schema::Hello> opening() const;
-  /// Beside the handles of these roles.
+  /// Returns the hello of step 2, which accepts the peer. Send it together with the handles of `roles`, in the same order.
   message<schema::Hello> accepting(const std::vector<std::string>& roles) const;
+  /// Returns a hello that refuses the peer.
   message<schema::Hello> refusing(const std::string& why) const;
 
-  /// The member that sends it; null: it is none.
-  const node_description* sender_of(schema::Hello::Reader x) const;
-  /// Why its sender is not taken, or does not take this node. Empty: it is taken.
-  std::string refusal_of(schema::Hello::Reader x) const;
+  /// Returns the member that sent the hello, or null if the sender is not another member.
+  const node_description* sender_of(schema::Hello::Reader hello) const;
+  /// Returns why this node refuses the sender or the sender refuses this node, or an empty string if neither does.
+  std::string refusal_of(schema::Hello::Reader hello) const;
   /// Returns whether the sender has seen a start or a record of this node that its data directory lacks, because it is an older
   /// copy.
-  bool has_seen_later_start(schema::Hello::Reader x) const;
-  /// The data directories of other nodes that it shows, its sender's among them: one for each node of the cluster file at most.
-  peer_identities::tokens directories_in(schema::Hello::Reader x) const;
+  bool has_seen_later_start(schema::Hello::Reader hello) const;
+  /// Returns the data directories that this node should remember from the hello, including the sender's. The result has at most
+  /// one entry for each other member.
+  peer_identities::tokens directories_in(schema::Hello::Reader hello) const;
 
 private:
   message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal) const;
-  std::string refusal_of_members(schema::Hello::Reader x) const;
-  std::string refusal_of_directories(schema::Hello::Reader x) const;
+  std::string refusal_of_members(schema::Hello::Reader hello) const;
+  std::string refusal_of_directories(schema::Hello::Reader hello) const;
   const configuration& latest() const { return members_.latest(); }
   bool was_member(node_id node) const {
     return !latest().find(node) && (members_.knows(node) || latest().removed().contains(node));
@@ -58,10 +62,10 @@ private:
   configurations members_;
 };
 
-/// Of the latest configuration that the sender knows.
-uint64_t configuration_number_of(schema::Hello::Reader x);
+/// Returns the number of the latest configuration that the sender knows.
+uint64_t configuration_number_of(schema::Hello::Reader hello);
 
-/// Returns the number of the sender's present start, or 0 if the greeting has none.
-uint64_t start_of(schema::Hello::Reader x);
+/// Returns the number of the sender's current start, or 0 if the hello has none.
+uint64_t start_of(schema::Hello::Reader hello);
 
 } // namespace synod

@@ -16,22 +16,22 @@ namespace synod {
 
 namespace {
 
-constexpr std::chrono::seconds answer_limit{5};
+constexpr std::chrono::seconds join_reply_timeout{5};
 constexpr std::chrono::milliseconds pause{500};
-constexpr int told_every = 20; // rounds
+constexpr int rounds_between_messages = 20;
 
-/// What keeps the node from joining; empty: nothing.
+/// Returns why this node cannot join the sender's cluster, or an empty string.
 std::string refusal(const cluster& file, const node_description& self, schema::Hello::Reader x) {
   if (x.getCluster() != file.name.c_str())
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", x.getCluster().cStr(), file.name);
   auto now = file;
-  now.origin = origin_in(x.getAgreement().cStr()); // Which no file says.
+  now.origin = origin_in(x.getAgreement().cStr()); // Cluster files do not contain the origin.
   if (auto differs = disagreement(without_members(shared_settings_of(now)), without_members(x.getAgreement().cStr())))
     return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
-  auto told = configurations_of(x.getConfigurations());
-  if (told.empty())
+  auto reported = configurations_of(x.getConfigurations());
+  if (reported.empty())
     return "the peer sent no configuration";
-  if (told.knows(self.id) || told.latest().removed().contains(self.id) || told.latest().find(self.name))
+  if (reported.knows(self.id) || reported.latest().removed().contains(self.id) || reported.latest().find(self.name))
     return fmt::format("the cluster has or had a node with name '{}' or id {}: choose a new name and id", self.name, self.id);
   return {};
 }
@@ -43,10 +43,10 @@ message<schema::Hello> request_hello(caf::scoped_actor& asker, const cluster& fi
   caf::strong_actor_ptr node;
   auto failed = [&](const caf::error& why) { problem = text_of(why); };
   auto connector = spawn_connector(asker->system(), std::make_shared<cluster_keys>(file), {});
-  asker->request(connector, answer_limit, caf::connect_atom::value, where.host, where.port)
+  asker->request(connector, join_reply_timeout, caf::connect_atom::value, where.host, where.port)
     .receive([&](const caf::strong_actor_ptr& found) { node = found; }, failed);
   if (node)
-    asker->request(caf::actor_cast<node_actor>(node), answer_limit, caf::get_atom::value)
+    asker->request(caf::actor_cast<node_actor>(node), join_reply_timeout, caf::get_atom::value)
       .receive([&](const message<schema::Hello>& found) { got = found; }, failed);
   else if (problem.empty())
     problem = "no node answers at this address";
@@ -54,7 +54,7 @@ message<schema::Hello> request_hello(caf::scoped_actor& asker, const cluster& fi
   return got;
 }
 
-caf::expected<told_members> ask_members(const cluster& file, const std::string& self) {
+caf::expected<join_info> fetch_join_info(const cluster& file, const std::string& self) {
   auto& own = *file.find(self);
   if (file.nodes.size() < 2)
     return caf::make_error(caf::sec::invalid_argument,
@@ -72,11 +72,11 @@ caf::expected<told_members> ask_members(const cluster& file, const std::string& 
       std::string problem;
       auto hello = request_hello(asker, present, each.address, problem);
       if (hello && (problem = refusal(file, own, *hello)).empty())
-        return told_members{configurations_of(hello->getConfigurations()), origin_in(hello->getAgreement().cStr())};
+        return join_info{configurations_of(hello->getConfigurations()), origin_in(hello->getAgreement().cStr())};
       if (hello)
         return caf::make_error(caf::sec::invalid_argument,
                                fmt::format("cannot join through node {} at {}: {}", each.name, to_string(each.address), problem));
-      if (round % told_every == 0)
+      if (round % rounds_between_messages == 0)
         std::cerr << "waiting for node " << each.name << " at " << to_string(each.address) << ": " << problem << std::endl;
     }
     asker->receive([] {}, caf::after(pause) >> [] {});

@@ -1,4 +1,4 @@
-// How a new node gets to know the cluster that it joins.
+// Lets a node that starts with --join learn the configurations of a running cluster.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -9,18 +9,17 @@
 
 namespace synod {
 
-/// What a member tells one that joins.
-struct told_members {
+/// The state that a joining node takes from a member's hello.
+struct join_info {
   configurations all;
-  std::string origin; ///< of the cluster (cluster.hpp)
+  std::string origin; ///< see `cluster::origin`
 };
 
-/// The configurations that a member of the cluster knows, and where it began: asks those that the file names, one after the
-/// other, until one tells, and says on standard error whom it waits for. An error: the cluster is another one than the file says,
-/// or has such a node, or had one. Blocks.
-caf::expected<told_members> ask_members(const cluster& file, const std::string& self);
+/// Asks the other nodes of the cluster file in turn until one answers, and reports the wait on standard error. Returns an error
+/// if the cluster does not match the file, or has already used this node's name or id. Blocks without a time limit.
+caf::expected<join_info> fetch_join_info(const cluster& file, const std::string& self);
 
-/// The greeting of the node at that address, as a tool gets it; null, and why. Blocks.
+/// Fetches the hello of the node at `where` without becoming its peer. On failure, returns null and sets `problem`. Blocks.
 message<schema::Hello> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where, std::string& problem);
 
 } // namespace synod

@@ -17,8 +17,8 @@ node_description description_of(const member& x, const cluster& file) {
   return found;
 }
 
-/// What all have to agree on: other roles may differ from file to file.
-std::string deciding_lines(const configuration& x) {
+/// Returns one line for each node with a Paxos role. Other roles may differ between cluster files.
+std::string paxos_member_lines(const configuration& x) {
   std::string text;
   for (auto& each : x.nodes()) {
     std::string roles;
@@ -36,42 +36,42 @@ std::string deciding_lines(const configuration& x) {
 caf::error membership::read(disk& files, const std::filesystem::path& directory) {
   auto names = files.list(directory);
   if (!names || std::find(names->begin(), names->end(), file_name) == names->end())
-    return caf::none; // What is wrong with the directory others find.
+    return caf::none; // `data_directory` reports an unreadable directory.
   auto found = read_message<schema::KnownConfigurations>(files, directory / file_name);
   if (!found)
     return found.error();
-  auto told = configurations_of((*found)->getLast());
-  auto begun = configurations_of((*found)->getBeginning());
-  if (told.empty())
+  auto reported = configurations_of((*found)->getLast());
+  auto initial = configurations_of((*found)->getBeginning());
+  if (reported.empty())
     return damaged_message(directory / file_name);
-  all_ = std::move(told);
-  begun_ = std::move(begun);
+  all_ = std::move(reported);
+  initial_ = std::move(initial);
   left_ = (*found)->getLeft();
-  is_kept_ = true;
+  is_stored_ = true;
   return caf::none;
 }
 
-bool membership::learn(const configurations& told) {
-  if (told.empty() || (!all_.empty() && told.latest().number() <= number()))
+bool membership::learn(const configurations& reported) {
+  if (reported.empty() || (!all_.empty() && reported.latest().number() <= number()))
     return false;
-  all_ = told;
-  is_kept_ = false;
-  held_by_.clear();
+  all_ = reported;
+  is_stored_ = false;
+  durable_replicas_.clear();
   return true;
 }
 
 void membership::note_durable(node_id replica, slot_number latest) {
   if (!all_.empty() && latest >= all_.latest_from() && all_.latest().replicas().contains(replica))
-    held_by_.insert(replica);
+    durable_replicas_.insert(replica);
 }
 
 bool membership::may_leave(node_id node) const {
-  return was_removed(node) && held_by_.size() >= all_.latest().durable_needed();
+  return was_removed(node) && durable_replicas_.size() >= all_.latest().durable_needed();
 }
 
 std::function<caf::error()> membership::remember(disk& files, const std::filesystem::path& directory) const {
   builder<schema::KnownConfigurations> known;
-  write(begun_, known->initBeginning());
+  write(initial_, known->initBeginning());
   write(all_, known->initLast());
   known->setLeft(left_);
   return
@@ -81,16 +81,16 @@ std::function<caf::error()> membership::remember(disk& files, const std::filesys
 bool follows(const configurations& later, const configurations& earlier) {
   auto from = earlier.latest_from();
   if (later.first_slot() > from)
-    return true; // Nobody knows any more.
-  return deciding_lines(later.for_slot(from)) == deciding_lines(earlier.latest());
+    return true; // `later` no longer contains that configuration, so there is nothing to compare.
+  return paxos_member_lines(later.for_slot(from)) == paxos_member_lines(earlier.latest());
 }
 
 cluster membership::now(const cluster& file, node_id self) const {
   auto x = file;
   x.decided = all_;
-  x.first_members = begun_;
-  if (number() == 0 && !begun_.empty())
-    return x; // The addresses are those that this file gives.
+  x.first_members = initial_;
+  if (number() == 0 && !initial_.empty())
+    return x; // Until the first change, the addresses of the cluster file apply.
   x.nodes.clear();
   for (auto& each : all_.latest().nodes())
     if (each.id != self)
@@ -100,7 +100,7 @@ cluster membership::now(const cluster& file, node_id self) const {
   return x;
 }
 
-std::string membership::other_roles(const cluster& file, node_id self) const {
+std::string membership::role_mismatch(const cluster& file, node_id self) const {
   auto* known = all_.empty() || number() == 0 ? nullptr : all_.latest().find(self);
   auto* own = file.find(self);
   if (!known || !own)
@@ -113,9 +113,9 @@ std::string membership::other_roles(const cluster& file, node_id self) const {
   return {};
 }
 
-std::vector<std::string> membership::other_addresses(const cluster& file, node_id self) const {
+std::vector<std::string> membership::address_mismatches(const cluster& file, node_id self) const {
   std::vector<std::string> all;
-  if (number() == 0) // What the cluster file says counts.
+  if (number() == 0) // Until the first change, the addresses of the cluster file apply.
     return all;
   for (auto& each : file.nodes) {
     auto* known = all_.latest().find(each.id);

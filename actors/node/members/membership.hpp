@@ -1,4 +1,4 @@
-// Which nodes the cluster has, as one node knows it.
+// One node's view of the members of its cluster.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -11,77 +11,78 @@
 
 namespace synod {
 
-/// What a node knows of decided configurations, kept with its data: the cluster file is how a node starts, afterwards these are
-/// the truth. As long as none was decided there is nothing to keep.
+/// The decided configurations that a node knows. The cluster file only defines the initial members; decided configurations
+/// override it, so they must survive a restart. An initial member stores nothing until the first change is decided.
 ///
-/// File `configurations` of the data directory: schema::KnownConfigurations, a durable message.
+/// Stored in the file `configurations` of the data directory, as a durable message (schema::KnownConfigurations).
 class membership {
 public:
   static constexpr const char* file_name = "configurations";
 
-  /// What the directory holds; nothing, if it is not there, or holds none. Blocks.
+  /// Loads the stored configurations. Leaves this object unchanged if the directory or the file does not exist. Blocks.
   caf::error read(disk& files, const std::filesystem::path& directory);
 
-  /// A node that was not there when the cluster began: it knows these from another one.
-  void join(configurations told) {
-    all_ = std::move(told);
-    begun_ = {};
+  /// Initializes a joining node with the configurations that it received from a member.
+  void join(configurations reported) {
+    all_ = std::move(reported);
+    initial_ = {};
   }
-  /// The cluster file's count, until another one is decided.
-  void begin(const cluster& file) { all_ = begun_ = file.members(); }
+  /// Initializes an initial member with the members of the cluster file.
+  void begin(const cluster& file) { all_ = initial_ = file.members(); }
 
   bool empty() const { return all_.empty(); }
   const configurations& all() const { return all_; }
+  /// Returns the number of the latest configuration; 0 is the initial one.
   uint64_t number() const { return all_.empty() ? 0 : all_.latest().number(); }
-  /// The one that the cluster began with; empty: the node was not there.
-  const configurations& beginning() const { return begun_; }
-  /// The node has left, and is not to start any more.
+  /// Returns the cluster's initial configuration, or an empty list if this node joined later.
+  const configurations& beginning() const { return initial_; }
+  /// Returns whether this node was removed and has left. Such a node must not start again.
   bool has_left() const { return left_; }
 
   bool is_member(node_id node) const { return !all_.empty() && all_.latest().find(node) != nullptr; }
-  /// It is one no more.
+  /// Returns whether the node was a member and has been removed.
   bool was_removed(node_id node) const {
     return !is_member(node) && !all_.empty() && (all_.latest().removed().contains(node) || all_.knows(node));
   }
 
-  /// Takes later ones; false: they are not later.
-  bool learn(const configurations& told);
-  /// A replica tells its latest snapshot's slot.
+  /// Adopts these configurations if they are later than the known ones. Returns whether they were.
+  bool learn(const configurations& reported);
+  /// Records the slot of a replica's latest durable snapshot, for `may_leave`.
   void note_durable(node_id replica, slot_number latest);
-  /// The node was removed, and as many replicas of the members hold durably what it was asked for as would have to (section 4.2):
-  /// nobody needs it any more.
+  /// Returns whether the node was removed and its data is no longer needed. Enough current replicas must have durable snapshots
+  /// that cover all slots of earlier configurations (section 4.2).
   bool may_leave(node_id node) const;
   void leave() {
     left_ = true;
-    is_kept_ = false;
+    is_stored_ = false;
   }
-  /// There is something that the cluster file does not say.
-  bool overrides_file() const { return number() > 0 || begun_.empty(); }
-  /// It is not in the directory yet.
-  bool needs_storing() const { return overrides_file() && !is_kept_; }
-  /// What is to be written, which needs this object no more. Works are to be done in the order in which they were given.
+  /// Returns whether the members come from a decided change or from joining, instead of from the cluster file.
+  bool overrides_file() const { return number() > 0 || initial_.empty(); }
+  /// Returns whether the state overrides the cluster file and differs from what `read` loaded.
+  bool needs_storing() const { return overrides_file() && !is_stored_; }
+  /// Returns a disk job that stores the current state. The job may outlive this object. Run jobs in the order of their creation.
   std::function<caf::error()> remember(disk& files, const std::filesystem::path& directory) const;
 
-  /// The cluster as it is now, of what the file of this node says: its nodes are the members, and the node itself, of which the
-  /// file is right.
+  /// Returns `file` with its nodes replaced by the current members. Node `self` is always included, as `file` describes it.
   cluster now(const cluster& file, node_id self) const;
-  /// Where the cluster file and what was decided give nodes different addresses, in words.
-  std::vector<std::string> other_addresses(const cluster& file, node_id self) const;
-  /// What the file says otherwise; empty: nothing.
+  /// Returns a warning for each node whose address in the cluster file differs from the decided one.
+  std::vector<std::string> address_mismatches(const cluster& file, node_id self) const;
+  /// Returns the first difference in node names or ids between the file and the decided configuration, or an empty string.
   std::string contradiction(const cluster& file) const;
-  /// Other roles that decide than it is counted with: it must not start so. Empty: none.
-  std::string other_roles(const cluster& file, node_id self) const;
+  /// Returns an error text if the file gives `self` other Paxos roles than the decided configuration, or an empty string. The
+  /// node must not start with such a file.
+  std::string role_mismatch(const cluster& file, node_id self) const;
 
 private:
   configurations all_;
-  configurations begun_;
+  configurations initial_;
   bool left_ = false;
-  bool is_kept_ = false; // as the directory has it
-  node_set held_by_;     // replicas that hold durably all that earlier configurations ruled
+  bool is_stored_ = false;    // unchanged since `read`
+  node_set durable_replicas_; // replicas whose durable snapshot covers all slots of earlier configurations
 };
 
-/// Of the same cluster: what the one knows to be the latest configuration, the other, which knows later ones, has got, too.
-/// (Addresses may differ: those of the first configuration are each file's own.)
+/// Returns whether `later` continues the history of `earlier`: it contains the latest configuration of `earlier`, or has already
+/// dropped it. Ignores addresses, because each node takes the initial ones from its own cluster file.
 bool follows(const configurations& later, const configurations& earlier);
 
 } // namespace synod

@@ -12,24 +12,25 @@ namespace synod {
 
 namespace {
 
-constexpr std::chrono::seconds hello_limit{5};
-constexpr std::chrono::seconds status_limit{2};
+constexpr std::chrono::seconds hello_timeout{5};
+constexpr std::chrono::seconds role_status_timeout{2};
 
-constexpr std::chrono::seconds look_interval{1};
-constexpr std::chrono::seconds missed_after{5};
-constexpr std::chrono::seconds refused_for{20}; // Who is refused comes again before.
+constexpr std::chrono::seconds node_tick_interval{1};
+constexpr std::chrono::seconds absence_warning_delay{5};
+constexpr std::chrono::seconds refusal_lifetime{20}; // A refused node that still runs retries sooner than this.
 
 } // namespace
 
 node::node(caf::actor_config& config, options opts)
   : node_actor::base{config},
     options_{std::move(opts)},
+    events_{*options_.host, "node"},
     config_{std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self))},
     hello_{config_, options_.self, options_.token, options_.known},
     random_{static_cast<std::minstd_rand::result_type>(options_.seed | 1)} {
-  // Here, in the thread that starts the node: each connector has a thread, and where none can be made the node does not start.
+  // Each connector needs a thread. Create them in the constructor, so that a failure prevents the node from starting.
   if (options_.connects)
-    look_at_members();
+    update_links();
 }
 
 node::behavior_type node::make_behavior() {
@@ -38,36 +39,36 @@ node::behavior_type node::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) {
     for (auto& [other, link] : links_)
       if (link.other && link.other->address() == down.source) {
-        link.problem.clear(); // Of somebody else who came as that node.
+        link.problem.clear(); // Any refusal concerned another process that claimed to be this peer.
         return link_down(other, text_of(down.reason));
       }
     for (auto& role : options_.roles)
       if (role.handle.address() == down.source && down.reason != caf::exit_reason::user_shutdown)
-        options_.fatal("role " + role.name + " stopped unexpectedly: " + text_of(down.reason)); // Half a node is worse than none.
+        options_.fatal("role " + role.name + " stopped unexpectedly: " + text_of(down.reason)); // Never run with a role missing.
   });
   for (auto& role : options_.roles) {
     monitor(role.handle);
-    tell_roles({options_.self, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
+    notify_roles({options_.self, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
   }
-  tell_roles({options_.self, "node", caf::strong_actor_ptr{ctrl()}});
-  has_begun_ = true;
+  notify_roles({options_.self, "node", caf::strong_actor_ptr{ctrl()}});
+  is_running_ = true;
   for (auto& [other, link] : links_) {
-    link.lost = clock().now();
-    link.pauses.reset();
+    link.lost_at = clock().now();
+    link.retry_backoff.reset();
     if (link.connector)
       connect(other);
   }
   if (options_.connects)
-    delayed_send(this, look_interval, tick_atom_v, options_.self);
+    delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
   return {
     [this](const message<schema::Hello>& hello, const handles& roles) { return on_hello(hello, roles); },
-    [this](tick_atom, node_id other) { other == options_.self ? look_at_links() : connect(other); },
+    [this](tick_atom, node_id other) { other == options_.self ? on_tick() : connect(other); },
     [](const io_completed& x) { x.then(x.failure); },
-    [this](const message<schema::Performed>& told) { on_performed(told); },
-    [this](const message<schema::Durable>& told) { on_durable(told); },
-    [this](const message<schema::Change>& asked) { return on_change(asked); },
-    [this](const message<schema::Query>& x) { hand_to_replica(caf::make_message(x)); },
-    [this](const message<schema::AskSnapshot>& x) { hand_to_replica(caf::make_message(x)); },
+    [this](const message<schema::Performed>& reported) { on_performed(reported); },
+    [this](const message<schema::Durable>& reported) { on_durable(reported); },
+    [this](const message<schema::Change>& requested) { return on_change(requested); },
+    [this](const message<schema::Query>& x) { forward_to_replica(caf::make_message(x)); },
+    [this](const message<schema::AskSnapshot>& x) { forward_to_replica(caf::make_message(x)); },
     [this](caf::get_atom) { return hello_.opening(); },
     [this](status_atom) { return ask_roles([](auto& x) { return x.name != actor_directory_name; }, status_atom_v); },
     [this](explain_atom, uint64_t slot) { return ask_roles([](auto& x) { return x.explains; }, explain_atom_v, slot); },
@@ -83,55 +84,59 @@ void node::on_exit() {
   change_.reset();
 }
 
-/// As it came: the replica answers whoever has sent it.
-void node::hand_to_replica(caf::message x) {
+/// Keeps the original sender, so that the replica replies directly.
+void node::forward_to_replica(caf::message x) {
   if (auto to = role("replica"))
     caf::actor_cast<caf::strong_actor_ptr>(to)->enqueue(current_sender(), caf::make_message_id(), std::move(x), context());
+  else
+    events_.ignored("query or snapshot request", "this node has no replica");
 }
 
-void node::tell_roles(const peer& x) {
+void node::notify_roles(const peer& x) {
   for (auto& role : options_.roles)
     caf::anon_send(role.handle, x);
 }
 
 // -- links --------------------------------------------------------------------
 
-/// Where it was decided to be; and, in turn, where the cluster file has it: either may be out of date. The greeting shows who is
-/// there.
+/// Alternates between the decided address and that of the cluster file, because either may be out of date.
 const endpoint& node::next_address(node_id other) {
   auto& link = links_.at(other);
   auto* known = options_.file->find(other);
-  link.tries_file = known && !link.tries_file && to_string(known->address) != to_string(link.address);
-  return link.tries_file ? known->address : link.address;
+  link.uses_file_address = known && !link.uses_file_address && to_string(known->address) != to_string(link.address);
+  return link.uses_file_address ? known->address : link.address;
 }
 
 void node::connect(node_id other) {
   auto found = links_.find(other);
-  if (found == links_.end() || !found->second.connector || found->second.other || std::exchange(found->second.trying, true))
+  if (found == links_.end() || !found->second.connector || found->second.other
+      || std::exchange(found->second.is_connecting, true))
     return;
   auto& where = next_address(other);
   request(found->second.connector, caf::infinite, caf::connect_atom::value, where.host, where.port)
     .then(
       [this, other](const caf::strong_actor_ptr& actor) {
         if (links_.contains(other))
-          greet(other, caf::actor_cast<node_actor>(actor));
-        else
-          remote_link::close_of(actor); // It was removed meanwhile.
+          return start_hello(other, caf::actor_cast<node_actor>(actor));
+        events_.ignored("new connection", "the peer was removed", {{"peer", node_ref{other}}});
+        remote_link::close_of(actor);
       },
       [this, other](const caf::error& why) {
-        if (why == caf::sec::invalid_argument && links_.contains(other)) // There is somebody.
+        if (events_.enabled())
+          events_.delayed("hello", "cannot connect to the peer", {{"peer", node_ref{other}}, {"error", text_of(why)}});
+        if (why == caf::sec::invalid_argument && links_.contains(other)) // A process answered, but the handshake failed.
           refuse(other, text_of(why));
         connect_later(other);
       });
 }
 
-/// The other one does not connect, as it should: this node may have been removed meanwhile, and not know it.
+/// Connects to a peer that should have connected to this node. This node may have been removed without learning of it.
 void node::connect_instead(node_id other) {
   auto& link = links_.at(other);
   options_.log->warn("node {} has not connected to this node at {}; connecting to it at {} instead", link.name,
                      to_string(self().address), to_string(link.address));
   if (!options_.connects)
-    return; // There is no network.
+    return; // All nodes are in this process.
   link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
   connect(other);
 }
@@ -139,17 +144,17 @@ void node::connect_instead(node_id other) {
 void node::connect_later(node_id other) {
   auto found = links_.find(other);
   if (found == links_.end())
-    return; // It was removed.
+    return; // The peer was removed.
   auto& link = found->second;
-  link.trying = false;
-  auto pause = link.pauses.pause();
+  link.is_connecting = false;
+  auto pause = link.retry_backoff.pause();
   auto jitter = std::uniform_int_distribution<int64_t>{0, pause.count() / 2}(random_);
   delayed_send(this, pause + std::chrono::milliseconds{jitter}, tick_atom_v, other);
-  link.pauses.tried(clock().now());
+  link.retry_backoff.tried(clock().now());
 }
 
-void node::give_up(node_id other) {
-  if (auto found = links_.find(other); found != links_.end() && found->second.trying)
+void node::abandon_attempt(node_id other) {
+  if (auto found = links_.find(other); found != links_.end() && found->second.is_connecting)
     connect_later(other);
 }
 
@@ -161,90 +166,99 @@ std::string node::refusal_of(node_id other, const schema::Hello::Reader& answer)
   return answer.getId() == other ? std::string{} : std::string{"the address belongs to node '"} + answer.getNode().cStr() + "'";
 }
 
-/// It is that node, and has not refused by itself. (Another one, reached in its place, may be connected in its own.)
-bool node::does_not_know(node_id other, const schema::Hello::Reader& answer) const {
+/// Returns whether the answer comes from the intended peer and is not itself a refusal. A different node at that address must get
+/// no refusal, because it may have a valid link to this node.
+bool node::needs_refusal(node_id other, const schema::Hello::Reader& answer) const {
   auto* sender = hello_.sender_of(answer);
   return sender && sender->id == other && answer.getRefusal().size() == 0;
 }
 
-/// Goes on with the answer of one that is taken, and takes this node.
-void node::show(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
-                std::function<void(const message<schema::Hello>&, const handles&)> then) {
-  request(to, hello_limit, hello, roles)
+/// Sends a hello, and calls `then` with the answer if neither node refuses the other.
+void node::send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
+                      std::function<void(const message<schema::Hello>&, const handles&)> then) {
+  request(to, hello_timeout, hello, roles)
     .then(
-      [this, other, to, then = std::move(then)](const message<schema::Hello>& answer, const handles& brought) {
-        if (ends_as_older_copy(*answer))
+      [this, other, to, then = std::move(then)](const message<schema::Hello>& answer, const handles& peer_roles) {
+        if (exit_if_older_copy(*answer))
           return;
-        if (!links_.contains(other))
-          return remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(to)); // It was removed meanwhile.
+        if (!links_.contains(other)) {
+          events_.ignored("hello reply", "the peer was removed", {{"peer", node_ref{other}}});
+          return remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(to));
+        }
         auto why = refusal_of(other, *answer);
         if (why.empty() && learn(configurations_of(answer->getConfigurations())))
           why = refusal_of(other, *answer);
         if (!why.empty())
-          return part(other, to, why, does_not_know(other, *answer));
-        then(answer, brought);
+          return disconnect(other, to, why, needs_refusal(other, *answer));
+        then(answer, peer_roles);
       },
       [this, other, to](const caf::error&) {
+        events_.delayed("hello", "the peer did not reply", {{"peer", node_ref{other}}});
         auto by = caf::actor_cast<caf::strong_actor_ptr>(to);
         if (auto found = links_.find(other); found == links_.end() || found->second.other != by)
-          remote_link::close_of(by); // One that is connected may only be slow, at its disk.
-        give_up(other);
+          remote_link::close_of(by); // An established link stays open: the peer may just be waiting for its disk.
+        abandon_attempt(other);
       });
 }
 
-/// Asks for the other's greeting. Between nodes that are connected that is all.
-void node::greet(node_id other, const node_actor& to) {
-  show(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>& answer, const handles&) {
-    meet(hello_.directories_in(*answer), [this, other, to] { take(other, to); });
+/// Step 1 of the hello. Nodes that are already connected skip step 2.
+void node::start_hello(node_id other, const node_actor& to) {
+  send_hello(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>& answer, const handles&) {
+    store_identities(hello_.directories_in(*answer), [this, other, to] { exchange_roles(other, to); });
   });
 }
 
-void node::take(node_id other, const node_actor& to) {
+/// Step 2 of the hello: exchanges the role handles.
+void node::exchange_roles(node_id other, const node_actor& to) {
   auto found = links_.find(other);
-  if (found == links_.end() || !found->second.trying)
+  if (found == links_.end() || !found->second.is_connecting)
     return;
-  show(other, to, accepting(), role_handles(), [this, other, to](const message<schema::Hello>& answer, const handles& roles) {
-    links_.at(other).trying = false;
-    if (!link_up(other, caf::actor_cast<caf::strong_actor_ptr>(to), *answer, roles))
-      connect_later(other);
-  });
+  send_hello(other, to, accepting(), role_handles(),
+             [this, other, to](const message<schema::Hello>& answer, const handles& roles) {
+               links_.at(other).is_connecting = false;
+               if (!link_up(other, caf::actor_cast<caf::strong_actor_ptr>(to), *answer, roles))
+                 connect_later(other);
+             });
 }
 
-/// It is not taken (any more). `tell`: it does not know that.
-void node::part(node_id other, const node_actor& from, const std::string& why, bool tell) {
+/// Refuses the peer and closes the connection. Sends the reason first if `notify_peer` is set.
+void node::disconnect(node_id other, const node_actor& from, const std::string& why, bool notify_peer) {
+  events_.refused("hello reply", why.c_str(), {{"peer", node_ref{other}}});
   refuse(other, why);
-  if (tell)
-    tell_refusal(from, why);
+  if (notify_peer)
+    send_refusal(from, why);
   else
     remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(from));
   if (auto by = caf::actor_cast<caf::strong_actor_ptr>(from); by && links_.at(other).other == by)
     link_down(other, why);
   else
-    give_up(other);
+    abandon_attempt(other);
 }
 
-/// The last that it hears by this link.
-void node::tell_refusal(const node_actor& to, const std::string& why) {
+/// Closes the connection after the peer has replied or the request has failed.
+void node::send_refusal(const node_actor& to, const std::string& why) {
   auto close = [link = caf::actor_cast<caf::strong_actor_ptr>(to)] { remote_link::close_of(link); };
-  request(to, hello_limit, hello_.refusing(why), handles{})
+  request(to, hello_timeout, hello_.refusing(why), handles{})
     .then([close](const message<schema::Hello>&, const handles&) { close(); }, [close](const caf::error&) { close(); });
 }
 
 caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<schema::Hello>& hello, const handles& roles) {
-  if (ends_as_older_copy(*hello))
-    return {hello_.refusing(older_copy(self().name)), handles{}};
+  if (exit_if_older_copy(*hello))
+    return {hello_.refusing(older_copy_error(self().name)), handles{}};
   auto why = hello_.refusal_of(*hello);
   if (why.empty() && learn(configurations_of(hello->getConfigurations())))
     why = hello_.refusal_of(*hello);
   auto other = hello->getId();
-  if (why.empty() && !make_room_for(other, *hello))
+  if (why.empty() && !ensure_link(other, *hello))
     why = "too many nodes are waiting to join";
+  if (!why.empty())
+    events_.refused("hello", why.c_str(), {{"peer", hello->getNode().cStr()}});
   auto* sender = hello_.sender_of(*hello);
   if (!sender && !why.empty()) {
-    tell_of_stranger(hello->getNode().cStr(), why);
+    log_stranger(hello->getNode().cStr(), why);
     return {hello_.refusing(why), handles{}};
   }
-  auto from = current_sender(); // The promise takes it.
+  auto from = current_sender(); // Copy it now, because the promise moves it away.
   if (!why.empty()) {
     other = sender->id;
     refuse(other, why);
@@ -253,9 +267,9 @@ caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<
     return {hello_.refusing(why), handles{}};
   }
   auto promise = make_response_promise<message<schema::Hello>, handles>();
-  meet(hello_.directories_in(*hello), [this, other, promise, hello, roles, from]() mutable {
+  store_identities(hello_.directories_in(*hello), [this, other, promise, hello, roles, from]() mutable {
     if (hello->getTakes()) {
-      if (link_up(other, from, *hello, roles)) // Otherwise its link ends, which is the answer.
+      if (link_up(other, from, *hello, roles)) // Otherwise the connection closes without a reply.
         promise.deliver(accepting(), role_handles());
     } else {
       promise.deliver(hello_.opening(), handles{});
@@ -264,8 +278,8 @@ caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<
   return promise;
 }
 
-/// Who is no member has a link as long as it is connected.
-bool node::make_room_for(node_id other, const schema::Hello::Reader& hello) {
+/// Creates a link entry for a guest if necessary. Returns false if there are too many guests.
+bool node::ensure_link(node_id other, const schema::Hello::Reader& hello) {
   if (links_.contains(other))
     return true;
   if (links_.size() >= config_->nodes.size() + max_guests)
@@ -276,47 +290,49 @@ bool node::make_room_for(node_id other, const schema::Hello::Reader& hello) {
   return true;
 }
 
-/// Once, not at each try.
-void node::tell_of_stranger(const std::string& name, const std::string& why) {
+/// Logs once for each name, not for each attempt.
+void node::log_stranger(const std::string& name, const std::string& why) {
   if (strangers_.size() >= max_strangers)
     strangers_.clear();
   if (strangers_.insert(name).second)
     options_.log->warn("rejected a node: {}", why);
 }
 
+/// Records the reason for `status`, and logs it.
 void node::refuse(node_id other, const std::string& why) {
   if (!links_.contains(other))
-    return tell_of_stranger(config_->find(other)->name, why); // All others are in this process.
+    return log_stranger(config_->find(other)->name, why); // There are no links if all nodes are in this process.
   auto& link = links_.at(other);
-  if (link.tries_file && !link.other) // The other address may be right.
+  if (link.uses_file_address && !link.other) // The other address may be right.
     return;
   link.refused = clock().now();
-  if (std::exchange(link.problem, why) != why) // Once, not at each try.
+  if (std::exchange(link.problem, why) != why) // Log once, not for each attempt.
     options_.log->error("rejected node {} at {}: {}", link.name, to_string(link.address), why);
 }
 
-/// Ends the process if the other node has seen a later start of this node.
-bool node::ends_as_older_copy(const schema::Hello::Reader& shown) {
-  if (!hello_.has_seen_later_start(shown))
+/// Exits the process if the peer has seen a later start of this node.
+bool node::exit_if_older_copy(const schema::Hello::Reader& received) {
+  if (!hello_.has_seen_later_start(received))
     return false;
-  options_.refuse_directory(fmt::format("{} (directory {}; node {} has seen the later start)", older_copy(self().name),
-                                        options_.directory.string(), shown.getNode().cStr()));
+  options_.refuse_directory(fmt::format("{} (directory {}; node {} has seen the later start)", older_copy_error(self().name),
+                                        options_.directory.string(), received.getNode().cStr()));
   return true;
 }
 
-/// Goes on when these data directories are known, durably.
-void node::meet(const peer_identities::tokens& shown, std::function<void()> then) {
-  if (options_.known->has(shown))
+/// Calls `then` when these identities are stored durably. Passes new ones on to all connected peers.
+void node::store_identities(const peer_identities::tokens& received, std::function<void()> then) {
+  if (options_.known->has(received))
     return then();
-  options_.files->submit(disk::lane::background, options_.known->remember(*options_.files, shown),
-                         when_stored([this, shown, then = std::move(then)] {
-                           options_.known->remembered(shown);
+  events_.delayed("hello", "new peer identities must be stored first", {{"identities", received.size()}});
+  options_.files->submit(disk::lane::background, options_.known->remember(*options_.files, received),
+                         when_stored([this, received, then = std::move(then)] {
+                           options_.known->remembered(received);
                            then();
                            repeat_hellos();
                          }));
 }
 
-/// Ends the process if the disk has failed. `when_full` handles a full disk, where that is no such failure.
+/// Returns a completion that calls `then` on success. A disk error is fatal, except for a full disk if `when_full` is given.
 disk::completion node::when_stored(std::function<void()> then, std::function<void()> when_full) {
   return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
             if (when_full && is_disk_full(failure))
@@ -328,43 +344,46 @@ disk::completion node::when_stored(std::function<void()> then, std::function<voi
           }};
 }
 
-/// Shows all connected nodes what this node has learned.
+/// Sends the current configurations and identities to all connected peers.
 void node::repeat_hellos() {
   for (auto& [other, link] : links_)
     if (link.other)
-      greet(other, caf::actor_cast<node_actor>(link.other));
+      start_hello(other, caf::actor_cast<node_actor>(link.other));
 }
 
-/// Returns false if the connection to the other node ends, because there is no room for it.
+/// Passes the peer's role handles to the local roles. Returns false, and closes the connection, if it is already lost or there
+/// are too many guests.
 bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello_of_other,
                    const handles& roles) {
-  if (remote_link::is_gone(actor) || !make_room_for(other, hello_of_other)) {
+  if (remote_link::is_gone(actor) || !ensure_link(other, hello_of_other)) {
+    events_.ignored("hello", "the connection is lost or too many nodes are waiting to join", {{"peer", node_ref{other}}});
     remote_link::close_of(actor);
     return false;
   }
   auto& link = links_.at(other);
-  if (link.other && link.other != actor && !remote_link::is_gone(link.other)) { // It would take itself for connected.
-    tell_refusal(caf::actor_cast<node_actor>(link.other), "another process has connected as this node");
+  if (link.other && link.other != actor && !remote_link::is_gone(link.other)) { // The old process must learn of this.
+    send_refusal(caf::actor_cast<node_actor>(link.other), "another process has connected as this node");
     link_down(other, "another process has connected as that node");
   } else if (link.other) {
     link_down(other, "replaced by a new connection");
   }
   link.other = std::move(actor);
-  link.pauses.reset();
+  link.retry_backoff.reset();
   link.problem.clear();
-  link.missed = false;
+  link.absence_logged = false;
   auto* known = options_.members.all().latest().find(other);
-  if (link.connector && known && !connects_to(*known)) // It was the other one's to connect.
+  if (link.connector && known && !connects_to(*known)) // Reconnecting is the peer's job.
     send_exit(std::exchange(link.connector, nullptr), caf::exit_reason::user_shutdown);
   monitor(link.other);
+  events_.changed("connected to a peer", "both nodes accepted the hello", {{"peer", node_ref{other}}});
   note_hello(other, hello_of_other);
   options_.log->info("connected with node {}{}", link.name, link.guest ? ", which is not a member" : "");
   auto names = hello_of_other.getRoles();
-  if (told_ && !options_.members.is_member(options_.self))
-    send(caf::actor_cast<node_actor>(link.other), told_);
+  if (last_report_ && !options_.members.is_member(options_.self))
+    send(caf::actor_cast<node_actor>(link.other), last_report_);
   for (unsigned i = 0; i < names.size() && i < roles.size(); ++i) {
     link.roles.emplace_back(names[i].cStr());
-    tell_roles({other, link.roles.back(), roles[i], hello_of_other.getRules()});
+    notify_roles({other, link.roles.back(), roles[i], hello_of_other.getRules()});
   }
   return true;
 }
@@ -372,12 +391,13 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
 void node::link_down(node_id other, const std::string& why) {
   auto& link = links_.at(other);
   options_.log->info("lost connection to node {}: {}", link.name, why);
+  events_.changed("disconnected from a peer", why.c_str(), {{"peer", node_ref{other}}});
   performed_.erase(other);
   demonitor(link.other->address());
   link.other = nullptr;
-  link.lost = clock().now();
+  link.lost_at = clock().now();
   for (auto& role : std::exchange(link.roles, {}))
-    tell_roles({other, role, nullptr});
+    notify_roles({other, role, nullptr});
   if (link.connector)
     connect_later(other);
 }
@@ -396,27 +416,27 @@ node::handles node::role_handles() const {
   return all;
 }
 
-// -- what the log says --------------------------------------------------------
+// -- timer --------------------------------------------------------------------
 
-/// A node that is not there for long may have another address than the file says, here or there. One that was refused may have
-/// been mended since, and be wrong about the address of this one.
-void node::look_at_links() {
-  delayed_send(this, look_interval, tick_atom_v, options_.self);
+/// Warns about peers that stay disconnected, which often means a wrong address. Refusals expire, because the peer may have been
+/// repaired since and may now just have a wrong address for this node.
+void node::on_tick() {
+  delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
   forget_links();
-  if (std::exchange(stores_again_, false))
+  if (std::exchange(retry_store_, false))
     store_members();
   for (auto& [other, link] : links_) {
-    if (!link.problem.empty() && clock().now() - link.refused >= refused_for)
+    if (!link.problem.empty() && clock().now() - link.refused >= refusal_lifetime)
       link.problem.clear();
-    if (link.other || link.missed || !link.problem.empty() || clock().now() - link.lost < missed_after)
+    if (link.other || link.absence_logged || !link.problem.empty() || clock().now() - link.lost_at < absence_warning_delay)
       continue;
-    link.missed = true;
+    link.absence_logged = true;
     if (!link.connector)
       connect_instead(other);
     else
       options_.log->warn("node {} is unreachable at {}; retrying", link.name, to_string(link.address));
   }
-  look_at_majority();
+  check_majority();
   leave_if_not_needed();
   send_record();
   store_records();
@@ -428,7 +448,7 @@ void node::send_record() {
   auto acceptor = role("acceptor");
   if (!acceptor)
     return;
-  request(acceptor, status_limit, status_atom_v)
+  request(acceptor, role_status_timeout, status_atom_v)
     .then(
       [this](const message<schema::RoleStatus>& status) {
         auto record = static_cast<uint64_t>(number_in(*status, durable_record_entry));
@@ -447,29 +467,32 @@ void node::send_record() {
 }
 
 void node::store_records() {
-  if (stores_records_)
+  if (is_storing_records_)
     return;
   if (auto work = options_.known->remember_records(*options_.files)) {
-    stores_records_ = true;
-    auto done = [this] { stores_records_ = false; };
+    is_storing_records_ = true;
+    auto done = [this] { is_storing_records_ = false; };
     options_.files->submit(disk::lane::background, std::move(work),
                            when_stored(done, done)); // The next change writes them again.
   }
 }
 
-void node::look_at_majority() {
+void node::check_majority() {
   auto& members = options_.members.all().latest();
   node_set acceptors;
-  for (auto each : reached())
+  for (auto each : reachable())
     if (members.acceptors().contains(each))
       acceptors.insert(each);
-  auto is_there = members.quorum(phase::accept).satisfied_by(acceptors);
-  if (has_majority_ == is_there || (!has_majority_ && !is_there && clock().now() - started_ < missed_after))
-    return; // A node that starts waits for the others to start, too.
-  has_majority_ = is_there;
+  auto has_quorum = members.quorum(phase::accept).satisfied_by(acceptors);
+  if (has_majority_ == has_quorum || (!has_majority_ && !has_quorum && clock().now() - started_ < absence_warning_delay))
+    return; // After a start, give the other nodes time to connect.
+  has_majority_ = has_quorum;
+  events_.changed(has_quorum ? "connected to a majority" : "without a majority",
+                  has_quorum ? "enough acceptors are reachable" : "too few acceptors are reachable",
+                  {{"reachable", acceptors.size()}, {"acceptors", members.acceptors().size()}});
   if (options_.report_status)
-    options_.report_status(is_there ? "a majority is reachable" : "no majority is reachable: commands cannot be performed");
-  if (is_there)
+    options_.report_status(has_quorum ? "a majority is reachable" : "no majority is reachable: commands cannot be performed");
+  if (has_quorum)
     options_.log->info("a majority is reachable");
   else
     options_.log->error("no majority: {} of {} nodes with acceptors are reachable; commands cannot be performed",
@@ -478,16 +501,16 @@ void node::look_at_majority() {
 
 // -- status -------------------------------------------------------------------
 
-/// Asks those roles; one that does not answer in time is left out.
-template <class... Question>
-node::status_promise node::ask_roles(const std::function<bool(const local_role&)>& which, const Question&... xs) {
-  struct gathering {
+/// Sends a request to the selected roles and combines their replies. Omits roles that do not reply in time.
+template <class... Request>
+node::status_promise node::ask_roles(const std::function<bool(const local_role&)>& which, const Request&... xs) {
+  struct collected_replies {
     std::vector<message<schema::RoleStatus>> answers;
     size_t missing = 1; // this call itself
   };
   auto promise = make_response_promise<message<schema::NodeStatus>>();
-  auto all = std::make_shared<gathering>();
-  auto one_less = [this, all, promise]() mutable {
+  auto all = std::make_shared<collected_replies>();
+  auto finish_one = [this, all, promise]() mutable {
     if (--all->missing == 0)
       promise.deliver(write_status(all->answers));
   };
@@ -495,19 +518,19 @@ node::status_promise node::ask_roles(const std::function<bool(const local_role&)
     if (!which(role))
       continue;
     ++all->missing;
-    request(role.handle, status_limit, xs...)
+    request(role.handle, role_status_timeout, xs...)
       .then(
-        [all, one_less](const message<schema::RoleStatus>& answer) mutable {
+        [all, finish_one](const message<schema::RoleStatus>& answer) mutable {
           all->answers.push_back(answer);
-          one_less();
+          finish_one();
         },
-        [one_less](const caf::error&) mutable { one_less(); });
+        [finish_one](const caf::error&) mutable { finish_one(); });
   }
-  one_less();
+  finish_one();
   return promise;
 }
 
-/// Why that node is not connected, if it has come so far that anybody knows.
+/// Returns why the peer's hello or handshake was refused, or an empty string if no refusal is known.
 std::string node::problem_of(node_id other) const {
   auto& link = links_.at(other);
   return link.problem.empty() && options_.refused ? options_.refused->why(name_of(other), clock().now()) : link.problem;

@@ -8,6 +8,7 @@
 #include "synod/actors/node/transport/rejected_peers.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/events.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <caf/all.hpp>
@@ -27,46 +28,46 @@ class logger;
 
 namespace synod {
 
-/// Tells every role of this node how the other roles are reached, as hosts come and go.
+/// Maintains the links to other nodes, and sends each local role a `peer` message when a role becomes reachable or unreachable.
+/// Roles therefore never deal with addresses or connections.
 ///
-/// Of each pair of members the one that came later connects, or else the one whose name comes first; one that joins, or was
-/// removed, connects with all. It asks for the other's greeting, and when both have found nothing against each other
-/// (greeting.hpp) it takes the other, with the handles of its roles, and is answered with the other's. A broken connection is
-/// tried again with growing pauses, and brings fresh handles. A node that gets to know another one's data directory greets those
-/// that it is connected with again: they get to know it, too, or part.
+/// Of two members, the one that was added later connects; on a tie, the one whose name sorts first. A guest (a joining or removed
+/// node) connects to all members. The hello (hello.hpp) has two steps: the nodes check each other, then exchange their role
+/// handles. A lost connection is retried with backoff and yields new handles. After learning a data directory or a configuration,
+/// a node repeats step 1 with all peers. They learn it too, or disconnect if it conflicts with what they know.
 ///
-/// Which nodes there are its replica tells it, or another node's greeting (membership.hpp). It has changes decided for synod-ctl
-/// (node_changes.cpp). A node that was removed ends when what it holds is held durably by enough of those that are members now.
+/// The node learns configurations from its replica and from hellos (node_members.cpp), and proposes changes for synod-ctl
+/// (node_changes.cpp). A removed node stops when its data is no longer needed (`membership::may_leave`).
 ///
-/// Bounds: one link for each member, and `max_guests` of others; `max_strangers` names of others that were told of in the log;
-/// one change at a time.
+/// Bounds: one link for each member plus `max_guests`; `max_strangers` names of refused non-members; one change at a time.
 class node : public node_actor::base {
 public:
   struct local_role {
     std::string name;
     caf::actor handle;
-    bool explains = false; ///< it answers explain_atom
+    bool explains = false; ///< whether the role answers explain_atom
   };
 
   struct options {
-    std::shared_ptr<const cluster> file; ///< as it was read
-    membership members;                  ///< what is known when the node starts
-    std::filesystem::path directory;     ///< where that is kept
+    std::shared_ptr<const cluster> file; ///< the cluster file, without decided changes
+    membership members;                  ///< the configurations known at the start
+    std::filesystem::path directory;     ///< the data directory
     node_id self = 0;
     std::vector<local_role> roles;
-    bool connects = true; ///< false when all nodes are in this process: they are given to each other
+    bool connects = true; ///< false if all nodes are in this process (see `process::introduce`)
     uint64_t seed = 1;    ///< for jitter
-    uint64_t token = 0;   ///< of this node's data directory
+    uint64_t token = 0;   ///< identifies this node's data directory
     std::shared_ptr<const cluster_keys> keys;
     std::shared_ptr<peer_identities> known;
-    disk* files = nullptr;                   ///< where `known` is kept; outlives the node
-    std::shared_ptr<rejected_peers> refused; ///< at this node's door; null: it has none
+    environment* host = nullptr;             ///< receives the events; required, must outlive the node
+    disk* files = nullptr;                   ///< stores `known` and `members`; must outlive the node
+    std::shared_ptr<rejected_peers> refused; ///< handshakes that this node's listener rejected; may be null
     std::shared_ptr<spdlog::logger> log;
-    std::function<void(const std::string& why)> fatal;            ///< ends the process: a role is gone
-    std::function<void(const std::string& why)> refuse_directory; ///< ends the process: its data directory is an older copy
+    std::function<void(const std::string& why)> fatal;            ///< exits the process, e.g. after a role or the disk failed
+    std::function<void(const std::string& why)> refuse_directory; ///< exits the process because its directory is an older copy
     std::function<void(const std::string& text)> report_status;   ///< for the service manager; may be empty
-    std::function<void()> leave;                                  ///< ends the process in order: the node was removed
-    std::function<uint64_t()> resident_bytes;                     ///< memory of the process; none: it is not known
+    std::function<void()> leave;                                  ///< shuts the process down after the node was removed
+    std::function<uint64_t()> resident_bytes;                     ///< returns the memory use of the process; may be empty
   };
 
   node(caf::actor_config& config, options opts);
@@ -78,33 +79,35 @@ public:
 private:
   using handles = std::vector<caf::strong_actor_ptr>;
 
+  /// The state of the connection to one peer.
   struct link {
     std::string name;
     endpoint address;
-    connector_actor connector;   // null: the other one connects
-    std::optional<member> guest; // as it has greeted
-    uint64_t token = 0;          // of its data directory, as it has greeted,
-    uint64_t start = 0;          // and the number of its start
-    caf::strong_actor_ptr other; // the node actor at the other end; null: not connected
+    connector_actor connector;   // null if the peer connects to this node
+    std::optional<member> guest; // set if the peer is not a member; from its hello
+    uint64_t token = 0;          // identifies the peer's data directory; from its hello
+    uint64_t start = 0;          // number of the peer's current start; from its hello
+    caf::strong_actor_ptr other; // the peer's node actor; null while disconnected
     std::vector<std::string> roles;
-    std::string problem;                    // why it is not taken
-    caf::actor_clock::time_point refused{}; // when that was last found
-    caf::actor_clock::time_point lost{};    // since then it is not connected
-    bool missed = false;                    // the log says so
-    backoff pauses{std::chrono::milliseconds{50}, std::chrono::milliseconds{1000}};
-    bool trying = false;
-    bool tries_file = false; // connects to where the cluster file has it
+    std::string problem;                    // why the peer was refused
+    caf::actor_clock::time_point refused{}; // time of the latest refusal
+    caf::actor_clock::time_point lost_at{}; // time of the latest disconnection
+    bool absence_logged = false;            // the peer's absence has been logged
+    backoff retry_backoff{std::chrono::milliseconds{50}, std::chrono::milliseconds{1000}};
+    bool is_connecting = false;     // a connection attempt or its hello is in progress
+    bool uses_file_address = false; // the latest attempt used the cluster file's address instead of the decided one
   };
 
+  // links, hello and status (node.cpp)
   caf::result<message<schema::Hello>, handles> on_hello(const message<schema::Hello>& hello, const handles& roles);
   message<schema::NodeStatus> write_status(const std::vector<message<schema::RoleStatus>>& roles) const;
   using status_promise = caf::typed_response_promise<message<schema::NodeStatus>>;
-  template <class... Question>
-  status_promise ask_roles(const std::function<bool(const local_role&)>& which, const Question&... xs);
+  template <class... Request>
+  status_promise ask_roles(const std::function<bool(const local_role&)>& which, const Request&... xs);
   message<schema::Hello> accepting() const;
   handles role_handles() const;
-  void tell_of_stranger(const std::string& name, const std::string& why);
-  void meet(const peer_identities::tokens& shown, std::function<void()> then);
+  void log_stranger(const std::string& name, const std::string& why);
+  void store_identities(const peer_identities::tokens& received, std::function<void()> then);
   disk::completion when_stored(std::function<void()> then, std::function<void()> when_full = {});
   void repeat_hellos();
   void refuse(node_id other, const std::string& why);
@@ -113,84 +116,85 @@ private:
   std::string problem_of(node_id other) const;
   void connect_instead(node_id other);
   void connect_later(node_id other);
-  void give_up(node_id other);
+  void abandon_attempt(node_id other);
   std::string refusal_of(node_id other, const schema::Hello::Reader& answer) const;
-  void show(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
-            std::function<void(const message<schema::Hello>&, const handles&)> then);
-  void greet(node_id other, const node_actor& to);
-  void take(node_id other, const node_actor& to);
-  bool does_not_know(node_id other, const schema::Hello::Reader& answer) const;
-  void tell_refusal(const node_actor& to, const std::string& why);
-  void part(node_id other, const node_actor& from, const std::string& why, bool tell);
+  void send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
+                  std::function<void(const message<schema::Hello>&, const handles&)> then);
+  void start_hello(node_id other, const node_actor& to);
+  void exchange_roles(node_id other, const node_actor& to);
+  bool needs_refusal(node_id other, const schema::Hello::Reader& answer) const;
+  void send_refusal(const node_actor& to, const std::string& why);
+  void disconnect(node_id other, const node_actor& from, const std::string& why, bool notify_peer);
   bool link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello, const handles& roles);
   void link_down(node_id other, const std::string& why);
-  bool ends_as_older_copy(const schema::Hello::Reader& shown);
-  void look_at_links();
+  bool exit_if_older_copy(const schema::Hello::Reader& received);
+  void on_tick();
   void send_record();
   void store_records();
-  void look_at_majority();
-  void tell_roles(const peer& x);
-  void hand_to_replica(caf::message x);
+  void check_majority();
+  void notify_roles(const peer& x);
+  void forward_to_replica(caf::message x);
   const std::string& name_of(node_id other) const { return links_.at(other).name; }
   const node_description& self() const { return *config_->find(options_.self); }
-  bool make_room_for(node_id other, const schema::Hello::Reader& hello);
+  bool ensure_link(node_id other, const schema::Hello::Reader& hello);
 
-  // members
-  bool learn(const configurations& told);
+  // learning configurations (node_members.cpp)
+  bool learn(const configurations& reported);
   void store_members();
-  void look_at_members();
+  void update_links();
   void note_hello(node_id other, const schema::Hello::Reader& hello);
   bool connects_to(const member& other) const;
   bool is_needed(node_id other) const;
   void forget_links();
-  bool is_of_own_replica();
-  void on_performed(const message<schema::Performed>& told);
-  void on_durable(const message<schema::Durable>& told);
+  bool is_from_local_replica();
+  void on_performed(const message<schema::Performed>& reported);
+  void on_durable(const message<schema::Durable>& reported);
   void leave_if_not_needed();
 
-  // changes
-  struct change_under_way {
-    message<schema::Change> asked;
-    caf::actor_clock::time_point begun{};
+  // changes requested by synod-ctl (node_changes.cpp)
+  struct pending_change {
+    message<schema::Change> requested;
+    caf::actor_clock::time_point started_at{};
     std::optional<configuration> proposed{};
-    caf::actor_clock::time_point again{}; // to be proposed once more
-    caf::actor_clock::time_point polled{};
+    caf::actor_clock::time_point retry_at{};  // when to repeat the proposal
+    caf::actor_clock::time_point polled_at{}; // when synod-ctl last asked for the state
     schema::ChangeState::Outcome outcome = schema::ChangeState::Outcome::WAITS;
     std::string text{};
   };
-  message<schema::ChangeState> on_change(const message<schema::Change>& asked);
-  void go_on(change_under_way& x);
-  void propose(change_under_way& x);
-  void look_at_outcome(change_under_way& x);
-  void move_leader(change_under_way& x);
-  std::string not_level(const configuration& next) const;
-  std::string no_majority(const configuration& next, const node_set& reached) const;
-  std::string open_address(const configuration& next) const;
-  std::optional<configuration> as_decided(schema::Change::Reader asked, uint64_t number) const;
+  message<schema::ChangeState> on_change(const message<schema::Change>& requested);
+  void advance(pending_change& pending);
+  void propose(pending_change& pending);
+  void await_decision(pending_change& pending);
+  void move_leader(pending_change& pending);
+  std::string lagging_replica(const configuration& next) const;
+  std::string quorum_problem(const configuration& next, const node_set& reachable) const;
+  std::string exposed_address(const configuration& next) const;
+  std::optional<configuration> as_decided(schema::Change::Reader requested, uint64_t number) const;
   uint64_t window() const { return static_cast<uint64_t>(config_->options_of("replica").number("window")); }
-  std::string lacks(const configuration& next) const;
-  node_set reached(caf::actor_clock::time_point heard_since = {}) const;
+  std::string cannot_propose_now(const configuration& next) const;
+  node_set reachable(caf::actor_clock::time_point active_since = {}) const;
   caf::actor role(const std::string& name) const;
 
   static constexpr size_t max_strangers = 64;
   static constexpr size_t max_guests = 64;
 
   options options_;
-  std::shared_ptr<const cluster> config_; // as it is now
+  event_reporter events_;
+  std::shared_ptr<const cluster> config_; // the cluster with its current members
   hello_exchange hello_;
-  std::map<node_id, slot_number> performed_; // by this node's replica, and those of nodes that join: every slot below
-  message<schema::Performed> told_;          // by this node's replica, last
-  slot_number slots_behind_ = 0;             // of this replica, according to its last Performed
-  caf::actor_clock::time_point learned_{};   // when the latest configuration was
-  bool leaves_ = false;
-  std::optional<change_under_way> change_;
+  std::map<node_id, slot_number> performed_;  // slot_out of the local replica and of the guests' replicas
+  message<schema::Performed> last_report_;    // the local replica's latest report
+  slot_number slots_behind_ = 0;              // the local replica's lag, according to that report
+  caf::actor_clock::time_point learned_at_{}; // when this node learned the latest configuration
+  bool is_leaving_ = false;
+  std::optional<pending_change> change_;
   std::map<node_id, link> links_;
-  std::set<std::string> strangers_;
-  bool has_begun_ = false; // its handlers run
+  std::set<std::string> strangers_; // refused non-members that have been logged
+  bool is_running_ = false;         // `make_behavior` has run
   caf::actor_clock::time_point started_{};
   std::optional<bool> has_majority_; // as last logged
-  bool stores_records_ = false;      // the durable records of other nodes are being written
-  bool stores_again_ = false;        // the members, when there may be room
+  bool is_storing_records_ = false;  // the durable records of other nodes are being written
+  bool retry_store_ = false;         // the disk was full; store the members again on the next tick
   std::minstd_rand random_;
 };
 

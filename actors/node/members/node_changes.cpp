@@ -1,4 +1,4 @@
-// A node has the configuration changed, for synod-ctl.
+// The part of the node actor that carries out synod-ctl's configuration changes.
 #include "synod/actors/node/members/change.hpp"
 #include "synod/actors/node/members/node.hpp"
 
@@ -8,9 +8,9 @@ namespace synod {
 
 namespace {
 
-constexpr std::chrono::seconds poll_limit{10}; // Who does not ask for so long has given up.
-constexpr std::chrono::milliseconds propose_again{500};
-constexpr std::chrono::seconds patience{5}; // A node that was just started is about to connect, or to catch up.
+constexpr std::chrono::seconds change_poll_timeout{10}; // A change that is not polled for this long counts as abandoned.
+constexpr std::chrono::milliseconds change_retry_interval{500};
+constexpr std::chrono::seconds change_grace_period{5}; // Time for a node that has just started to connect or catch up.
 
 std::string another_was_decided(uint64_t number) {
   return fmt::format("another change was decided first, as configuration {}: check synod-ctl status and try again", number);
@@ -18,35 +18,45 @@ std::string another_was_decided(uint64_t number) {
 
 } // namespace
 
-/// One at a time; who asks does so again and again.
-message<schema::ChangeState> node::on_change(const message<schema::Change>& asked) {
+/// synod-ctl polls by repeating its request with the same token. Each poll advances the change and returns its state.
+message<schema::ChangeState> node::on_change(const message<schema::Change>& requested) {
   auto now = clock().now();
   builder<schema::ChangeState> state;
-  auto busy = change_ && !change_->asked->isMoveLeader() && change_->outcome == schema::ChangeState::Outcome::WAITS
-              && now - change_->polled < poll_limit;
-  if (change_ && change_->asked->getToken() == asked->getToken()) {
-    go_on(*change_);
+  auto busy = change_ && !change_->requested->isMoveLeader() && change_->outcome == schema::ChangeState::Outcome::WAITS
+              && now - change_->polled_at < change_poll_timeout;
+  if (change_ && change_->requested->getToken() == requested->getToken()) {
+    advance(*change_);
   } else if (busy) {
+    events_.refused("change", "another change is in progress");
     state->setOutcome(schema::ChangeState::Outcome::REFUSED);
     state->setText("another change is in progress on this node" + (change_->text.empty() ? "" : ": " + change_->text));
     return state.finish();
   } else {
-    change_ = change_under_way{asked, now};
-    go_on(*change_);
+    change_ = pending_change{requested, now};
+    advance(*change_);
   }
-  change_->polled = now;
+  change_->polled_at = now;
   state->setOutcome(change_->outcome);
   state->setText(change_->text);
   state->setConfiguration(change_->proposed ? change_->proposed->number() : 0);
   return state.finish();
 }
 
-void node::go_on(change_under_way& x) {
-  if (x.outcome != schema::ChangeState::Outcome::WAITS)
+void node::advance(pending_change& pending) {
+  if (pending.outcome != schema::ChangeState::Outcome::WAITS)
     return;
-  if (x.asked->isMoveLeader())
-    return move_leader(x);
-  x.proposed ? look_at_outcome(x) : propose(x);
+  if (pending.requested->isMoveLeader())
+    move_leader(pending);
+  else if (pending.proposed)
+    await_decision(pending);
+  else
+    propose(pending);
+  if (pending.outcome == schema::ChangeState::Outcome::REFUSED)
+    events_.refused("change", pending.text.c_str());
+  else if (pending.outcome == schema::ChangeState::Outcome::WAITS)
+    events_.delayed("change", pending.text.c_str());
+  else
+    events_.changed("done with a change", pending.text.c_str());
 }
 
 caf::actor node::role(const std::string& name) const {
@@ -54,22 +64,22 @@ caf::actor node::role(const std::string& name) const {
   return found == options_.roles.end() ? caf::actor{} : found->handle;
 }
 
-/// Refused with the reason, or proposed when those that are new are level: they count only then.
-void node::propose(change_under_way& x) {
+/// Checks the change, and proposes it once all new replicas have caught up.
+void node::propose(pending_change& pending) {
   auto refuse = [&](std::string why) {
-    x.outcome = schema::ChangeState::Outcome::REFUSED;
-    x.text = std::move(why);
+    pending.outcome = schema::ChangeState::Outcome::REFUSED;
+    pending.text = std::move(why);
   };
   auto wait_or_refuse = [&](std::string why) {
-    if (clock().now() - x.begun < patience)
-      x.text = std::move(why);
+    if (clock().now() - pending.started_at < change_grace_period)
+      pending.text = std::move(why);
     else
       refuse(std::move(why));
   };
   auto& members = options_.members.all();
-  if (auto number = x.asked->getConfiguration(); number > 0 && members.latest().number() >= number) {
-    x.proposed = as_decided(*x.asked, number);
-    return x.proposed ? look_at_outcome(x) : refuse(another_was_decided(number));
+  if (auto number = pending.requested->getConfiguration(); number > 0 && members.latest().number() >= number) {
+    pending.proposed = as_decided(*pending.requested, number);
+    return pending.proposed ? await_decision(pending) : refuse(another_was_decided(number));
   }
   auto performed = performed_.find(options_.self);
   if (!role("replica"))
@@ -80,43 +90,43 @@ void node::propose(change_under_way& x) {
     return wait_or_refuse(
       fmt::format("configuration {} is still pending: it applies from slot {}, and slots below {} are performed",
                   members.latest().number(), members.latest_from(), performed == performed_.end() ? 1 : performed->second));
-  auto made = change(members.latest(), *x.asked, [this](const std::string& name) -> const member* {
+  auto made = change(members.latest(), *pending.requested, [this](const std::string& name) -> const member* {
     for (auto& [other, link] : links_)
       if (link.other && link.guest && link.name == name && !options_.members.was_removed(other))
         return &*link.guest;
     return nullptr;
   });
   if (!made.refusal.empty())
-    return made.may_come ? wait_or_refuse(made.refusal) : refuse(made.refusal);
-  if (auto why = open_address(made.next); !why.empty())
+    return made.is_temporary ? wait_or_refuse(made.refusal) : refuse(made.refusal);
+  if (auto why = exposed_address(made.next); !why.empty())
     return refuse(why);
-  if (auto why = no_majority(made.next, reached()); !why.empty())
+  if (auto why = quorum_problem(made.next, reachable()); !why.empty())
     return refuse(why);
-  if (auto why = no_majority(made.next, reached(x.begun));
-      !why.empty()) { // They are connected, and have not said anything since.
-    if (clock().now() - x.begun >= patience)
+  // A connected node may be frozen, so count only nodes that have sent something since the request arrived.
+  if (auto why = quorum_problem(made.next, reachable(pending.started_at)); !why.empty()) {
+    if (clock().now() - pending.started_at >= change_grace_period)
       return refuse(why);
-    x.text = "checking that the members respond";
+    pending.text = "checking that the members respond";
     return;
   }
-  if (x.text = not_level(made.next); !x.text.empty())
+  if (pending.text = lagging_replica(made.next); !pending.text.empty())
     return;
-  x.proposed = std::move(made.next);
-  x.text = fmt::format("configuration {} is proposed", x.proposed->number());
-  options_.log->info("proposing configuration {} at the request of synod-ctl", x.proposed->number());
-  look_at_outcome(x);
+  pending.proposed = std::move(made.next);
+  pending.text = fmt::format("configuration {} is proposed", pending.proposed->number());
+  options_.log->info("proposing configuration {} at the request of synod-ctl", pending.proposed->number());
+  await_decision(pending);
 }
 
-/// Why the present members cannot decide it, or the next ones could decide nothing; empty: they can.
-std::string node::no_majority(const configuration& next, const node_set& reached) const {
-  if (auto why = missing_quorum(options_.members.all().latest(), reached); !why.empty())
+/// Returns why the current or the next configuration could not decide anything, or an empty string if both can.
+std::string node::quorum_problem(const configuration& next, const node_set& reachable) const {
+  if (auto why = missing_quorum(options_.members.all().latest(), reachable); !why.empty())
     return "the current members cannot decide the change: " + why;
-  auto why = missing_quorum(next, reached);
+  auto why = missing_quorum(next, reachable);
   return why.empty() ? why : "no majority would be left: " + why;
 }
 
 /// Applies the rule of the cluster file to new addresses. Returns why one is refused, or an empty string.
-std::string node::open_address(const configuration& next) const {
+std::string node::exposed_address(const configuration& next) const {
   if (!config_->secrets.empty())
     return {};
   for (auto& each : next.nodes())
@@ -127,18 +137,18 @@ std::string node::open_address(const configuration& next) const {
   return {};
 }
 
-/// The configuration of that number, if it is what the change makes of the one before; none: another change was decided.
-std::optional<configuration> node::as_decided(schema::Change::Reader asked, uint64_t number) const {
+/// Returns configuration `number` if it is the result of this change, or `nullopt` if it is unknown or another change won.
+std::optional<configuration> node::as_decided(schema::Change::Reader requested, uint64_t number) const {
   auto& members = options_.members.all();
   auto *decided = members.find(number), *before = members.find(number - 1);
   if (!decided || !before)
     return std::nullopt;
-  auto made = change(*before, asked, [decided](const std::string& name) { return decided->find(name); });
+  auto made = change(*before, requested, [decided](const std::string& name) { return decided->find(name); });
   return made.refusal.empty() && made.next == *decided ? std::optional{*decided} : std::nullopt;
 }
 
-/// Which new replica has not got the state yet; empty: all have.
-std::string node::not_level(const configuration& next) const {
+/// Returns a text that names a new replica that lags by more than WINDOW slots, or an empty string.
+std::string node::lagging_replica(const configuration& next) const {
   auto own = performed_.at(options_.self);
   for (auto each : next.replicas()) {
     auto found = performed_.find(each);
@@ -149,52 +159,53 @@ std::string node::not_level(const configuration& next) const {
   return {};
 }
 
-/// What has become wrong with it since it was proposed first; empty: nothing.
-std::string node::lacks(const configuration& next) const {
-  auto why = no_majority(next, reached(clock().now() - patience));
-  return why.empty() ? not_level(next) : why;
+/// Returns why the change must not be proposed again now, or an empty string.
+std::string node::cannot_propose_now(const configuration& next) const {
+  auto why = quorum_problem(next, reachable(clock().now() - change_grace_period));
+  return why.empty() ? lagging_replica(next) : why;
 }
 
-void node::look_at_outcome(change_under_way& x) {
+/// Repeats the proposal until a configuration of its number is decided, then waits until that configuration applies.
+void node::await_decision(pending_change& pending) {
   auto& members = options_.members.all();
-  auto number = x.proposed->number();
+  auto number = pending.proposed->number();
   if (members.latest().number() < number) {
-    if (clock().now() < x.again)
+    if (clock().now() < pending.retry_at)
       return;
-    x.again = clock().now() + propose_again;
-    if (auto why = lacks(*x.proposed); !why.empty()) {
-      x.text = std::move(why); // It may come back; who asks may give up.
+    pending.retry_at = clock().now() + change_retry_interval;
+    if (auto why = cannot_propose_now(*pending.proposed); !why.empty()) {
+      pending.text = std::move(why); // Keep waiting: the node may return, and synod-ctl decides when to give up.
       return;
     }
     builder<schema::Request> request{4096};
-    write(*x.proposed, request->initConfiguration());
+    write(*pending.proposed, request->initConfiguration());
     caf::anon_send(caf::actor_cast<replica_actor>(role("replica")), request.finish());
     return;
   }
-  if (auto* decided = members.find(number); !decided || *decided != *x.proposed) {
-    x.proposed.reset(); // Nobody can decide this one any more: the change is proposed again, as the next configuration.
-    x.begun = clock().now();
-    x.text = fmt::format("another change was decided as configuration {}", number);
+  if (auto* decided = members.find(number); !decided || *decided != *pending.proposed) {
+    pending.proposed.reset(); // Another change won this number. Propose this change again as the next configuration.
+    pending.started_at = clock().now();
+    pending.text = fmt::format("another change was decided as configuration {}", number);
   } else if (auto found = performed_.find(options_.self); found == performed_.end() || found->second < members.latest_from()) {
-    x.text = fmt::format("configuration {} is decided: it applies from slot {}, and slots below {} are performed", number,
-                         members.latest_from(), found == performed_.end() ? 1 : found->second);
+    pending.text = fmt::format("configuration {} is decided: it applies from slot {}, and slots below {} are performed", number,
+                               members.latest_from(), found == performed_.end() ? 1 : found->second);
   } else {
-    x.outcome = schema::ChangeState::Outcome::DONE;
-    x.text = fmt::format("configuration {} applies from slot {}", number, members.latest_from());
+    pending.outcome = schema::ChangeState::Outcome::DONE;
+    pending.text = fmt::format("configuration {} applies from slot {}", number, members.latest_from());
   }
 }
 
-/// It stands when it hears the active one; synod-ctl looks whether it is active then. One whose replica is far behind would hand
-/// the lead back.
-void node::move_leader(change_under_way& x) {
+/// Asks the local leader to start an election; synod-ctl checks whether it wins. Waits while the local replica lags, because the
+/// leader would then transfer the leadership away again.
+void node::move_leader(pending_change& pending) {
   auto leader = role("leader");
-  x.outcome = leader ? schema::ChangeState::Outcome::DONE : schema::ChangeState::Outcome::REFUSED;
-  x.text = leader ? "the leader of this node is starting an election" : "this node has no leader";
+  pending.outcome = leader ? schema::ChangeState::Outcome::DONE : schema::ChangeState::Outcome::REFUSED;
+  pending.text = leader ? "the leader of this node is starting an election" : "this node has no leader";
   if (!leader)
     return;
   if (slots_behind_ >= window()) {
-    x.outcome = schema::ChangeState::Outcome::WAITS;
-    x.text = fmt::format("the replica of this node is {} slots behind: it has to catch up first", slots_behind_);
+    pending.outcome = schema::ChangeState::Outcome::WAITS;
+    pending.text = fmt::format("the replica of this node is {} slots behind: it has to catch up first", slots_behind_);
     return;
   }
   builder<schema::Ping> ping;

@@ -1,4 +1,4 @@
-// A node, and which nodes there are.
+// The part of the node actor that learns configurations and adapts the links to them.
 #include "synod/actors/node/members/node.hpp"
 
 #include "synod/actors/node/transport/actor_directory.hpp"
@@ -13,33 +13,35 @@ namespace synod {
 
 namespace {
 
-/// Where no replica tells.
-constexpr std::chrono::minutes believed_to_rule_after{1};
+/// A node without a replica cannot see when a configuration applies, and assumes it after this time.
+constexpr std::chrono::minutes assumed_to_apply_after{1};
 
 } // namespace
 
-// -- what is decided ----------------------------------------------------------
+// -- configurations -----------------------------------------------------------
 
-/// A later configuration counts from now on; false: it is no later one.
-bool node::learn(const configurations& told) {
-  if (!options_.members.learn(told))
+/// Adopts and stores these configurations if they are later than the known ones. Returns whether they were.
+bool node::learn(const configurations& reported) {
+  if (!options_.members.learn(reported))
     return false;
-  learned_ = clock().now();
+  learned_at_ = clock().now();
+  events_.changed("using a later configuration", "the local replica or a peer reported it",
+                  {{"configuration", reported.latest().number()}, {"from_slot", reported.latest_from()}});
   std::vector<std::string> names;
-  for (auto& each : told.latest().nodes())
+  for (auto& each : reported.latest().nodes())
     names.push_back(each.name);
-  options_.log->info("configuration {}: {}", told.latest().number(), fmt::join(names, ", "));
+  options_.log->info("configuration {}: {}", reported.latest().number(), fmt::join(names, ", "));
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
   hello_ = hello_exchange{config_, options_.self, options_.token, options_.known};
-  if (auto* own = told.latest().find(options_.self); own && own->token != 0 && own->token != options_.token)
-    options_.fatal("node: " + another_directory({own->name, own->token, options_.token}));
+  if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token)
+    options_.fatal("node: " + replaced_directory_error({own->name, own->token, options_.token}));
   store_members();
-  look_at_members();
+  update_links();
   return true;
 }
 
-/// Others greet this node again then, and learn it, too. On a full disk it waits for room: until then the node would learn it
-/// again.
+/// Stores the configurations, then passes them on to all peers. A full disk only postpones this: after a crash, the node would
+/// learn them again.
 void node::store_members() {
   options_.files->submit(disk::lane::background, options_.members.remember(*options_.files, options_.directory),
                          when_stored(
@@ -48,11 +50,14 @@ void node::store_members() {
                                options_.leave();
                              repeat_hellos();
                            },
-                           [this] { stores_again_ = true; }));
+                           [this] {
+                             retry_store_ = true;
+                             events_.delayed("storing the configuration", "the disk is full");
+                           }));
 }
 
-/// A link with every member, from the side that connects.
-void node::look_at_members() {
+/// Creates a link entry for every member, and a connector where this node is the connecting side.
+void node::update_links() {
   if (!options_.connects)
     return;
   for (auto& each : options_.members.all().latest().nodes()) {
@@ -63,13 +68,13 @@ void node::look_at_members() {
     link.address = config_->find(each.id)->address;
     link.guest.reset();
     if (fresh)
-      link.lost = clock().now();
+      link.lost_at = clock().now();
     auto connects = !link.connector && !link.other && connects_to(each);
     if (connects)
       link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
     if (link.other && is_remembered(*config_->find(each.id)))
-      meet({{each.name, {link.token, link.start}}}, [] {});
-    if (connects && has_begun_)
+      store_identities({{each.name, {link.token, link.start}}}, [] {});
+    if (connects && is_running_)
       connect(each.id);
   }
 }
@@ -81,13 +86,13 @@ bool node::connects_to(const member& other) const {
   return own->since != other.since ? own->since > other.since : own->name < other.name;
 }
 
-/// Acceptors of a configuration are asked as long as the next one does not rule.
+/// A removed node is needed until the next configuration applies, because its acceptor still votes on the earlier slots.
 bool node::is_needed(node_id other) const {
   auto& members = options_.members;
   auto performed = performed_.find(options_.self);
-  auto rules = performed != performed_.end() ? performed->second >= members.all().latest_from()
-                                             : clock().now() - learned_ > believed_to_rule_after; // No replica is here.
-  return members.is_member(other) || (!rules && members.was_removed(other));
+  auto applies = performed != performed_.end() ? performed->second >= members.all().latest_from()
+                                               : clock().now() - learned_at_ > assumed_to_apply_after;
+  return members.is_member(other) || (!applies && members.was_removed(other));
 }
 
 void node::forget_links() {
@@ -101,7 +106,7 @@ void node::forget_links() {
   });
 }
 
-/// What a node that is no member may be added with.
+/// Records the peer's identity. For a guest, also records the description with which it can be added as a member.
 void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
   auto& link = links_.at(other);
   link.token = hello.getToken();
@@ -118,9 +123,10 @@ void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
   std::sort(link.guest->roles.begin(), link.guest->roles.end());
 }
 
-/// Those that are connected, and have said something since then: one whose process stands still stays connected for a while.
-node_set node::reached(caf::actor_clock::time_point heard_since) const {
-  auto within = clock().now() - heard_since;
+/// Returns this node and the connected peers that have sent something since the given time. A frozen process stays connected for
+/// a while, so a connection alone proves little.
+node_set node::reachable(caf::actor_clock::time_point active_since) const {
+  auto within = clock().now() - active_since;
   node_set found{options_.self};
   for (auto& [other, link] : links_)
     if (link.other && remote_link::silence_of(link.other) <= within)
@@ -128,55 +134,62 @@ node_set node::reached(caf::actor_clock::time_point heard_since) const {
   return found;
 }
 
-// -- what replicas tell -------------------------------------------------------
+// -- reports from replicas ----------------------------------------------------
 
-// Performed: of this node's replica, which knows of what is decided; or of one that joins.
-void node::on_performed(const message<schema::Performed>& told) {
-  auto from = told->getNode();
-  if (!is_of_own_replica()) {
+// Performed comes from the local replica, with the decided configurations, or from a guest that reports its progress.
+void node::on_performed(const message<schema::Performed>& reported) {
+  auto from = reported->getNode();
+  if (!is_from_local_replica()) {
     if (from != options_.self && links_.contains(from))
-      performed_[from] = told->getBelow();
+      performed_[from] = reported->getBelow();
+    else
+      events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
     return;
   }
-  performed_[options_.self] = told->getBelow();
-  slots_behind_ = told->getMissing();
-  told_ = told;
-  learn(configurations_of(told->getConfigurations()));
+  performed_[options_.self] = reported->getBelow();
+  slots_behind_ = reported->getMissing();
+  last_report_ = reported;
+  learn(configurations_of(reported->getConfigurations()));
   if (options_.members.is_member(options_.self))
     return;
   for (auto& [other, link] : links_)
     if (link.other)
-      send(caf::actor_cast<node_actor>(link.other), told);
+      send(caf::actor_cast<node_actor>(link.other), reported);
 }
 
-bool node::is_of_own_replica() {
+bool node::is_from_local_replica() {
   auto own = role("replica");
   return own && current_sender() && own.address() == current_sender()->address();
 }
 
-// Durable: of this node's replica, for nodes that were removed; of a member's, if this one was; of another node, about its log.
-void node::on_durable(const message<schema::Durable>& told) {
+// Durable has three uses. A peer reports the last durable record of its log. The local replica reports a snapshot, which is
+// forwarded to removed nodes. A removed node receives such forwarded reports and decides whether it may leave.
+void node::on_durable(const message<schema::Durable>& reported) {
   auto& members = options_.members;
-  if (told->getRecord() > 0) {
-    if (auto link = links_.find(told->getNode()); link != links_.end() && link->second.other == current_sender())
-      options_.known->note_record(link->second.name, {link->second.start, told->getRecord()});
+  if (reported->getRecord() > 0) {
+    if (auto link = links_.find(reported->getNode()); link != links_.end() && link->second.other == current_sender())
+      options_.known->note_record(link->second.name, {link->second.start, reported->getRecord()});
+    else
+      events_.ignored("durable", "the sender is not the connected peer", {{"peer", node_ref{reported->getNode()}}});
     return;
   }
-  if (is_of_own_replica()) {
+  if (is_from_local_replica()) {
     for (auto& [other, link] : links_)
       if (link.other && members.was_removed(other))
-        send(caf::actor_cast<node_actor>(link.other), told);
+        send(caf::actor_cast<node_actor>(link.other), reported);
     return;
   }
-  members.note_durable(told->getNode(), told->getLatest());
+  members.note_durable(reported->getNode(), reported->getLatest());
   leave_if_not_needed();
 }
 
 void node::leave_if_not_needed() {
   auto& members = options_.members;
-  if (leaves_ || !members.may_leave(options_.self))
+  if (is_leaving_ || !members.may_leave(options_.self))
     return;
-  leaves_ = true;
+  is_leaving_ = true;
+  events_.changed("leaving", "the node was removed and enough members have durable snapshots",
+                  {{"configuration", members.number()}});
   options_.log->warn("this node was removed from the cluster by configuration {} and is no longer needed; stopping",
                      members.number());
   members.leave();

@@ -29,60 +29,60 @@ caf::error peer_identities::open(disk& files, const std::filesystem::path& direc
   for (auto each : (*found)->getNodes()) {
     if (each.getNode().size() == 0 || each.getToken() == 0)
       return damaged_message(path_);
-    met_[each.getNode().cStr()] = {each.getToken(), {each.getStart(), each.getRecord()}, true};
+    peers_[each.getNode().cStr()] = {each.getToken(), {each.getStart(), each.getRecord()}, true};
   }
   return write_in_place(files, path_, content()); // An earlier process may have been killed before it had synced it.
 }
 
-std::optional<peer_identities::difference> peer_identities::differs(const tokens& told) const {
-  for (auto& [node, x] : told)
-    if (auto found = met_.find(node); found != met_.end() && found->second.token != x.token)
+std::optional<peer_identities::difference> peer_identities::differs(const tokens& reported) const {
+  for (auto& [node, x] : reported)
+    if (auto found = peers_.find(node); found != peers_.end() && found->second.token != x.token)
       return difference{node, found->second.token, x.token};
   return std::nullopt;
 }
 
 bool peer_identities::is_older_copy(const std::string& node, const directory_history& history) const {
-  auto found = met_.find(node);
-  if (found == met_.end() || found->second.latest.number == 0)
+  auto found = peers_.find(node);
+  if (found == peers_.end() || found->second.latest.number == 0)
     return false;
   auto is_present = !history.starts.empty() && history.starts.back().number == found->second.latest.number;
   return !is_present && !history.contains(found->second.latest);
 }
 
-bool peer_identities::has(const tokens& told) const {
-  return std::all_of(told.begin(), told.end(), [&](auto& x) {
-    auto found = met_.find(x.first);
-    return found != met_.end() && found->second.durably && x.second.start <= found->second.latest.number;
+bool peer_identities::has(const tokens& reported) const {
+  return std::all_of(reported.begin(), reported.end(), [&](auto& x) {
+    auto found = peers_.find(x.first);
+    return found != peers_.end() && found->second.is_durable && x.second.start <= found->second.latest.number;
   });
 }
 
-std::function<caf::error()> peer_identities::remember(disk& files, const tokens& told) {
-  for (auto& [node, x] : told) {
-    auto& known = met_.try_emplace(node, meeting{x.token, {}, false}).first->second;
+std::function<caf::error()> peer_identities::remember(disk& files, const tokens& reported) {
+  for (auto& [node, x] : reported) {
+    auto& known = peers_.try_emplace(node, peer_entry{x.token, {}, false}).first->second;
     if (x.start > known.latest.number)
       known = {known.token, {x.start, 0}, false};
   }
   return [&files, path = path_, content = content()] { return write_in_place(files, path, content); };
 }
 
-void peer_identities::remembered(const tokens& told) {
-  for (auto& [node, x] : told)
-    if (auto& known = met_.at(node); x.start == known.latest.number)
-      known.durably = true;
+void peer_identities::remembered(const tokens& reported) {
+  for (auto& [node, x] : reported)
+    if (auto& known = peers_.at(node); x.start == known.latest.number)
+      known.is_durable = true;
 }
 
-caf::error peer_identities::remember_now(disk& files, const tokens& told) {
-  if (has(told))
+caf::error peer_identities::remember_now(disk& files, const tokens& reported) {
+  if (has(reported))
     return caf::none;
-  if (auto failure = remember(files, told)())
+  if (auto failure = remember(files, reported)())
     return failure;
-  remembered(told);
+  remembered(reported);
   return caf::none;
 }
 
 void peer_identities::note_record(const std::string& node, directory_history::start latest) {
-  auto found = met_.find(node);
-  if (found == met_.end() || found->second.latest.number != latest.number || latest.record <= found->second.latest.record)
+  auto found = peers_.find(node);
+  if (found == peers_.end() || found->second.latest.number != latest.number || latest.record <= found->second.latest.record)
     return;
   found->second.latest.record = latest.record;
   has_new_records_ = true;
@@ -93,16 +93,16 @@ std::function<caf::error()> peer_identities::remember_records(disk& files) {
 }
 
 peer_identities::tokens peer_identities::all() const {
-  tokens told;
-  for (auto& [node, x] : met_)
-    told.emplace(node, x.token);
-  return told;
+  tokens reported;
+  for (auto& [node, x] : peers_)
+    reported.emplace(node, x.token);
+  return reported;
 }
 
 void peer_identities::write(schema::KnownNodes::Builder to) const {
-  auto list = to.initNodes(static_cast<unsigned>(met_.size()));
+  auto list = to.initNodes(static_cast<unsigned>(peers_.size()));
   unsigned i = 0;
-  for (auto& [node, x] : met_) {
+  for (auto& [node, x] : peers_) {
     list[i].setNode(node);
     list[i].setStart(x.latest.number);
     list[i].setRecord(x.latest.record);
@@ -143,15 +143,15 @@ bool is_remembered(const node_description& x) {
   return x.has("acceptor") || x.has("leader");
 }
 
-std::string another_directory(const peer_identities::difference& x) {
+std::string replaced_directory_error(const peer_identities::difference& x) {
   return fmt::format(
     "the data directory of node '{}' was wiped or replaced (token={:016x} expected={:016x}). The node has lost its "
     "promises and votes, so acknowledged writes could be lost if it took part. Put its original data directory back "
     "unchanged, or replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} NAME",
-    x.node, x.told, x.known, x.node);
+    x.node, x.reported, x.known, x.node);
 }
 
-std::string older_copy(const std::string& node) {
+std::string older_copy_error(const std::string& node) {
   return fmt::format("the data directory of node '{}' is an older copy: the node has run with another copy since. Acknowledged "
                      "writes could be lost if it took part. Put the latest directory back. If that is lost or also refused, "
                      "replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} NAME",

@@ -1,4 +1,4 @@
-// Which data directory each other node has.
+// Detects peers whose data directory was wiped, replaced or rolled back.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -24,7 +24,7 @@ struct directory_history {
   };
   static constexpr size_t max_starts = 1000;
 
-  std::vector<start> starts; ///< the last ones, in order
+  std::vector<start> starts; ///< the most recent starts, oldest first
   uint64_t record = 0;       ///< the last record of the log that is known to be durable
 
   /// Returns whether another node can have seen this directory in that start, with `seen.record` durable. Only the last starts
@@ -32,20 +32,17 @@ struct directory_history {
   bool contains(start seen) const;
 };
 
-/// Remembers, durably, the token of the data directory that each other node had when this one met it first, or when one did that
-/// told this one. A node that comes with another one later has lost what it had promised and accepted, so it must not be heard:
-/// with its old votes forgotten, a majority might decide a slot a second time.
+/// Durably remembers the token of each peer's data directory, as first learned from that peer or from a third node. A peer that
+/// later presents another token has lost its promises and votes. Such a peer must be refused, because otherwise a majority could
+/// decide a slot a second time.
 ///
-/// An older copy of a directory is detected by the latest start of the node, which is stored before any message of the node is
-/// accepted, and by the last durable record of its log, which is stored every second. A copy that lacks only the last second is
-/// not detected.
+/// An older copy of a directory has the right token, and is detected by two other values. The peer's latest start is stored
+/// before any of its messages is accepted. The last durable record of its log is stored every second.
 ///
-/// (Where all who had met a node are away, it is new to the others, as all are to each other when a cluster begins.)
+/// Two cases go undetected: a copy that lacks only the last second, and a wiped node while all nodes that knew it are down.
 ///
-/// Only of nodes with an acceptor or a leader: those promise and accept, and count their starts.
-///
-/// File `nodes` of the data directory: schema::KnownNodes, a durable message, written in place. One entry for each node of the
-/// cluster file.
+/// Stored in the file `nodes` of the data directory, as a durable message (schema::KnownNodes) that is written in place. The file
+/// has one entry for each peer with an acceptor or a leader.
 class peer_identities {
 public:
   static constexpr const char* file_name = "nodes";
@@ -57,55 +54,57 @@ public:
     uint64_t token;
     uint64_t start;
   };
-  using tokens = std::map<std::string, directory>; ///< by the node's name, which its greeting bears
+  using tokens = std::map<std::string, directory>; ///< by node name
 
-  /// Reads them, from a file that is made if it is not there. Blocks.
+  /// Loads the file, or creates it if it does not exist. Blocks.
   caf::error open(disk& files, const std::filesystem::path& directory);
 
-  /// A node that others know, or that shows itself, with another directory than this one knows it with.
+  /// A node whose reported token differs from the remembered one.
   struct difference {
     std::string node;
     uint64_t known;
-    uint64_t told;
+    uint64_t reported;
   };
-  std::optional<difference> differs(const tokens& told) const;
-  /// Returns whether `history` lacks a start of that node that this node has seen, or a record of an earlier one. The records of
-  /// the present start are compared by the node itself: they may change while a greeting is sent.
+  /// Returns the first node whose token differs from the remembered one, or `nullopt` if there is none.
+  std::optional<difference> differs(const tokens& reported) const;
+  /// Returns whether `history` lacks a start of that node that this node has seen, or a record of an earlier start. The peer
+  /// itself checks the records of its current start, because they may advance while a hello is in flight.
   bool is_older_copy(const std::string& node, const directory_history& history) const;
-  /// All of them are remembered. If not, `remember` them before their nodes are told or asked anything.
-  bool has(const tokens& told) const;
+  /// Returns whether all these identities are stored durably. If not, `remember` them before any role talks to these nodes.
+  bool has(const tokens& reported) const;
 
-  /// Gives what is to be written, which needs this object no more. Works are to be done in the order in which they were given.
-  std::function<caf::error()> remember(disk& files, const tokens& told);
-  /// That was written.
-  void remembered(const tokens& told);
-  /// All of that, for those who may wait. Blocks.
-  caf::error remember_now(disk& files, const tokens& told);
+  /// Adds the identities and returns a disk job that stores them. A known token never changes. The job may outlive this object.
+  /// Run jobs in the order of their creation.
+  std::function<caf::error()> remember(disk& files, const tokens& reported);
+  /// Marks the identities as durable. Call it after the job from `remember` has succeeded.
+  void remembered(const tokens& reported);
+  /// Calls `remember`, runs its job and calls `remembered`. Blocks.
+  caf::error remember_now(disk& files, const tokens& reported);
   /// Notes the last durable record of that node's log in that start; ignored unless it is the latest start that this node knows.
   void note_record(const std::string& node, directory_history::start latest);
-  /// Returns the work that stores these records, or null if none has changed.
+  /// Returns a disk job that stores the noted records, or null if none has changed.
   std::function<caf::error()> remember_records(disk& files);
 
   tokens all() const;
   void write(schema::KnownNodes::Builder to) const;
 
-  directory_history own; ///< of this node
+  directory_history own; ///< this node's own history, for its hellos
 
 private:
-  struct meeting {
+  struct peer_entry {
     uint64_t token = 0;
-    directory_history::start latest; // that this node has seen, with the last durable record since then
-    bool durably = false;
+    directory_history::start latest; // the latest known start, with its last known durable record
+    bool is_durable = false;
   };
 
   block_ptr content() const;
 
   std::filesystem::path path_;
-  std::map<std::string, meeting> met_;
+  std::map<std::string, peer_entry> peers_;
   bool has_new_records_ = false;
 };
 
-/// It has something to forget.
+/// Returns whether peers track this node's data directory. Only acceptors and leaders have state whose loss breaks safety.
 bool is_remembered(const node_description& x);
 
 peer_identities::tokens tokens_of(schema::KnownNodes::Reader x);
@@ -113,9 +112,9 @@ peer_identities::tokens tokens_of(schema::KnownNodes::Reader x);
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record);
 void write(const directory_history& x, capnp::List<schema::Start>::Builder to);
 
-/// What is told of a node with another data directory, and what to do.
-std::string another_directory(const peer_identities::difference& x);
+/// The error text for a node whose data directory was wiped or replaced.
+std::string replaced_directory_error(const peer_identities::difference& x);
 /// The error text for a node with an older copy of its data directory.
-std::string older_copy(const std::string& node);
+std::string older_copy_error(const std::string& node);
 
 } // namespace synod

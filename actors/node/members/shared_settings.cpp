@@ -11,14 +11,14 @@ namespace synod {
 
 namespace {
 
-// Then the option's name, and its value.
+// Data directories store these lines and peers compare them, so their wording must never change.
 constexpr std::string_view option_line_begin = "state machine's ";
 constexpr std::string_view member_line_begin = "node ";
 constexpr std::string_view window_line_begin = "WINDOW ";
 constexpr std::string_view origin_line_begin = "restored from ";
 
-/// The roles that decide; where the others are does not matter.
-std::string members_at(const member& x) {
+/// Returns the node's Paxos roles. Other roles may differ between cluster files.
+std::string paxos_roles_of(const member& x) {
   std::string roles;
   for (auto* role : {"acceptor", "leader", "replica"})
     if (x.has(role))
@@ -34,8 +34,8 @@ std::set<std::string> lines_of(const std::string& text) {
   return all;
 }
 
-/// The first line of one that the other has not.
-std::string first_beyond(const std::set<std::string>& all, const std::set<std::string>& others) {
+/// Returns the first line of `all` that `others` lacks, or a placeholder.
+std::string first_extra_line(const std::set<std::string>& all, const std::set<std::string>& others) {
   auto found = std::find_if(all.begin(), all.end(), [&](auto& x) { return !others.contains(x); });
   return found == all.end() ? "(not set)" : *found;
 }
@@ -56,7 +56,7 @@ std::set<std::string> all_lines(const cluster& config) {
     lines.insert(std::string{origin_line_begin} + config.origin);
   auto members = config.members();
   for (auto& each : members.latest().nodes())
-    if (auto roles = members_at(each); !roles.empty())
+    if (auto roles = paxos_roles_of(each); !roles.empty())
       lines.insert(fmt::format("node {} is '{}' with{}", each.id, each.name, roles));
   return lines;
 }
@@ -91,11 +91,11 @@ std::optional<std::pair<std::string, std::string>> disagreement(const std::strin
   if (here == there)
     return std::nullopt;
   auto mine = lines_of(here), others = lines_of(there);
-  return std::pair{first_beyond(mine, others), first_beyond(others, mine)};
+  return std::pair{first_extra_line(mine, others), first_extra_line(others, mine)};
 }
 
-std::optional<std::pair<std::string, std::string>> change_since(const std::string& begun, const std::string& now) {
-  auto before = lines_of(begun), after = lines_of(now);
+std::optional<std::pair<std::string, std::string>> change_since(const std::string& stored, const std::string& now) {
+  auto before = lines_of(stored), after = lines_of(now);
   auto has_window = std::any_of(before.begin(), before.end(), [](auto& x) { return x.starts_with(window_line_begin); });
   std::erase_if(after, [&](const std::string& line) {
     if (line.starts_with(window_line_begin) && !has_window)
@@ -107,7 +107,7 @@ std::optional<std::pair<std::string, std::string>> change_since(const std::strin
   });
   if (before == after)
     return std::nullopt;
-  return std::pair{first_beyond(before, after), first_beyond(after, before)};
+  return std::pair{first_extra_line(before, after), first_extra_line(after, before)};
 }
 
 } // namespace synod

@@ -5,7 +5,7 @@
 
 namespace synod {
 
-/// Replica, leader, acceptor, gateway; the key-value state machine. A program adds its own.
+/// Returns a registry with replica, leader, acceptor, gateway and the key-value state machine. A program can add its own.
 registry built_in();
 
 } // namespace synod

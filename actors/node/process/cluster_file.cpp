@@ -47,7 +47,7 @@ bool is_name(const std::string& text) {
   });
 }
 
-/// Reads one file; the first thing wrong ends it.
+/// Parses one cluster file and stops at the first error.
 class reader {
 public:
   reader(std::string file, const registry& known, std::filesystem::path secret_file)
@@ -321,7 +321,7 @@ private:
                                + std::to_string(node.id) + ": expected a unique 'id' (the default is derived from the name)");
     if (node.has("gateway") && !node.resp)
       refuse(table.source(), "node '" + node.name + "' has a gateway and no 'resp': expected resp = \"HOST:PORT\"");
-    read_places(table, node);
+    register_addresses(table, node);
     node_lines_.push_back(table.source());
     result_.nodes.push_back(std::move(node));
   }
@@ -335,25 +335,26 @@ private:
     return *where;
   }
 
-  /// Where the node listens: nobody else may, and not everybody is to reach it.
-  void read_places(const toml::table& table, const node_description& node) {
-    read_place(*table.get("address"), "address", node, node.address);
+  /// Refuses duplicate listening addresses, and records those that other hosts can reach.
+  void register_addresses(const toml::table& table, const node_description& node) {
+    register_address(*table.get("address"), "address", node, node.address);
     if (node.resp)
-      read_place(*table.get("resp"), "resp", node, *node.resp);
+      register_address(*table.get("resp"), "resp", node, *node.resp);
   }
 
-  /// The same loopback address is another place on each host.
-  static std::string place_of(const node_description& node, const endpoint& where) {
+  /// Returns the key for detecting duplicates. Equal loopback or wildcard addresses on different hosts do not conflict.
+  static std::string address_key(const node_description& node, const endpoint& where) {
     auto text = to_string(endpoint{plain_host(where.host), where.port});
     auto is_everywhere = is_loopback(where.host) || is_any_address(where.host);
     return is_everywhere && !is_loopback(node.address.host) ? text + " of " + plain_host(node.address.host) : text;
   }
 
-  void read_place(const toml::node& value, const std::string& key, const node_description& description, const endpoint& where) {
+  void register_address(const toml::node& value, const std::string& key, const node_description& description,
+                        const endpoint& where) {
     auto& node = description.name;
     auto line = value.source().begin.line;
-    auto [taken, fresh] = places_.try_emplace(place_of(description, where), place{node, key, line});
-    if (!fresh && where.port != 0) // 0: whatever is free.
+    auto [taken, fresh] = used_addresses_.try_emplace(address_key(description, where), address_use{node, key, line});
+    if (!fresh && where.port != 0) // Port 0 selects any free port.
       refuse(value.source(), fmt::format("key '{}': node '{}' has the {} of node '{}' in line {}, {}: expected a unique address",
                                          key, node, taken->second.key, taken->second.node, taken->second.line, taken->first));
     if (!is_loopback(where.host))
@@ -379,7 +380,7 @@ private:
     }
   }
 
-  /// What no single line shows.
+  /// Checks the rules that concern the file as a whole.
   void check() const {
     if (result_.nodes.empty())
       refuse({}, "no node: expected [[node]] tables");
@@ -403,7 +404,7 @@ private:
       refuse(first->second.first, first->second.second + ", and " + why);
   }
 
-  struct place {
+  struct address_use {
     std::string node;
     std::string key;
     toml::source_index line;
@@ -411,10 +412,10 @@ private:
 
   std::string file_;
   const registry& known_;
-  std::filesystem::path secret_file_; // instead of the one that the file names; empty: none
+  std::filesystem::path secret_file_; // overrides the key `secret-file`; may be empty
   cluster result_;
   std::vector<toml::source_region> node_lines_;
-  std::map<std::string, place> places_;
+  std::map<std::string, address_use> used_addresses_;
   std::map<std::string, std::pair<toml::source_region, std::string>> exposed_; // by key: the first address that is not loopback
 };
 

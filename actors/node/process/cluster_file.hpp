@@ -9,14 +9,14 @@
 
 namespace synod {
 
-/// Reads a cluster file (TOML). An error's text names file, line, key, what was found and what was expected.
-/// `secret_file` takes the place of the one that the cluster file names, unless it is empty.
+/// Reads a cluster file (TOML). An error names the file, line and key, what was found and what was expected. `secret_file`
+/// overrides the key `secret-file`, unless the path or the file is empty.
 caf::expected<cluster> read_cluster(const std::filesystem::path& file, const registry& known,
                                     const std::filesystem::path& secret_file = {});
-/// The same from text; `name` stands for the file in errors.
+/// Like `read_cluster`, but parses `text`. Errors use `name` as the file name.
 caf::expected<cluster> parse_cluster(std::string_view text, const std::string& name, const registry& known);
 
-/// A cluster of `count` nodes with all roles each, RESP ports from `first_port` on, for one process.
+/// Returns synod-dev's default cluster: `count` nodes with all built-in roles and consecutive RESP ports from `first_port`.
 cluster local_cluster(size_t count, uint16_t first_port, const registry& known);
 
 } // namespace synod

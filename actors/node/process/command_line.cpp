@@ -21,7 +21,7 @@ std::optional<int> parse_command_line(CLI::App& app, int argc, char** argv) {
   } catch (const CLI::Success& asked) {
     return app.exit(asked);
   } catch (const CLI::ParseError& problem) {
-    // The library says only that one is missing.
+    // For an unknown command, CLI11 only reports that a command is missing.
     auto unknown = app.get_subcommands().empty() ? app.remaining() : std::vector<std::string>{};
     auto is_command = app.get_require_subcommand_min() > 0 && !unknown.empty() && !unknown.front().starts_with('-');
     auto why = is_command ? "There is no command '" + unknown.front() + "'" : std::string{problem.what()};

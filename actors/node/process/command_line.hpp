@@ -1,4 +1,4 @@
-// What the executables share: how they read their options, and how they end.
+// Option parsing and exit statuses, shared by all executables.
 #pragma once
 
 #include <optional>
@@ -13,16 +13,16 @@ namespace synod {
 /// Exit status of every executable.
 namespace exit_status {
 constexpr int clean = 0;
-constexpr int failed = 1;        ///< failure while running, or of this machine: it may work another time
-constexpr int bad_arguments = 2; ///< bad configuration, options or data directory: it stays so
+constexpr int failed = 1;        ///< runtime or machine failure; retrying may help
+constexpr int bad_arguments = 2; ///< bad configuration, options or data directory; retrying does not help
 } // namespace exit_status
 
-/// Reads the options; gives the exit status when the program is to end with it: help was asked for, or an option is bad.
+/// Parses the options. Returns the exit status after --help, --version or a bad option, or `nullopt` if the program should run.
 std::optional<int> parse_command_line(CLI::App& app, int argc, char** argv);
 
-/// Says what is wrong with the configuration or the options, and gives the exit status for it.
+/// Prints the error to standard error and returns `exit_status::bad_arguments`.
 int bad_arguments(const std::string& why);
-/// The same for what failed otherwise.
+/// Prints the error to standard error and returns `exit_status::failed`.
 int failure(const std::string& why);
 
 } // namespace synod

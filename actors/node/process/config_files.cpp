@@ -41,13 +41,13 @@ caf::expected<std::string> read_config_file(const std::filesystem::path& file, o
   if (allowed == others_may::nothing && (info.st_mode & S_IROTH) != 0)
     return bad_config_file(file, "everybody on this host can read it: expected a file that others cannot read (chmod o=)");
   std::string text;
-  for (std::array<char, 4096> piece; text.size() <= max_config_file_bytes;) {
-    auto count = ::read(opened, piece.data(), piece.size());
+  for (std::array<char, 4096> chunk; text.size() <= max_config_file_bytes;) {
+    auto count = ::read(opened, chunk.data(), chunk.size());
     if (count < 0)
       return unreadable(std::strerror(errno));
     if (count == 0)
       return text;
-    text.append(piece.data(), static_cast<size_t>(count));
+    text.append(chunk.data(), static_cast<size_t>(count));
   }
   return bad_config_file(file, fmt::format("is too large: expected at most {} bytes", max_config_file_bytes));
 }

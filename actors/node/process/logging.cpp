@@ -18,22 +18,22 @@ namespace synod {
 
 namespace {
 
-// A pipe takes a line of this size whole or not at all.
+// Writes to a pipe are atomic up to this size.
 constexpr size_t max_bytes = PIPE_BUF;
-constexpr std::string_view goes_on = "...";
+constexpr std::string_view truncation_marker = "...";
 
 bool begins_character(char c) {
   return (static_cast<unsigned char>(c) & 0xC0) != 0x80; // UTF-8
 }
 
-/// The message as the inside of a JSON string; what no line has room for is left out.
+/// Escapes the message for a JSON string, and truncates it so that the line fits into `max_bytes`.
 class json_message : public spdlog::custom_flag_formatter {
 public:
   void format(const spdlog::details::log_msg& message, const std::tm&, spdlog::memory_buf_t& out) override {
-    constexpr size_t escaped_bytes = 6, end_bytes = 8; // of one character; of the line
+    constexpr size_t escaped_bytes = 6, end_bytes = 8; // one escaped character; the end of the line
     for (char c : message.payload) {
-      if (begins_character(c) && out.size() + 2 * escaped_bytes + goes_on.size() + end_bytes > max_bytes) {
-        out.append(goes_on);
+      if (begins_character(c) && out.size() + 2 * escaped_bytes + truncation_marker.size() + end_bytes > max_bytes) {
+        out.append(truncation_marker);
         break;
       }
       auto code = static_cast<unsigned char>(c);
@@ -53,8 +53,8 @@ public:
   std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<json_message>(); }
 };
 
-/// Standard error, written to without ever waiting: a pipe, terminal or socket that nobody reads takes nothing in the end. It is
-/// other processes', too, so it is not made non-blocking itself: where it can be, it is opened once more.
+/// Writes to standard error without blocking, even if its reader has stopped reading. Setting O_NONBLOCK would affect other
+/// processes that share the descriptor, so a pipe or terminal is reopened instead.
 class standard_error {
 public:
   standard_error() {
@@ -63,36 +63,36 @@ public:
       return;
     is_socket_ = S_ISSOCK(what.st_mode);
     if (S_ISFIFO(what.st_mode) || ::isatty(STDERR_FILENO) == 1)
-      own_ = ::open("/proc/self/fd/2", O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+      reopened_ = ::open("/proc/self/fd/2", O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
   }
   ~standard_error() {
-    if (own_ >= 0)
-      ::close(own_);
+    if (reopened_ >= 0)
+      ::close(reopened_);
   }
   standard_error(const standard_error&) = delete;
   standard_error& operator=(const standard_error&) = delete;
 
-  /// False: it was not taken, or not all of it.
+  /// Returns whether the whole line was written.
   bool put(std::string_view line) {
-    if (!takes())
+    if (!is_writable())
       return false;
-    auto written = own_ >= 0    ? ::write(own_, line.data(), line.size())
-                   : is_socket_ ? ::send(STDERR_FILENO, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL)
-                                : ::write(STDERR_FILENO, line.data(), line.size());
+    auto written = reopened_ >= 0 ? ::write(reopened_, line.data(), line.size())
+                   : is_socket_   ? ::send(STDERR_FILENO, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL)
+                                  : ::write(STDERR_FILENO, line.data(), line.size());
     return written == static_cast<ssize_t>(line.size());
   }
 
 private:
-  static bool takes() {
+  static bool is_writable() {
     pollfd at{STDERR_FILENO, POLLOUT, 0};
     return ::poll(&at, 1, 0) == 1 && (at.revents & POLLOUT) != 0;
   }
 
-  int own_ = -1; // -1: it could not be opened, or needs not be: files always take
+  int reopened_ = -1; // the reopened descriptor; -1 for files and sockets, or if reopening failed
   bool is_socket_ = false;
 };
 
-/// Lines that find no room are dropped and counted, and the count is told when there is room again.
+/// Drops lines while standard error is not writable, and logs their number afterwards.
 class standard_error_sink : public spdlog::sinks::base_sink<std::mutex> {
 protected:
   void sink_it_(const spdlog::details::log_msg& message) override {
@@ -109,11 +109,11 @@ protected:
 private:
   bool put(std::string line) {
     if (line.size() > max_bytes) {
-      auto end = max_bytes - goes_on.size() - 1;
+      auto end = max_bytes - truncation_marker.size() - 1;
       while (!begins_character(line[end]))
         --end;
       line.resize(end);
-      line.append(goes_on).append("\n");
+      line.append(truncation_marker).append("\n");
     }
     return out_.put(line);
   }

@@ -1,4 +1,4 @@
-// How a process of Synod logs.
+// The logger of a node.
 #pragma once
 
 #include <spdlog/spdlog.h>
@@ -8,10 +8,10 @@
 
 namespace synod {
 
-/// A logger for one node, to standard error. Never waits for who reads that: while it takes nothing, lines are dropped, counted,
-/// and told of as soon as it does again. A line is 4096 bytes long at most. `json`: one object per line, with time, level, node
-/// and message.
-/// `level` is one of trace, debug, info, warn, error, off.
+/// Returns a logger that writes to standard error and never waits for its reader. While standard error is not writable, lines are
+/// dropped; their number is logged afterwards. Lines are truncated to 4096 bytes.
+///
+/// `level` is trace, debug, info, warn, error or off. With `json`, each line is an object with time, level, node and message.
 std::shared_ptr<spdlog::logger> make_logger(const std::string& node, const std::string& level, bool json);
 
 } // namespace synod

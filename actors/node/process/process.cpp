@@ -32,7 +32,7 @@ uint64_t max_open_files() {
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
 
-/// Where the node is to listen for other nodes.
+/// Returns the address at which the node listens for other nodes.
 endpoint peer_address_of(const node_description& node) {
   return {plain_host(node.address.host), node.address.port};
 }
@@ -42,7 +42,7 @@ std::string cannot_listen_for_nodes(const node_description& node, const std::str
                      node.name, to_string(node.address), why);
 }
 
-/// Why the node cannot listen at its ports now; empty: it can. Port 0 is whatever is free.
+/// Returns why the node cannot listen at its ports, or an empty string. Skips port 0, which selects any free port.
 std::string cannot_listen(const node_description& node) {
   if (auto why = node.address.port == 0 ? "" : listening_problem(peer_address_of(node)); !why.empty())
     return cannot_listen_for_nodes(node, why);
@@ -51,7 +51,7 @@ std::string cannot_listen(const node_description& node) {
   return {};
 }
 
-/// Of this process; 0: not known.
+/// Returns the resident memory of this process, or 0 if it is unknown.
 uint64_t resident_bytes() {
   uint64_t all = 0, resident = 0;
   std::ifstream{"/proc/self/statm"} >> all >> resident;
@@ -60,7 +60,7 @@ uint64_t resident_bytes() {
 
 } // namespace
 
-/// What one node's roles see of this machine.
+/// The real clocks, disk, sockets and log for the roles of one node.
 class process::local_environment : public environment {
 public:
   local_environment(process& in, const node_description& self)
@@ -70,12 +70,12 @@ public:
                                               const membership& members) {
     data_directory::owner whose{process_.config_->name, self.name, self.id, shared_settings_of(*process_.config_),
                                 members.overrides_file()};
-    if (auto wrong = synod::data_directory{}.look(files_, path, whose))
+    if (auto wrong = synod::data_directory{}.check(files_, path, whose))
       return wrong;
     if (auto locked = lock_.acquire(path))
       return locked;
-    if (auto problem = cannot_listen(self);
-        !problem.empty()) // Before anything there is changed: it may be another process's yet.
+    // Check the ports before changing the directory, because another process may still be running as this node.
+    if (auto problem = cannot_listen(self); !problem.empty())
       return synod::data_directory::failure{synod::data_directory::fault::unusable, problem};
     if (auto wrong = directory_.open(files_, path, whose, random()))
       return wrong;
@@ -85,7 +85,7 @@ public:
       return synod::data_directory::failure_of(problem);
     return std::nullopt;
   }
-  /// All roles have started.
+  /// Call it after all roles have started.
   std::optional<data_directory::failure> seal(const std::vector<std::string>& roles, uint64_t record) {
     if (auto wrong = directory_.seal(files_, roles))
       return wrong;
@@ -106,7 +106,7 @@ public:
 
   std::chrono::nanoseconds boot_clock() const override {
     timespec now{};
-    if (::clock_gettime(CLOCK_BOOTTIME, &now) != 0) // A clock that stands still would have a lease last for ever.
+    if (::clock_gettime(CLOCK_BOOTTIME, &now) != 0) // With a frozen clock, a lease would never expire.
       throw std::system_error{errno, std::generic_category(), "the clock that leases need (CLOCK_BOOTTIME) cannot be read"};
     return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
   }
@@ -131,14 +131,14 @@ public:
 
   spdlog::logger& log() override { return *log_; }
   std::shared_ptr<spdlog::logger> shared_log() const { return log_; }
-  /// The roles have ended: what they asked of the disk is done.
+  /// Waits for pending disk jobs. Call it after the roles have stopped.
   void finish() { files_.finish(); }
 
   void report(const event& x) override { log_->debug(to_string(x, process_.config_.get())); }
-  void fatal(const std::string& why) override { end_at_once(why, exit_status::failed); }
+  void fatal(const std::string& why) override { exit_now(why, exit_status::failed); }
 
-  /// Nothing more is to be sent or written: what is known to be durable stays as it is.
-  [[noreturn]] void end_at_once(const std::string& why, int status) {
+  /// Exits without cleanup, so that nothing is sent or written after the failure.
+  [[noreturn]] void exit_now(const std::string& why, int status) {
     log_->critical("{}; exiting", why);
     if (process_.options_.before_exit)
       process_.options_.before_exit();
@@ -161,7 +161,7 @@ process::process(const registry& known, std::shared_ptr<const cluster> config, o
 
 process::~process() = default;
 
-/// From any thread.
+/// Thread-safe.
 uint64_t process::random() {
   std::lock_guard guard{random_mutex_};
   return random_();
@@ -213,7 +213,7 @@ std::optional<int> process::start(const node_description& self, const std::files
   }});
   if (auto differs = members.contradiction(file ? *file : *config_); !differs.empty())
     started.environment->log().warn("{}; using the decided configuration instead of the cluster file", differs);
-  for (auto& each : members.other_addresses(file ? *file : *config_, self.id))
+  for (auto& each : members.address_mismatches(file ? *file : *config_, self.id))
     started.environment->log().warn("{}", each);
   node::options options;
   options.file = file ? file : config_;
@@ -227,6 +227,7 @@ std::optional<int> process::start(const node_description& self, const std::files
   options.token = started.environment->token();
   options.keys = credentials_->keys();
   options.known = started.environment->known;
+  options.host = started.environment.get();
   options.files = &started.environment->files();
   options.refused = started.refused = std::make_shared<rejected_peers>(config_);
   options.seed = random();
@@ -234,14 +235,14 @@ std::optional<int> process::start(const node_description& self, const std::files
   options.resident_bytes = resident_bytes;
   options.fatal = [environment = started.environment.get()](const std::string& why) { environment->fatal(why); };
   options.refuse_directory = [environment = started.environment.get()](const std::string& why) {
-    environment->end_at_once(why, exit_status::bad_arguments);
+    environment->exit_now(why, exit_status::bad_arguments);
   };
   started.actor = caf::actor_cast<caf::actor>(system_.spawn<node>(options));
   return std::nullopt;
 }
 
-/// Goes on when it answers: half a node is worse than none.
-caf::error process::start_role(running& of, const std::string& name, const identity& who, const remote_actors& actors) {
+/// Waits until the role answers a status request, because a node must not run with a role missing.
+caf::error process::start_role(hosted_node& of, const std::string& name, const identity& who, const remote_actors& actors) {
   caf::expected<caf::actor> spawned{caf::sec::runtime_error};
   try {
     spawned =
@@ -257,8 +258,8 @@ caf::error process::start_role(running& of, const std::string& name, const ident
   caf::error problem;
   asker->request(*spawned, caf::infinite, status_atom_v)
     .receive(
-      [&](const message<schema::RoleStatus>& told) {
-        of.record = std::max(of.record, static_cast<uint64_t>(number_in(*told, durable_record_entry)));
+      [&](const message<schema::RoleStatus>& reported) {
+        of.record = std::max(of.record, static_cast<uint64_t>(number_in(*reported, durable_record_entry)));
       },
       [&](caf::error& why) { problem = std::move(why); });
   if (problem == caf::sec::request_receiver_down)
@@ -271,14 +272,14 @@ caf::error process::start_role(running& of, const std::string& name, const ident
 std::optional<int> process::publish() {
   for (auto& each : nodes_) {
     auto& where = each.self->address;
-    if (where.port == 0) // Of a cluster without a file.
+    if (where.port == 0) // synod-dev without a cluster file has no peer ports.
       continue;
-    auto let_in = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(each.actor)](peer_connection with) {
+    auto on_accepted = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(each.actor)](peer_connection with) {
       remote_link::accept(system_, std::move(with), actor);
     };
     each.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
       credentials_->keys(), each.self->name, to_string(system_.node()), each.refused, each.environment->shared_log(),
-      std::move(let_in), peer_listener::room(max_open_files() / nodes_.size())});
+      std::move(on_accepted), peer_listener::room(max_open_files() / nodes_.size())});
     auto problem = each.peer_listener->open(peer_address_of(*each.self));
     if (problem.empty())
       continue;
@@ -292,30 +293,30 @@ std::optional<int> process::introduce() {
   for (auto& to : nodes_)
     for (auto& of : nodes_)
       if (&to != &of)
-        if (auto problem = meet(to, of))
+        if (auto problem = check_identity(to, of))
           return problem;
   for (auto& to : nodes_)
     for (auto& of : nodes_)
       if (&to != &of)
         for (auto& role : of.roles)
-          for (auto& told : to.roles)
-            caf::anon_send(told.handle, peer{of.self->id, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
+          for (auto& receiver : to.roles)
+            caf::anon_send(receiver.handle, peer{of.self->id, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
   return std::nullopt;
 }
 
-/// As node actors do it among processes.
-std::optional<int> process::meet(running& one, const running& other) {
+/// Checks and stores the identity of `other`, as the hello does between processes.
+std::optional<int> process::check_identity(hosted_node& one, const hosted_node& other) {
   auto& known = *one.environment->known;
   if (!is_remembered(*other.self))
     return std::nullopt;
   auto& history = other.environment->known->own;
-  peer_identities::tokens told{{other.self->name, {other.environment->token(), history.starts.back().number}}};
-  auto differs = known.differs(told);
+  peer_identities::tokens reported{{other.self->name, {other.environment->token(), history.starts.back().number}}};
+  auto differs = known.differs(reported);
   if (differs || known.is_older_copy(other.self->name, history)) {
-    std::cerr << "error: " << (differs ? another_directory(*differs) : older_copy(other.self->name)) << std::endl;
+    std::cerr << "error: " << (differs ? replaced_directory_error(*differs) : older_copy_error(other.self->name)) << std::endl;
     return exit_status::bad_arguments;
   }
-  if (auto problem = known.remember_now(one.environment->files(), told)) {
+  if (auto problem = known.remember_now(one.environment->files(), reported)) {
     std::cerr << "error: " << text_of(problem) << std::endl;
     return exit_status::failed;
   }
@@ -329,25 +330,25 @@ std::optional<endpoint> process::clients_at(const node_description& node) const 
   return std::nullopt;
 }
 
-/// First, and in order: what clients wait for takes all the others.
-void process::end_gateways() {
-  std::vector<caf::actor> ending;
+/// Gateways stop first and gracefully, because they need the other roles to finish their clients' commands.
+void process::stop_gateways() {
+  std::vector<caf::actor> gateways;
   for (auto& each : nodes_)
     for (auto& role : each.roles)
       if (role.name == "gateway")
-        ending.push_back(role.handle);
-  for (auto& each : ending)
+        gateways.push_back(role.handle);
+  for (auto& each : gateways)
     caf::anon_send_exit(each, caf::exit_reason::normal);
   caf::scoped_actor {
     system_
-    } -> wait_for(ending);
+    } -> wait_for(gateways);
 }
 
-void process::end() {
+void process::stop() {
   for (auto& each : nodes_)
     if (each.actor)
       each.environment->log().info("shutting down");
-  end_gateways();
+  stop_gateways();
   for (auto& each : nodes_)
     each.peer_listener = nullptr;
   for (auto& each : nodes_)
@@ -362,7 +363,7 @@ void process::end() {
   system_.await_all_actors_done();
   for (auto& each : nodes_)
     each.environment->finish();
-  nodes_.clear(); // The directories' locks go last: nobody writes there any more.
+  nodes_.clear(); // Releases the directory locks, after the last write.
 }
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// A process: the nodes in it, and what lies around their roles.
+// Hosts one node (synod-node) or several nodes (synod-dev) in an operating system process.
 #pragma once
 
 #include "synod/actors/node/members/node.hpp"
@@ -17,49 +17,52 @@
 
 namespace synod {
 
-/// Starts nodes, gives their roles a real environment, and ends them in order. One for the life of the process.
+/// Owns the actor system, starts nodes with a real environment, and shuts them down. A program has one instance.
+///
+/// Call `start` for each node, `introduce` if there are several, then `publish`. Each returns `nullopt` on success, or prints an
+/// error and returns the exit status.
 class process {
 public:
   struct options {
     std::string log_level = "info";
     bool log_json = false;
-    std::function<void()> before_exit{}; ///< called when a failure ends the process, from any thread, perhaps from several
+    std::function<void()> before_exit{}; ///< called before a fatal exit, possibly from several threads at once
     std::function<void(const std::string& text)> report_status{}; ///< for the service manager
-    std::function<void()> leave{}; ///< called when a node was removed from its cluster: to end the process in order
+    std::function<void()> leave{}; ///< called when a removed node may leave; should shut the process down
   };
 
   process(const registry& known, std::shared_ptr<const cluster> config, options opts);
   ~process();
 
-  /// Starts one node's roles. `members`: what is known of decided configurations, and the cluster file as it was read; without
-  /// them the cluster is as it began. Returns the exit status to end with, or none when it runs.
+  /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. `members` holds
+  /// the known configurations and `file` the unmodified cluster file; both default to the constructor's `config`.
   std::optional<int> start(const node_description& self, const std::filesystem::path& directory, bool connects,
                            const membership& members = {}, const std::shared_ptr<const cluster>& file = nullptr);
   /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
   std::optional<int> publish();
-  /// Gives the nodes of this process each other's roles. Returns the exit status to end with, if they do not belong together.
+  /// Gives the nodes of this process each other's role handles. Fails if a data directory was wiped or is an older copy.
   std::optional<int> introduce();
-  /// Where clients reach that node's gateway; with the port that it really has. None: it has no gateway.
+  /// Returns the address of the node's gateway with the port actually bound, or `nullopt` if the node has no gateway.
   std::optional<endpoint> clients_at(const node_description& node) const;
-  /// Ends all roles in order, and waits until they have ended.
-  void end();
+  /// Stops all roles, gateways first, and waits for them and their disk jobs.
+  void stop();
 
 private:
   class local_environment;
 
-  struct running {
+  struct hosted_node {
     const node_description* self = nullptr;
     std::shared_ptr<local_environment> environment;
     std::vector<node::local_role> roles;
     caf::actor actor;
-    uint64_t record = 0; // the last one of the acceptor's log, when it had started
+    uint64_t record = 0; // last durable record of the acceptor's log at the start
     std::shared_ptr<rejected_peers> refused;
-    std::unique_ptr<synod::peer_listener> peer_listener{}; // null: other nodes are all in this process
+    std::unique_ptr<synod::peer_listener> peer_listener{}; // null if the node has no peer port
   };
 
-  caf::error start_role(running& of, const std::string& name, const identity& who, const remote_actors& actors);
-  void end_gateways();
-  static std::optional<int> meet(running& one, const running& other);
+  caf::error start_role(hosted_node& of, const std::string& name, const identity& who, const remote_actors& actors);
+  void stop_gateways();
+  static std::optional<int> check_identity(hosted_node& one, const hosted_node& other);
   uint64_t random();
 
   const registry& known_;
@@ -71,7 +74,7 @@ private:
   std::optional<credentials> credentials_; // loaded when the first node starts
   system_config system_config_{known_};
   caf::actor_system system_{system_config_};
-  std::vector<running> nodes_;
+  std::vector<hosted_node> nodes_;
 };
 
 } // namespace synod

@@ -36,13 +36,13 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr std::chrono::seconds limit_to_end{5};
-constexpr std::chrono::seconds limit_to_start{5}; // Without a log to read, on a busy machine.
+constexpr std::chrono::seconds max_shutdown_time{5};
+constexpr std::chrono::seconds max_dev_start_time{5}; // Enough on a busy machine if there is no log to read.
 constexpr int removal_tries = 5;
 
-// Of the process, set before there is a second thread.
-std::string told_as;             // "node NAME: " before an error that nobody catches
-std::string temporary_directory; // of synod-dev; empty: there is none
+// Set before the second thread starts.
+std::string error_prefix;        // "node NAME: "
+std::string temporary_directory; // synod-dev's temporary data directory, or empty
 
 struct common_options {
   std::string config_file;
@@ -78,14 +78,14 @@ std::string describe_options(const registry& known) {
   return text;
 }
 
-/// A process may be started without standard descriptors: the next files that are opened would be taken for them.
+/// Opens /dev/null for closed standard descriptors. Otherwise a data file could get such a number and receive log output.
 void hold_standard_descriptors() {
   for (auto each : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     if (::fcntl(each, F_GETFD) < 0 && errno == EBADF)
       static_cast<void>(::open("/dev/null", each == STDIN_FILENO ? O_RDONLY : O_WRONLY)); // Gets the lowest free number.
 }
 
-/// Roles may still write there, when a failure or a signal ends the process.
+/// Tries several times, because roles may still be writing when a failure or a signal stops the process.
 void remove_temporary_directory() try {
   if (temporary_directory.empty())
     return;
@@ -94,32 +94,32 @@ void remove_temporary_directory() try {
     if (fs::remove_all(temporary_directory, problem); !problem)
       return;
   std::cerr << "warning: cannot delete " << temporary_directory << ": " << problem.message() << std::endl;
-} catch (...) { // There is no memory left: the process ends for some reason, and tells that one.
+} catch (...) { // Out of memory. The process is already exiting and reports its original reason.
 }
 
-/// As by a crash; from any thread, and whatever another one is held up by.
-[[noreturn]] void end_at_once(int status) {
+/// Exits like a crash. Works from any thread, even if other threads are blocked.
+[[noreturn]] void exit_now(int status) {
   remove_temporary_directory();
   ::_exit(status);
 }
 
-/// Ends the process when all roles have ended, or where they have not started. CAF's own end would also wait for the memory of
-/// every detached actor, and messages that are still on their way keep such memory.
-[[noreturn]] void leave(int status) {
+/// Exits after all roles have stopped or failed to start. Skips CAF's shutdown, which waits until every detached actor is freed;
+/// messages in flight can keep those actors alive.
+[[noreturn]] void flush_and_exit(int status) {
   std::cout.flush();
-  end_at_once(status);
+  exit_now(status);
 }
 
-/// What nobody catches, in whatever thread, ends the process with its reason.
-void tell_what_nobody_catches() {
+/// Makes an uncaught exception in any thread print its reason and exit the process.
+void report_uncaught_exceptions() {
   std::set_terminate([] {
     auto thrown = std::current_exception();
-    std::cerr << "error: " << told_as << (thrown ? text_of(thrown) : "a thread was still running at exit") << std::endl;
-    end_at_once(exit_status::failed);
+    std::cerr << "error: " << error_prefix << (thrown ? text_of(thrown) : "a thread was still running at exit") << std::endl;
+    exit_now(exit_status::failed);
   });
 }
 
-/// Signals are waited for by `end_signal` alone; called before any thread is started.
+/// Blocks the stop signals, so that only `stop_signal` receives them. Call it before starting any thread.
 sigset_t block_signals() {
   sigset_t waited_for;
   sigemptyset(&waited_for);
@@ -127,30 +127,30 @@ sigset_t block_signals() {
   sigaddset(&waited_for, SIGINT);
   struct sigaction hangup {};
   ::sigaction(SIGHUP, nullptr, &hangup);
-  if (hangup.sa_handler != SIG_IGN) // The terminal is closed; but not where nohup has it ignored.
+  if (hangup.sa_handler != SIG_IGN) // Stop when the terminal closes, except under nohup.
     sigaddset(&waited_for, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &waited_for, nullptr);
   ::signal(SIGPIPE, SIG_IGN);
-  ::signal(SIGXFSZ, SIG_IGN); // A file size limit is an error of the write, which is told.
+  ::signal(SIGXFSZ, SIG_IGN); // Exceeding the file size limit then fails the write with an error.
   return waited_for;
 }
 
-/// Each client takes one. What a process is given at first is often far less than it may have. With fewer than a node needs to
-/// start, what finds none might end the process without a word: it is refused here. `nodes`, `gateways`: in this process.
+/// Raises the limit on open files to the hard limit, and lowers max-clients to fit it. Exits with an error if the limit is too
+/// low to start, because a library might otherwise abort without a message. `nodes` and `gateways` count those in this process.
 void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
     return;
-  if (auto most = rlimit{limit.rlim_max, limit.rlim_max}; ::setrlimit(RLIMIT_NOFILE, &most) == 0)
-    limit = most;
-  // Logs, segments, snapshots, links; and who knocks. Clients get none of those.
+  if (auto raised = rlimit{limit.rlim_max, limit.rlim_max}; ::setrlimit(RLIMIT_NOFILE, &raised) == 0)
+    limit = raised;
+  // Reserve descriptors for logs, segments, snapshots, links and incoming handshakes.
   constexpr rlim_t min_clients = 2;
   auto own = 24 + 8 * nodes + 2 * config.nodes.size();
-  auto least = own + nodes * peer_listener::room(0) + gateways * min_clients;
-  if (limit.rlim_cur < least) {
-    std::cerr << "error: " << told_as << "the limit on open files is too low: found " << limit.rlim_cur
-              << " (ulimit -n), expected at least " << least << std::endl;
-    leave(exit_status::failed);
+  auto min_open_files = own + nodes * peer_listener::room(0) + gateways * min_clients;
+  if (limit.rlim_cur < min_open_files) {
+    std::cerr << "error: " << error_prefix << "the limit on open files is too low: found " << limit.rlim_cur
+              << " (ulimit -n), expected at least " << min_open_files << std::endl;
+    flush_and_exit(exit_status::failed);
   }
   auto found = config.role_options.find("gateway");
   if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
@@ -166,25 +166,26 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   found->second.set("max-clients", static_cast<int64_t>(for_clients));
 }
 
-/// Waits for SIGTERM, SIGINT or SIGHUP, in a thread of its own: while nodes start, which may take as long as reading their logs,
-/// it ends the process at once, as by a crash, which data directories bear at any time. After the start the signal is for `wait`,
-/// and an orderly end has a limit. Lives as long as the process.
-class end_signal {
+/// Waits for SIGTERM, SIGINT or SIGHUP on its own thread, for the life of the process.
+///
+/// Starting can take long, so a signal during the start exits at once; data directories tolerate a crash at any time. After the
+/// start, a signal wakes `wait`, and the shutdown must finish within `max_shutdown_time`.
+class stop_signal {
 public:
-  explicit end_signal(const sigset_t& waited_for) : waited_for_{waited_for} {
+  explicit stop_signal(const sigset_t& waited_for) : waited_for_{waited_for} {
     std::thread{[this] { run(); }}.detach();
   }
 
-  /// All nodes have started.
-  void nodes_run() {
+  /// Call it after all nodes have started.
+  void mark_started() {
     std::lock_guard guard{mutex_};
-    nodes_run_ = true;
+    has_started_ = true;
     changed_.notify_one();
   }
 
   void wait() {
     std::unique_lock guard{mutex_};
-    changed_.wait(guard, [this] { return has_come_; });
+    changed_.wait(guard, [this] { return was_received_; });
   }
 
 private:
@@ -193,26 +194,26 @@ private:
     sigwait(&waited_for_, &received);
     {
       std::unique_lock guard{mutex_};
-      // A temporary directory is deleted at the end, which nodes that start in it would report as an error.
+      // Exiting deletes the temporary directory. Let the nodes finish starting, or they would report that as an error.
       if (!temporary_directory.empty())
-        changed_.wait_for(guard, limit_to_start, [this] { return nodes_run_; });
-      if (!nodes_run_)
-        end_at_once(exit_status::clean);
-      has_come_ = true;
+        changed_.wait_for(guard, max_dev_start_time, [this] { return has_started_; });
+      if (!has_started_)
+        exit_now(exit_status::clean);
+      was_received_ = true;
       changed_.notify_one();
     }
-    std::this_thread::sleep_for(limit_to_end);
-    end_at_once(exit_status::failed);
+    std::this_thread::sleep_for(max_shutdown_time);
+    exit_now(exit_status::failed);
   }
 
   sigset_t waited_for_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  bool nodes_run_ = false;
-  bool has_come_ = false;
+  bool has_started_ = false;
+  bool was_received_ = false;
 };
 
-void say_what_runs(const process& running, const cluster& config, const std::string& where) {
+void print_dev_banner(const process& running, const cluster& config, const std::string& where) {
   std::cout << "Synod " << SYNOD_VERSION << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
   std::optional<endpoint> first;
   for (auto& each : config.nodes)
@@ -226,7 +227,7 @@ void say_what_runs(const process& running, const cluster& config, const std::str
   std::cout << "Ctrl-C stops the cluster." << std::endl;
 }
 
-/// Roles have stored something there. (What else there is a start may have left that came to nothing.)
+/// Returns whether the directory has a role's folder. Files do not count, because a failed start may have left them.
 bool has_run(const fs::path& directory) {
   std::error_code missing;
   fs::directory_iterator all{directory, missing};
@@ -236,8 +237,7 @@ bool has_run(const fs::path& directory) {
   });
 }
 
-/// What the nodes of one process were restored from, which the file's model gets to know. Of those that do not say the same none
-/// is started: gives why, or nothing.
+/// Sets `config.origin` from the nodes' data directories. Returns an error text if their origins differ, or an empty string.
 std::string find_origin(cluster& config, const fs::path& all) {
   local_disk files;
   const node_description* first = nullptr;
@@ -253,8 +253,8 @@ std::string find_origin(cluster& config, const fs::path& all) {
   return {};
 }
 
-/// What is known of decided configurations before a node starts: what it has kept, or what a member tells one that joins. The
-/// same of what the cluster was restored from, which the file's model gets to know.
+/// Returns the configurations with which the node starts: the stored ones, else a member's (--join), else the cluster file's.
+/// Also sets `file.origin`.
 caf::expected<membership> known_members(cluster& file, const std::string& name, const fs::path& directory, bool joins) {
   local_disk files;
   file.origin = data_directory::origin_of(files, directory);
@@ -265,7 +265,7 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
     return caf::make_error(caf::sec::invalid_argument, directory.string() + ": node '" + name
                                                          + "' was removed from the cluster and has left. To add this host again, "
                                                            "start it with a new node name, an empty data directory and --join");
-  if (auto differs = members.other_roles(file, file.find(name)->id); !differs.empty())
+  if (auto differs = members.role_mismatch(file, file.find(name)->id); !differs.empty())
     return caf::make_error(caf::sec::invalid_argument, differs);
   if (!members.empty())
     return members;
@@ -277,11 +277,11 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
     return caf::make_error(caf::sec::invalid_argument,
                            directory.string()
                              + ": belongs to an initial member of a cluster: --join needs an empty data directory");
-  auto told = ask_members(file, name);
-  if (!told)
-    return told.error();
-  file.origin = told->origin;
-  members.join(std::move(told->all));
+  auto reported = fetch_join_info(file, name);
+  if (!reported)
+    return reported.error();
+  file.origin = reported->origin;
+  members.join(std::move(reported->all));
   return members;
 }
 
@@ -289,7 +289,7 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
 
 int run_node(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
-  tell_what_nobody_catches();
+  report_uncaught_exceptions();
   common_options options;
   std::string name;
   CLI::App app{"Runs one node of a Synod cluster until SIGTERM, SIGINT or SIGHUP.", "synod-node"};
@@ -316,8 +316,8 @@ int run_node(const registry& known, int argc, char** argv) {
       names += (names.empty() ? "" : ", ") + each.name;
     return bad_arguments("unknown node '" + name + "': " + options.config_file + " has " + names);
   }
-  told_as = "node " + name + ": ";
-  auto& signal = *new end_signal{block_signals()}; // Lives as long as the process, like the next one.
+  error_prefix = "node " + name + ": ";
+  auto& signal = *new stop_signal{block_signals()}; // Never freed, like `running` below.
   raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"));
   auto members = known_members(*config, name, options.data_directory, joins);
   if (!members)
@@ -335,8 +335,8 @@ int run_node(const registry& known, int argc, char** argv) {
   if (!failure)
     failure = running.publish();
   if (failure)
-    leave(*failure); // As by a crash: a role that failed while it started may have left actors that nobody knows to end.
-  signal.nodes_run();
+    flush_and_exit(*failure); // Skip the shutdown: a role that failed to start may have left actors that never stop.
+  signal.mark_started();
   auto& self = *shared->find(name);
   std::cout << "ready node=" << self.name;
   if (auto clients = running.clients_at(self))
@@ -345,13 +345,13 @@ int run_node(const registry& known, int argc, char** argv) {
   notify_service_manager("READY=1");
   signal.wait();
   notify_service_manager("STOPPING=1");
-  running.end();
-  leave(exit_status::clean);
+  running.stop();
+  flush_and_exit(exit_status::clean);
 }
 
 int run_dev(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
-  tell_what_nobody_catches();
+  report_uncaught_exceptions();
   common_options options;
   size_t count = 3;
   uint16_t first_port = 7101;
@@ -381,7 +381,7 @@ int run_dev(const registry& known, int argc, char** argv) {
     }
     options.data_directory = temporary_directory = pattern;
   }
-  auto& signal = *new end_signal{waited_for}; // Lives as long as the process, like the next one.
+  auto& signal = *new stop_signal{waited_for}; // Never freed, like `running` below.
   if (auto wrong = find_origin(*config, options.data_directory); !wrong.empty())
     return bad_arguments(wrong);
   auto shared = std::make_shared<const cluster>(std::move(*config));
@@ -394,12 +394,12 @@ int run_dev(const registry& known, int argc, char** argv) {
   if (!failure)
     failure = running.publish();
   if (failure)
-    leave(*failure); // What does not start together is left as by a crash, like a single node.
-  signal.nodes_run();
-  say_what_runs(running, *shared, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"));
+    flush_and_exit(*failure); // Skip the shutdown, as in `run_node`.
+  signal.mark_started();
+  print_dev_banner(running, *shared, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"));
   signal.wait();
-  running.end();
-  leave(exit_status::clean);
+  running.stop();
+  flush_and_exit(exit_status::clean);
 }
 
 } // namespace synod

@@ -1,15 +1,15 @@
-// Runs nodes in a process: what an executable's main calls.
+// The main functions of synod-node and synod-dev, also for programs with their own roles or state machines.
 #pragma once
 
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {
 
-/// synod-node for the roles and state machines of `known`: reads the options from the
-/// command line, runs one node until SIGTERM or SIGINT, returns the exit status.
+/// Runs one node with the roles and state machines of `known`, as the command line specifies, until SIGTERM, SIGINT or SIGHUP.
+/// Returns an exit status after --help or bad arguments. Once the node is starting, exits the process instead of returning.
 int run_node(const registry& known, int argc, char** argv);
 
-/// synod-dev for `known`: all nodes of a cluster in this process.
+/// Like `run_node`, but runs all nodes of a cluster in this process, with the options of synod-dev.
 int run_dev(const registry& known, int argc, char** argv);
 
 } // namespace synod

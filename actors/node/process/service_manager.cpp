@@ -19,7 +19,7 @@ void notify_service_manager(const std::string& state) {
   if ((!path.starts_with('/') && !path.starts_with('@')) || path.size() >= sizeof address.sun_path)
     return;
   std::copy(path.begin(), path.end(), address.sun_path);
-  if (path.front() == '@') // An abstract one.
+  if (path.front() == '@') // A socket in the abstract namespace.
     address.sun_path[0] = '\0';
   auto socket = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (socket < 0)

@@ -5,8 +5,8 @@
 
 namespace synod {
 
-/// Sends a state to the service manager that has started this process: "READY=1", "STATUS=text" (sd_notify(3)). Without one it
-/// does nothing. From any thread.
+/// Sends a state such as "READY=1" or "STATUS=text" to the service manager (sd_notify(3)). Does nothing if no service manager
+/// started this process. Thread-safe.
 void notify_service_manager(const std::string& state);
 
 } // namespace synod

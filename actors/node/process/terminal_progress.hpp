@@ -1,4 +1,4 @@
-// How far long work is, on a terminal.
+// Shows the progress of long operations on a terminal.
 #pragma once
 
 #include "synod/actors/role/progress.hpp"
@@ -7,7 +7,7 @@
 
 namespace synod {
 
-/// One line of standard error, over and over, until something else is said; nothing where that is no terminal.
+/// Keeps overwriting one line of standard error. Prints nothing if standard error is not a terminal.
 class terminal_progress {
 public:
   terminal_progress();
@@ -15,9 +15,10 @@ public:
   terminal_progress(const terminal_progress&) = delete;
   terminal_progress& operator=(const terminal_progress&) = delete;
 
-  /// What is told how far the work is: `what` names it, "reading FILE".
+  /// Returns a progress callback with the label `what`, such as "reading FILE". The callback must not outlive this object.
   synod::progress of(const std::string& what);
   void show(const std::string& text);
+  /// Erases the line. Call it before printing anything else.
   void clear();
 
 private:

@@ -37,31 +37,30 @@ bool has(const std::vector<std::string>& names, const std::string& name) {
   return std::find(names.begin(), names.end(), name) != names.end();
 }
 
-/// What a file system puts there, and what a crash left of a file: nobody has written it.
-bool is_nothing(const std::string& name) {
+/// Returns whether the entry belongs to the file system or is an unfinished file left by a crash.
+bool is_ignored_entry(const std::string& name) {
   return name == "lost+found" || name.ends_with(unfinished_suffix);
 }
 
-/// Not a file that is there before a role, or somebody else, has written to the directory.
+/// Returns whether a newly created data directory cannot contain this entry.
 bool is_foreign(const std::string& name) {
-  return name != data_directory::identity_file && name != former_lock_file && !is_nothing(name);
+  return name != data_directory::identity_file && name != former_lock_file && !is_ignored_entry(name);
 }
 
-/// The rest are folders.
+/// All other required entries are folders of roles.
 bool is_file(const std::string& name) {
   return name == data_directory::incarnation_file || name == peer_identities::file_name || name == membership::file_name;
 }
 
-caf::expected<bool> holds_something(disk& files, const fs::path& directory) {
+caf::expected<bool> contains_data(disk& files, const fs::path& directory) {
   auto names = files.list(directory);
   if (!names)
     return names.error();
-  return !std::all_of(names->begin(), names->end(), is_nothing);
+  return !std::all_of(names->begin(), names->end(), is_ignored_entry);
 }
 
 } // namespace
 
-/// An invalid argument is the directory: something is damaged or missing there.
 failure data_directory::failure_of(const caf::error& problem) {
   return {problem == caf::sec::invalid_argument ? fault::wrong_directory : fault::unusable, text_of(problem)};
 }
@@ -70,9 +69,9 @@ failure data_directory::wrong_directory(const std::string& what) const {
   return {fault::wrong_directory, path_.string() + ": " + what};
 }
 
-std::optional<failure> data_directory::look(disk& files, const fs::path& path, const owner& whose) {
+std::optional<failure> data_directory::check(disk& files, const fs::path& path, const owner& expected_owner) {
   path_ = path;
-  owner_ = whose;
+  owner_ = expected_owner;
   if (auto problem = files.make_directory(path_))
     return failure_of(problem);
   auto names = files.list(path_);
@@ -80,11 +79,12 @@ std::optional<failure> data_directory::look(disk& files, const fs::path& path, c
     return failure_of(names.error());
   if (auto wrong = check_identity(files, *names))
     return wrong;
-  return check_whole(files, *names);
+  return check_complete(files, *names);
 }
 
-std::optional<failure> data_directory::open(disk& files, const fs::path& path, const owner& whose, uint64_t fresh_token) {
-  if (auto wrong = look(files, path, whose))
+std::optional<failure> data_directory::open(disk& files, const fs::path& path, const owner& expected_owner,
+                                            uint64_t fresh_token) {
+  if (auto wrong = check(files, path, expected_owner))
     return wrong;
   auto names = files.list(path_);
   if (!names)
@@ -94,13 +94,13 @@ std::optional<failure> data_directory::open(disk& files, const fs::path& path, c
     if (auto wrong = write_identity(files))
       return wrong;
   }
-  return count_start(files, *names);
+  return increment_incarnation(files, *names);
 }
 
-std::optional<failure> data_directory::make(disk& files, const fs::path& path, const owner& whose, uint64_t fresh_token,
+std::optional<failure> data_directory::make(disk& files, const fs::path& path, const owner& expected_owner, uint64_t fresh_token,
                                             const std::vector<std::string>& roles) {
   path_ = path;
-  owner_ = whose;
+  owner_ = expected_owner;
   token_ = fresh_token | 1;
   if (auto wrong = write_incarnation(files))
     return wrong;
@@ -109,7 +109,7 @@ std::optional<failure> data_directory::make(disk& files, const fs::path& path, c
 
 std::string data_directory::origin_of(disk& files, const fs::path& path) {
   auto found = read_message<schema::Identity>(files, path / identity_file);
-  return found ? origin_in((*found)->getAgreement().cStr()) : std::string{}; // What is wrong with it `look` says.
+  return found ? origin_in((*found)->getAgreement().cStr()) : std::string{}; // `check` reports the error.
 }
 
 std::optional<failure> data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
@@ -130,32 +130,32 @@ std::optional<failure> data_directory::check_identity(disk& files, const std::ve
     return wrong_directory(std::string{"belongs to node '"} + known.getNode().cStr() + "' of cluster '"
                            + known.getCluster().cStr() + "', not to node '" + owner_.node + "' of cluster '" + owner_.cluster
                            + "'");
-  if (known.getId() != owner_.id) // It has voted under that id, and would again under another.
+  if (known.getId() != owner_.id) // Under a second id, the node's votes could count twice.
     return wrong_directory("belongs to the node with id " + std::to_string(known.getId()) + ", and '" + owner_.node + "' has id "
                            + std::to_string(owner_.id) + " in the cluster file");
-  std::string begun = known.getAgreement().cStr(), now = owner_.shared_settings;
+  std::string original = known.getAgreement().cStr(), now = owner_.shared_settings;
   if (owner_.decided) {
-    begun = without_members(begun);
+    original = without_members(original);
     now = without_members(now);
   }
-  if (auto differs = change_since(begun, now))
+  if (auto differs = change_since(original, now))
     return wrong_directory(
       "was created with \"" + differs->first + "\", but the cluster file says \"" + differs->second
       + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. Only synod-ctl changes "
         "members; a node that missed such a change must start with its previous member list");
-  is_written_ = known.getAgreement() == owner_.shared_settings.c_str() && known.getFormatVersion() == format_version;
+  is_identity_current_ = known.getAgreement() == owner_.shared_settings.c_str() && known.getFormatVersion() == format_version;
   token_ = known.getToken();
   for (auto each : known.getHolds())
-    holds_.emplace(each.cStr());
+    required_entries_.emplace(each.cStr());
   return std::nullopt;
 }
 
-std::optional<failure> data_directory::check_whole(disk& files, const std::vector<std::string>& names) const {
+std::optional<failure> data_directory::check_complete(disk& files, const std::vector<std::string>& names) const {
   std::vector<std::string> missing;
-  for (auto& each : holds_) {
+  for (auto& each : required_entries_) {
     caf::expected<bool> there{has(names, each)};
     if (*there && !is_file(each))
-      there = holds_something(files, path_ / each);
+      there = contains_data(files, path_ / each);
     if (!there)
       return failure_of(there.error());
     if (!*there)
@@ -177,16 +177,16 @@ std::optional<failure> data_directory::write_identity(disk& files) const {
   identity->setId(owner_.id);
   identity->setToken(token_);
   identity->setAgreement(owner_.shared_settings);
-  auto list = identity->initHolds(static_cast<unsigned>(holds_.size()));
+  auto list = identity->initHolds(static_cast<unsigned>(required_entries_.size()));
   unsigned i = 0;
-  for (auto& each : holds_)
+  for (auto& each : required_entries_)
     list.set(i++, each);
   if (auto problem = write_in_place(files, path_ / identity_file, identity.finish().content()))
     return failure_of(problem);
   return std::nullopt;
 }
 
-std::optional<failure> data_directory::count_start(disk& files, const std::vector<std::string>& names) {
+std::optional<failure> data_directory::increment_incarnation(disk& files, const std::vector<std::string>& names) {
   auto file = path_ / incarnation_file;
   if (has(names, incarnation_file)) {
     auto found = read_message<schema::Incarnation>(files, file);
@@ -195,7 +195,7 @@ std::optional<failure> data_directory::count_start(disk& files, const std::vecto
     incarnation_ = (*found)->getNumber();
     history_ = history_of((*found)->getStarts(), 0);
   } else if (auto other = std::find_if(names.begin(), names.end(), is_foreign); other != names.end()) {
-    // It is written before any role writes. Counting from 1 again would use ballots twice (C1).
+    // The file is written before any role stores data. Counting from 1 again would reuse ballots (C1).
     return failure{fault::wrong_directory,
                    file.string() + ": is missing, although '" + *other + "' exists: the data directory is damaged"};
   }
@@ -222,29 +222,29 @@ std::optional<failure> data_directory::write_incarnation(disk& files) const {
 }
 
 std::optional<failure> data_directory::seal(disk& files, const std::vector<std::string>& roles) {
-  auto before = holds_.size(); // With those of a role that the node does not have any more: it may have it again.
-  holds_.insert({incarnation_file, peer_identities::file_name});
+  auto before = required_entries_.size(); // Entries of roles that the node no longer has stay, because a role may return.
+  required_entries_.insert({incarnation_file, peer_identities::file_name});
   auto names = files.list(path_);
   if (!names)
     return failure_of(names.error());
   if (has(*names, membership::file_name))
-    holds_.insert(membership::file_name);
+    required_entries_.insert(membership::file_name);
   for (auto& each : roles)
     if (has(*names, each)) {
-      auto stored = holds_something(files, path_ / each);
+      auto stored = contains_data(files, path_ / each);
       if (!stored)
         return failure_of(stored.error());
       if (*stored)
-        holds_.insert(each);
+        required_entries_.insert(each);
     }
-  return holds_.size() == before && is_written_ ? std::nullopt : write_identity(files);
+  return required_entries_.size() == before && is_identity_current_ ? std::nullopt : write_identity(files);
 }
 
 // -- lock ---------------------------------------------------------------------
 
 namespace {
 
-/// The path still leads to what was opened there.
+/// Returns whether the path still refers to the open descriptor.
 bool is_at(int opened, const fs::path& path) {
   struct stat held {};
   struct stat named {};

@@ -1,4 +1,4 @@
-// A node's data directory: whose it is, which one it is, who uses it, how often it was started.
+// A node's data directory: its owner, its identity, its incarnation and its lock.
 #pragma once
 
 #include "synod/actors/node/members/peer_identities.hpp"
@@ -14,20 +14,23 @@
 
 namespace synod {
 
-/// A directory that belongs to one node of one cluster, and holds what that node promised and accepted.
+/// Opens and checks the directory that holds one node's durable state. A node that lost part of this state could vote twice or
+/// reuse a ballot, so a foreign or incomplete directory is refused.
 ///
-/// Files: `identity` (schema::Identity), `incarnation` (schema::Incarnation), `nodes` (peer_identities), `configurations`
-/// (membership), each a durable message that is written in place: a start needs no room; a folder for each role that stores, by
-/// the role's name. A file `lock` is one of an earlier version, and means nothing.
+/// The files are `identity` (schema::Identity), `incarnation` (schema::Incarnation), `nodes` (peer_identities) and
+/// `configurations` (membership). The first three are written in place, so that a node can start on a full disk. Each role that
+/// stores data has a folder with the role's name. A file `lock` from an earlier version is ignored.
 ///
-/// `identity` bears a random token: an emptied directory that is begun anew is another one, and other nodes notice. It also says
-/// what the directory held when its node had started last, so that one in which something is missing is refused, not begun
-/// anew in part: a node that forgets its votes, its ballots or its incarnation would give them a second time.
+/// `identity` contains a random token, by which peers detect a wiped directory. It also lists the entries that existed at the
+/// last start, so that a missing entry is detected instead of being created again.
+///
+/// A start calls `open`, starts the roles, then calls `seal` and `add_start`. Functions that can fail return `nullopt` on
+/// success.
 class data_directory {
 public:
   enum class fault {
-    wrong_directory, ///< another one's, damaged, or not whole: it stays so however often it is tried
-    unusable,        ///< it could not be read, or written, or is in use
+    wrong_directory, ///< foreign, damaged or incomplete; retrying does not help
+    unusable,        ///< unreadable, unwritable or in use; retrying may help
   };
 
   struct failure {
@@ -39,8 +42,8 @@ public:
     std::string cluster;
     std::string node;
     node_id id;
-    std::string shared_settings; ///< of its cluster file, as it must stay (agreement.hpp)
-    bool decided = false;        ///< members were decided since the directory was begun
+    std::string shared_settings; ///< must match the stored ones (shared_settings.hpp)
+    bool decided = false;        ///< decided members override the cluster file, so members are not compared
   };
 
   static constexpr uint32_t format_version = 6;
@@ -48,26 +51,28 @@ public:
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
 
+  /// Maps `invalid_argument` (damaged or missing data) to `wrong_directory`, and other errors to `unusable`.
   static failure failure_of(const caf::error& problem);
 
-  /// What can be seen to be wrong with it before anything is written there, its lock included; or nothing. Blocks.
-  std::optional<failure> look(disk& files, const std::filesystem::path& path, const owner& whose);
-  /// Opens it, or creates it with `fresh_token`, and counts one more start; what is wrong, or nothing. Blocks.
-  std::optional<failure> open(disk& files, const std::filesystem::path& path, const owner& whose, uint64_t fresh_token);
-  /// Makes one that was never started, in which these roles have stored something already: what others did before this makes it
-  /// a data directory is there whole, or it is none. What is wrong, or nothing. Blocks.
-  std::optional<failure> make(disk& files, const std::filesystem::path& path, const owner& whose, uint64_t fresh_token,
+  /// Checks owner and completeness. Creates a missing directory but writes no file, so the caller needs no lock. Blocks.
+  std::optional<failure> check(disk& files, const std::filesystem::path& path, const owner& expected_owner);
+  /// Checks the directory, initializes an empty one with `fresh_token`, and increments the incarnation. Blocks.
+  std::optional<failure> open(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token);
+  /// Turns a directory into which `roles` have restored their state into a data directory. Writes `identity` last, so that an
+  /// interrupted restore leaves no valid data directory. Blocks.
+  std::optional<failure> make(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token,
                               const std::vector<std::string>& roles);
-  /// What the cluster of that directory was restored from (agreement.hpp); empty: nothing, or nobody knows yet. Blocks.
+  /// Returns the stored `cluster::origin`, or an empty string if there is none or `identity` is unreadable. Blocks.
   static std::string origin_of(disk& files, const std::filesystem::path& path);
-  /// The roles have started, and nobody has been told anything yet: from now on what they store must be there. Blocks.
+  /// Records the existing entries as required for later starts. Call it after the roles have started and before they talk to
+  /// other nodes. Blocks.
   std::optional<failure> seal(disk& files, const std::vector<std::string>& roles);
   /// Records this start, after `seal`. `number` is random, `record` the last record of the acceptor's log. Blocks.
   std::optional<failure> add_start(disk& files, uint64_t number, uint64_t record);
   const directory_history& history() const { return history_; }
 
-  /// The role has stored something, at an earlier start.
-  bool has_stored(const std::string& role) const { return holds_.contains(role); }
+  /// Returns whether `seal` has ever found data of this role.
+  bool has_stored(const std::string& role) const { return required_entries_.contains(role); }
 
   const std::filesystem::path& path() const { return path_; }
   uint64_t token() const { return token_; }
@@ -75,8 +80,8 @@ public:
 
 private:
   std::optional<failure> check_identity(disk& files, const std::vector<std::string>& names);
-  std::optional<failure> check_whole(disk& files, const std::vector<std::string>& names) const;
-  std::optional<failure> count_start(disk& files, const std::vector<std::string>& names);
+  std::optional<failure> check_complete(disk& files, const std::vector<std::string>& names) const;
+  std::optional<failure> increment_incarnation(disk& files, const std::vector<std::string>& names);
   std::optional<failure> write_incarnation(disk& files) const;
   std::optional<failure> write_identity(disk& files) const;
   failure wrong_directory(const std::string& what) const;
@@ -84,14 +89,14 @@ private:
   std::filesystem::path path_;
   owner owner_;
   uint64_t token_ = 0;
-  std::set<std::string> holds_;
-  bool is_written_ = true; // `identity`, as it is to be
+  std::set<std::string> required_entries_; // files and folders that must exist
+  bool is_identity_current_ = true;        // the stored format version and shared settings are up to date
   uint32_t incarnation_ = 0;
   directory_history history_;
 };
 
-/// Lets one process at a time use a data directory of this machine; released with the process at the latest. It is the directory
-/// itself that is locked: no file in it, which might be deleted or replaced while the process runs.
+/// Gives one process exclusive use of a data directory, until destruction or process exit. Locks the directory itself, because a
+/// lock file could be deleted or replaced while the process runs.
 class directory_lock {
 public:
   directory_lock() = default;
@@ -99,7 +104,7 @@ public:
   directory_lock(const directory_lock&) = delete;
   directory_lock& operator=(const directory_lock&) = delete;
 
-  /// What is wrong, or nothing.
+  /// Returns `nullopt` on success. Fails at once if the directory is already locked.
   std::optional<data_directory::failure> acquire(const std::filesystem::path& directory);
 
 private:

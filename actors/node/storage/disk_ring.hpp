@@ -1,4 +1,4 @@
-// Writes that no thread waits for.
+// Asynchronous durable writes with io_uring.
 #pragma once
 
 #include <liburing.h>
@@ -10,38 +10,38 @@
 
 namespace synod {
 
-/// Has the kernel write and sync (io_uring) while the loop does other things. A thread that does so has to be woken for it, and
-/// behind each of its two calls; on a busy machine each of these waits for a processor.
+/// Lets the kernel write and sync while the event loop continues. A disk thread would have to wake three times: for the job,
+/// after the write and after the sync. On a busy machine, each wake-up waits for a processor.
 ///
-/// Measured off and on, on one machine: with it, SETs take 18 % less processor time with one client and 11 % with 50, and half
-/// the context switches.
+/// Measured on one machine: with the ring, SETs take 18 % less processor time with one client and 11 % less with 50, and half the
+/// context switches.
 ///
-/// Of the loop's thread. A host may forbid it, as Docker does: then it takes nothing.
+/// Use it only on the loop's thread. If the host forbids io_uring, as Docker does, `write` always returns false.
 class disk_ring {
 public:
-  /// 0: all is written, and durable; otherwise an error number.
-  using ending = std::function<void(int failure)>;
-  /// Such a failure says nothing of the disk: a thread may be able to write it.
-  static bool is_own(int failure);
+  /// Receives 0 if all bytes are written and durable, otherwise an errno value.
+  using write_handler = std::function<void(int failure)>;
+  /// Returns whether the error concerns io_uring instead of the disk, so that a thread should retry the write.
+  static bool is_ring_error(int failure);
 
   disk_ring();
   disk_ring(const disk_ring&) = delete;
   disk_ring& operator=(const disk_ring&) = delete;
   ~disk_ring();
 
-  /// Why there is none; empty: there is one.
+  /// Returns why io_uring is unavailable, or an empty string if it is available.
   const std::string& problem() const { return problem_; }
-  /// There is something to read when a write has ended. -1: there is no ring.
+  /// Returns a descriptor that becomes readable when a write completes, or -1 if io_uring is unavailable.
   int descriptor() const { return ring_.ring_fd; }
-  /// Writes whole blocks to a file that was opened to go around the kernel's cache, and syncs them. Both stay as they are until
-  /// `then` is called. False: it did not take them.
-  bool write(int file, size_t offset, std::span<const std::byte> blocks, ending then);
-  /// Tells of the writes that have ended.
+  /// Writes and syncs whole blocks of a file opened with O_DIRECT. `file` and `blocks` must stay valid and unchanged until `then`
+  /// is called. Returns false, and never calls `then`, if the write could not be submitted.
+  bool write(int file, size_t offset, std::span<const std::byte> blocks, write_handler then);
+  /// Calls the handlers of all completed writes. Does not block.
   void reap_completions();
-  /// Waits for those that are under way.
+  /// Waits for all writes in flight and calls their handlers.
   void finish();
 
-  /// How the kernel is asked: to write, and to sync what was written before it says that the write has ended.
+  /// Fills `entry` with a write that completes only when the data is durable. Public for tests.
   static void prepare(io_uring_sqe& entry, int file, size_t offset, std::span<const std::byte> blocks);
 
 private:
@@ -49,16 +49,16 @@ private:
     int file;
     size_t offset;
     std::span<const std::byte> left;
-    ending then;
+    write_handler then;
   };
 
   bool submit(request& x);
-  void on_ended(request& x, int result);
+  void on_completed(request& x, int result);
 
   io_uring ring_{};
   std::string problem_;
-  bool takes_ = false;
-  size_t under_way_ = 0;
+  bool is_usable_ = false;
+  size_t in_flight_ = 0;
 };
 
 } // namespace synod

@@ -34,24 +34,24 @@ caf::error local_disk::make_directory(const fs::path& directory) {
   if (::stat(directory.c_str(), &info) == 0)
     return S_ISDIR(info.st_mode) ? sync_directory(directory)
                                  : caf::make_error(caf::sec::runtime_error, directory.string() + ": is not a directory");
-  auto above = directory.parent_path();
-  if (above.empty())
-    above = ".";
-  if (directory.filename().empty() || directory.filename() == ".") // "DIR/" is what is above it.
-    return make_directory(above);
+  auto parent = directory.parent_path();
+  if (parent.empty())
+    parent = ".";
+  if (directory.filename().empty() || directory.filename() == ".") // The parent path of "DIR/" is "DIR".
+    return make_directory(parent);
   std::error_code unknown;
-  if (!fs::exists(above, unknown)) // What is there is synced below.
-    if (auto failure = make_directory(above))
+  if (!fs::exists(parent, unknown)) // An existing parent is synced below.
+    if (auto failure = make_directory(parent))
       return failure;
   if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST)
     return file_problem(directory, "cannot create");
-  return sync_directory(above);
+  return sync_directory(parent);
 }
 
 caf::expected<std::unique_ptr<disk::file>> local_disk::open(const fs::path& path) {
   auto number = ::open(path.c_str(), O_RDWR | O_CLOEXEC);
   auto read_only = number < 0 && (errno == EACCES || errno == EROFS) ? errno : 0;
-  if (read_only != 0) // Enough for whoever only looks.
+  if (read_only != 0) // Read access is enough for tools such as verify.
     number = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (number < 0)
     return file_problem(path, "cannot open");
@@ -101,7 +101,7 @@ caf::expected<uint64_t> local_disk::free_bytes(const fs::path& directory) {
   struct statvfs found {};
   if (::statvfs(directory.c_str(), &found) != 0)
     return file_problem(directory, "cannot determine free disk space");
-  if (found.f_files > 0 && found.f_favail == 0) // Some file systems count no files.
+  if (found.f_files > 0 && found.f_favail == 0) // Out of inodes. Some file systems report no inode count.
     return uint64_t{0};
   return uint64_t{found.f_bavail} * found.f_frsize;
 }
@@ -128,7 +128,7 @@ void local_disk::submit(lane where, std::function<caf::error()> work, completion
   {
     std::lock_guard guard{x.mutex};
     x.jobs.push_back({std::move(work), std::move(done)});
-    wakes = std::exchange(x.sleeps, false);
+    wakes = std::exchange(x.is_sleeping, false);
   }
   if (wakes)
     x.wake.notify_one();
@@ -137,11 +137,11 @@ void local_disk::submit(lane where, std::function<caf::error()> work, completion
 void local_disk::worker::run() {
   std::unique_lock guard{mutex};
   for (;;) {
-    if (jobs.empty() || stands_back) {
-      if (ends && !stands_back)
+    if (jobs.empty() || is_paused) {
+      if (is_stopping && !is_paused)
         return;
-      sleeps = true;
-      wake.wait(guard, [this] { return !sleeps; });
+      is_sleeping = true;
+      wake.wait(guard, [this] { return !is_sleeping; });
       continue;
     }
     auto next = std::move(jobs.front());
@@ -158,8 +158,8 @@ void local_disk::finish() {
   for (auto& each : workers_) {
     {
       std::lock_guard guard{each.mutex};
-      each.ends = true;
-      each.sleeps = false;
+      each.is_stopping = true;
+      each.is_sleeping = false;
     }
     each.wake.notify_one();
     if (each.thread.joinable())
@@ -176,7 +176,7 @@ void local_disk::append(records x, completion done) {
 
 bool local_disk::write_in_ring(const records& x, const completion& done) {
   auto& lane = workers_[static_cast<size_t>(lane::durable)];
-  if (!loop_ || !loop_->in_loop() || !has_ring_ || !lane.stand_back())
+  if (!loop_ || !loop_->in_loop() || !has_ring_ || !lane.try_pause())
     return false;
   auto laid = x.to->has_failed() ? std::nullopt : static_cast<local_file&>(*x.to).lay_out(x, staged_->bytes);
   auto written = [this, x, done](int failure) { on_written(failure, x, done); };
@@ -184,37 +184,37 @@ bool local_disk::write_in_ring(const records& x, const completion& done) {
     return true;
   if (laid && std::exchange(has_ring_, false) && loop_->ring().problem().empty())
     loop_->warn("io_uring rejected a write: from now on a thread writes the acceptor's log");
-  lane.go_on();
+  lane.resume();
   return false;
 }
 
 void local_disk::on_written(int failure, const records& x, const completion& done) {
   auto& lane = workers_[static_cast<size_t>(lane::durable)];
   has_ring_ = failure != EINVAL && failure != EOPNOTSUPP;
-  if (disk_ring::is_own(failure))
-    return lane.go_on(job{[x] { return x.append(); }, done});
+  if (disk_ring::is_ring_error(failure))
+    return lane.resume(job{[x] { return x.append(); }, done});
   auto outcome = x.to->appended(failure == 0 ? caf::error{} : static_cast<local_file&>(*x.to).cannot_write(x.offset, failure));
   done.notify(std::move(outcome));
-  lane.go_on(); // Behind that: it tells of what comes next.
+  lane.resume(); // Resume only now, so that completions arrive in order.
 }
 
-/// If it has nothing to do: it begins nothing until it may go on.
-bool local_disk::worker::stand_back() {
+/// Pauses an idle worker until `resume`, so that later jobs cannot overtake the ring's write. Returns false if it is not idle.
+bool local_disk::worker::try_pause() {
   std::lock_guard guard{mutex};
-  if (!sleeps || !jobs.empty() || stands_back)
+  if (!is_sleeping || !jobs.empty() || is_paused)
     return false;
-  stands_back = true;
+  is_paused = true;
   return true;
 }
 
-void local_disk::worker::go_on(std::optional<job> first) {
-  std::lock_guard guard{mutex}; // To the end: the disk may go as soon as the thread has ended.
-  stands_back = false;
+void local_disk::worker::resume(std::optional<job> first) {
+  std::lock_guard guard{mutex}; // Also held while notifying: the disk may be destroyed as soon as the thread exits.
+  is_paused = false;
   if (first)
     jobs.push_front(std::move(*first));
-  if (jobs.empty() && !ends)
+  if (jobs.empty() && !is_stopping)
     return;
-  sleeps = false;
+  is_sleeping = false;
   wake.notify_one();
 }
 

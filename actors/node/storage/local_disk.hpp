@@ -1,4 +1,4 @@
-// The files of this machine.
+// The `disk` interface on the local file system.
 #pragma once
 
 #include "synod/actors/node/transport/loop_scheduler.hpp"
@@ -14,14 +14,14 @@
 
 namespace synod {
 
-/// A real disk: one thread for each lane, from its start to its end. A thread that has work is not woken for more.
+/// Runs disk jobs on one thread for each lane, in order. The threads run from construction until `finish`.
 ///
-/// Records that are appended in the thread of a loop, while the lane has nothing else to do, are written by that loop's ring
-/// (disk_ring.hpp), where it takes them, and in the lane's thread otherwise.
+/// An append uses the event loop's io_uring (disk_ring.hpp) if it is called on the loop's thread while the durable lane is idle.
+/// Other appends, and those that the ring cannot write, run on the lane's thread.
 class local_disk : public disk {
 public:
-  /// Throws `std::system_error` where a thread cannot be made: while a node starts, which says so, rather than while it serves.
-  /// The loop outlives it; none: no ring.
+  /// Starts all threads at once, so that a lack of threads fails the node's start, with `std::system_error`. `loop` must outlive
+  /// the disk. Without a loop, io_uring is not used.
   explicit local_disk(loop_scheduler* loop = nullptr);
   ~local_disk() override;
   local_disk(const local_disk&) = delete;
@@ -39,8 +39,8 @@ public:
   void submit(lane where, std::function<caf::error()> work, completion done) override;
   void append(records x, completion done) override;
 
-  /// Waits until all that was asked for is done; nothing more may be asked for. Called by one thread, when all roles have ended;
-  /// not by the loop's, for which it may wait. So is the end of this.
+  /// Waits for all submitted jobs; no job may be submitted afterwards. Call it from one thread, after all roles have stopped.
+  /// Neither this function nor the destructor may run on the loop's thread, because they may wait for the loop.
   void finish();
 
 private:
@@ -49,19 +49,19 @@ private:
     completion done;
   };
 
-  /// A thread and what waits for it.
+  /// The thread and the job queue of one lane.
   struct worker {
     std::mutex mutex;
     std::condition_variable wake;
     std::deque<job> jobs;
-    bool sleeps = false;
-    bool ends = false;
-    bool stands_back = false; // while the ring writes
+    bool is_sleeping = false;
+    bool is_stopping = false;
+    bool is_paused = false; // while the ring writes
     std::thread thread;
 
     void run();
-    bool stand_back();
-    void go_on(std::optional<job> first = std::nullopt);
+    bool try_pause();
+    void resume(std::optional<job> first = std::nullopt);
   };
 
   struct alignas(block_bytes) staging {
@@ -73,8 +73,8 @@ private:
 
   std::array<worker, lane_count> workers_;
   loop_scheduler* loop_;
-  bool has_ring_ = true;                                                        // until this file system refuses it
-  std::unique_ptr<staging> staged_ = std::make_unique_for_overwrite<staging>(); // what the ring writes
+  bool has_ring_ = true;                                                        // false once io_uring has proved unusable
+  std::unique_ptr<staging> staged_ = std::make_unique_for_overwrite<staging>(); // buffer of the ring's write
 };
 
 } // namespace synod

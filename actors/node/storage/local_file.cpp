@@ -18,19 +18,19 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// What goes around the cache at once: blocks, at an address that is a multiple of theirs.
+/// A buffer with the alignment that O_DIRECT requires.
 struct alignas(disk::block_bytes) staging {
   std::array<std::byte, 256u << 10> bytes;
 };
 
-/// This thread's: it writes one thing after the other.
-std::span<std::byte> staged_here() {
+/// One buffer for each thread is enough, because its writes are synchronous.
+std::span<std::byte> thread_staging_buffer() {
   thread_local auto own = std::make_unique_for_overwrite<staging>();
   return own->bytes;
 }
 
-/// With zeros up to the end of its last block, for which there is room behind it.
-std::span<std::byte> fill_last(std::span<std::byte> staged) {
+/// Pads with zeros to the next block boundary. The underlying buffer must extend that far.
+std::span<std::byte> pad_to_block(std::span<std::byte> staged) {
   auto lacking = (disk::block_bytes - staged.size() % disk::block_bytes) % disk::block_bytes;
   std::fill_n(staged.data() + staged.size(), lacking, std::byte{});
   return {staged.data(), staged.size() + lacking};
@@ -45,24 +45,24 @@ caf::error file_problem(const fs::path& path, const std::string& doing, int why)
 }
 
 local_file::~local_file() {
-  ::close(cached_);
-  if (blocks_ != cached_ && blocks_ >= 0)
-    ::close(blocks_);
+  ::close(cached_fd_);
+  if (direct_fd_ != cached_fd_ && direct_fd_ >= 0)
+    ::close(direct_fd_);
 }
 
-/// Where there is no other way than through the cache, that will do.
+/// Falls back to the page cache if the file system does not support O_DIRECT.
 void local_file::write_in_order() {
-  if (read_only_ != 0 || blocks_ >= 0)
+  if (read_only_ != 0 || direct_fd_ >= 0)
     return;
-  blocks_ = ::open(path_.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC);
-  if (blocks_ < 0)
-    blocks_ = cached_;
+  direct_fd_ = ::open(path_.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC);
+  if (direct_fd_ < 0)
+    direct_fd_ = cached_fd_;
 }
 
 caf::error local_file::write(size_t offset, std::span<const std::span<const std::byte>> parts) {
   if (read_only_ != 0)
     return file_problem(path_, "cannot write", read_only_);
-  return blocks_ < 0 ? write_cached(offset, parts) : write_blocks(offset, parts);
+  return direct_fd_ < 0 ? write_cached(offset, parts) : write_blocks(offset, parts);
 }
 
 caf::error local_file::cannot_write(size_t offset, int why) const {
@@ -77,7 +77,7 @@ caf::error local_file::write_cached(size_t offset, std::span<const std::span<con
       left.push_back({const_cast<std::byte*>(each.data()), each.size()});
   for (size_t next = 0; next < left.size();) {
     auto count = std::min<size_t>(left.size() - next, IOV_MAX);
-    auto written = ::pwritev(cached_, &left[next], static_cast<int>(count), static_cast<off_t>(offset));
+    auto written = ::pwritev(cached_fd_, &left[next], static_cast<int>(count), static_cast<off_t>(offset));
     if (written < 0 && errno == EINTR)
       continue;
     if (written <= 0)
@@ -95,9 +95,9 @@ caf::error local_file::write_cached(size_t offset, std::span<const std::span<con
   return caf::none;
 }
 
-/// Lays the parts out one behind the other, behind what their first block begins with, and writes that.
+/// Copies the existing start of the first block and then the parts into the staging buffer, and writes it whenever it is full.
 caf::error local_file::write_blocks(size_t offset, std::span<const std::span<const std::byte>> parts) {
-  auto staged = staged_here();
+  auto staged = thread_staging_buffer();
   auto used = offset % disk::block_bytes;
   offset -= used;
   if (auto failure = begin_block(offset, staged.first(used)))
@@ -120,52 +120,53 @@ caf::error local_file::write_blocks(size_t offset, std::span<const std::span<con
 std::optional<local_file::blocks> local_file::lay_out(const disk::records& x, bytes staged) {
   auto used = x.offset % disk::block_bytes;
   auto offset = x.offset - used;
-  auto is_kept = used == 0 || (offset == kept_at_ && used <= kept_bytes_); // Otherwise it would have to be read.
-  auto room = std::min(staged.size(), size_ - std::min(size_, offset)) / disk::block_bytes * disk::block_bytes;
-  if (read_only_ != 0 || blocks_ < 0 || blocks_ == cached_ || !is_kept || used + x.bytes > room)
+  auto has_tail = used == 0 || (offset == tail_offset_ && used <= tail_bytes_); // Otherwise the block must be read first.
+  auto capacity = std::min(staged.size(), size_ - std::min(size_, offset)) / disk::block_bytes * disk::block_bytes;
+  if (read_only_ != 0 || direct_fd_ < 0 || direct_fd_ == cached_fd_ || !has_tail || used + x.bytes > capacity)
     return std::nullopt;
-  std::copy_n(kept_.begin(), used, staged.begin());
+  std::copy_n(tail_.begin(), used, staged.begin());
   for (auto part : x.parts()) {
     std::copy(part.begin(), part.end(), staged.begin() + static_cast<ptrdiff_t>(used));
     used += part.size();
   }
-  keep_last(offset, staged.first(used));
-  return blocks{blocks_, offset, fill_last(staged.first(used))};
+  save_tail(offset, staged.first(used));
+  return blocks{direct_fd_, offset, pad_to_block(staged.first(used))};
 }
 
 caf::error local_file::begin_block(size_t block, bytes into) const {
-  if (block != kept_at_ || into.size() > kept_bytes_)
+  if (block != tail_offset_ || into.size() > tail_bytes_)
     return read(block, into);
-  std::copy_n(kept_.begin(), into.size(), into.begin());
+  std::copy_n(tail_.begin(), into.size(), into.begin());
   return caf::none;
 }
 
-/// The next write goes on in the last block, behind what it begins with. Gives that.
-local_file::bytes local_file::keep_last(size_t offset, bytes staged) {
+/// Saves and returns the partial last block, so that the next write can continue it without reading it.
+local_file::bytes local_file::save_tail(size_t offset, bytes staged) {
   auto rest = staged.last(staged.size() % disk::block_bytes);
-  kept_at_ = offset + staged.size() - rest.size();
-  kept_bytes_ = rest.size();
-  std::copy(rest.begin(), rest.end(), kept_.begin());
+  tail_offset_ = offset + staged.size() - rest.size();
+  tail_bytes_ = rest.size();
+  std::copy(rest.begin(), rest.end(), tail_.begin());
   return rest;
 }
 
-/// The last block is filled with zeros, or ends the file, which has no whole one there.
+/// Pads a partial last block with zeros if the file contains that whole block. Otherwise writes it through the page cache, so
+/// that padding does not enlarge the file.
 caf::error local_file::end_blocks(size_t offset, bytes staged) {
-  auto rest = keep_last(offset, staged);
-  if (!rest.empty() && kept_at_ + disk::block_bytes <= size_)
-    return write_whole_blocks(offset, fill_last(staged));
+  auto rest = save_tail(offset, staged);
+  if (!rest.empty() && tail_offset_ + disk::block_bytes <= size_)
+    return write_whole_blocks(offset, pad_to_block(staged));
   if (auto failure = write_whole_blocks(offset, staged.first(staged.size() - rest.size())))
     return failure;
   const std::span<const std::byte> last = rest;
-  return write_cached(kept_at_, {&last, 1});
+  return write_cached(tail_offset_, {&last, 1});
 }
 
 caf::error local_file::write_whole_blocks(size_t offset, bytes whole) {
   while (!whole.empty()) {
-    auto written = ::pwrite(blocks_, whole.data(), whole.size(), static_cast<off_t>(offset));
+    auto written = ::pwrite(direct_fd_, whole.data(), whole.size(), static_cast<off_t>(offset));
     if (written < 0 && errno == EINTR)
       continue;
-    if (written < 0 && errno == EINVAL) { // This file system has larger blocks, or no such way after all.
+    if (written < 0 && errno == EINVAL) { // The file system needs larger blocks, or does not support O_DIRECT.
       const std::span<const std::byte> left = whole;
       return write_cached(offset, {&left, 1});
     }
@@ -180,12 +181,12 @@ caf::error local_file::write_whole_blocks(size_t offset, bytes whole) {
 }
 
 caf::error local_file::sync() {
-  return ::fdatasync(cached_) == 0 ? caf::error{} : file_problem(path_, "cannot sync");
+  return ::fdatasync(cached_fd_) == 0 ? caf::error{} : file_problem(path_, "cannot sync");
 }
 
 caf::error local_file::read(size_t offset, std::span<std::byte> into) const {
   while (!into.empty()) {
-    auto count = ::pread(cached_, into.data(), into.size(), static_cast<off_t>(offset));
+    auto count = ::pread(cached_fd_, into.data(), into.size(), static_cast<off_t>(offset));
     if (count < 0 && errno == EINTR)
       continue;
     if (count < 0)

@@ -1,4 +1,4 @@
-// A file of this machine.
+// The `disk::file` interface on the local file system.
 #pragma once
 
 #include "synod/actors/role/disk.hpp"
@@ -9,24 +9,24 @@
 
 namespace synod {
 
-/// What could not be done with a file or directory, and why (an error number).
+/// Returns the error "PATH: DOING: errno text". `is_disk_full` recognizes the errors for ENOSPC and EDQUOT.
 caf::error file_problem(const std::filesystem::path& path, const std::string& doing, int why = errno);
 
-/// An open file, with what is known of it.
+/// An open file of `local_disk`.
 ///
-/// What goes to it in order, as to a log or a snapshot, is written in whole blocks around the kernel's cache, where the file
-/// system lets it: a page there would cost more than the bytes in it, and nobody reads them soon. Whatever is read, and the end
-/// of a file that grows, is in that cache; the kernel keeps the two level.
+/// Sequential writes (logs, snapshots) use whole blocks and O_DIRECT where the file system supports it. The data is rarely read
+/// soon, so caching it would only cost time. Reads and the partial last block of a growing file use the page cache. The kernel
+/// keeps both views consistent.
 class local_file : public disk::file {
 public:
-  /// `descriptor` is its own from now on. `read_only`: the error number for which it could not be opened otherwise; 0: it could.
+  /// Takes ownership of `descriptor`. `read_only` is the errno value that prevented opening for writing, or 0.
   local_file(int descriptor, std::filesystem::path path, size_t size, int read_only = 0)
-    : cached_{descriptor}, path_{std::move(path)}, size_{size}, read_only_{read_only} {}
+    : cached_fd_{descriptor}, path_{std::move(path)}, size_{size}, read_only_{read_only} {}
   ~local_file() override;
   local_file(const local_file&) = delete;
   local_file& operator=(const local_file&) = delete;
 
-  /// From now on it is written in order: see `disk::open_to_append`.
+  /// Switches to sequential writes; see `disk::open_to_append`.
   void write_in_order();
 
   size_t size() const override { return size_; }
@@ -36,36 +36,36 @@ public:
 
   using bytes = std::span<std::byte>;
 
-  /// Whole blocks, and where they go: around the kernel's cache.
+  /// A prepared O_DIRECT write of whole blocks.
   struct blocks {
     int descriptor;
     size_t offset;
     bytes content;
   };
 
-  /// Lays out what is to be written in order, for somebody else to write it. None: it does not fit into `staged`, or only `write`
-  /// can write it.
+  /// Copies the records into `staged` as whole blocks, which the caller then writes. Returns `nullopt` if they do not fit into
+  /// `staged` or the file, or if only `write` can write them.
   std::optional<blocks> lay_out(const disk::records& x, bytes staged);
-  /// That was not done, for this reason (an error number).
+  /// Returns the error for a write that failed with the errno value `why`.
   caf::error cannot_write(size_t offset, int why = errno) const;
 
 private:
   caf::error write_cached(size_t offset, std::span<const std::span<const std::byte>> parts);
   caf::error write_blocks(size_t offset, std::span<const std::span<const std::byte>> parts);
   caf::error begin_block(size_t block, bytes into) const;
-  bytes keep_last(size_t offset, bytes staged);
+  bytes save_tail(size_t offset, bytes staged);
   caf::error end_blocks(size_t offset, bytes staged);
   caf::error write_whole_blocks(size_t offset, bytes whole);
 
-  int cached_;      // a descriptor
-  int blocks_ = -1; // where whole blocks go: another one, around the cache, or the same; -1: it is not written in order
+  int cached_fd_;      // descriptor that uses the page cache
+  int direct_fd_ = -1; // O_DIRECT descriptor, or `cached_fd_` if unsupported; -1 unless writes are sequential
   std::filesystem::path path_;
   size_t size_;
   int read_only_;
-  // The beginning of the last block, for the next write, which is to go on behind it.
-  std::array<std::byte, disk::block_bytes> kept_;
-  size_t kept_at_ = 0;
-  size_t kept_bytes_ = 0;
+  // The partial last block, which the next write continues.
+  std::array<std::byte, disk::block_bytes> tail_;
+  size_t tail_offset_ = 0;
+  size_t tail_bytes_ = 0;
 };
 
 } // namespace synod

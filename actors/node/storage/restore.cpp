@@ -46,7 +46,7 @@ caf::error restore_data_directory(const registry& known, disk& files, const fs::
   if (auto failure = check_empty(files, directory))
     return failure;
   for (auto& name : self.roles)
-    if (auto* role = known.role(name); role && role->restore) // A user's role begins with nothing.
+    if (auto* role = known.role(name); role && role->restore) // Roles without this hook start empty.
       if (auto failure =
             role->restore({files, directory, config, self.name, from.snapshot, from.slot_out, random, writing, from.decided}))
         return failure;

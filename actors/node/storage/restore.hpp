@@ -1,4 +1,4 @@
-// Data directories of a new cluster that begins with a backup.
+// Creates the data directories of a new cluster from a backup.
 #pragma once
 
 #include "synod/actors/replica/snapshot_file.hpp"
@@ -10,10 +10,10 @@
 
 namespace synod {
 
-/// What all nodes of a cluster that begins with this backup have to agree on (`cluster::origin`).
+/// Returns the `cluster::origin` of a cluster restored from this backup. Nodes store and compare the text, so it must not change.
 std::string origin_of(const snapshot_description& backup);
 
-/// Refuses a directory in which there is something. (A file system's own folder may be there.) Blocks.
+/// Returns an error if the directory contains anything except `lost+found`. Blocks.
 caf::error check_empty(disk& files, const std::filesystem::path& directory);
 
 /// The state with which a new cluster starts. See restore_context.

@@ -17,74 +17,74 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Whose it is, and whether all is there that it held; false: there is nothing more to be looked at.
+/// Checks owner and completeness. Returns false if the format is too old for further checks.
 bool verify_identity(disk& files, const fs::path& directory, const message<schema::Identity>& found,
-                     const std::function<void(const finding&)>& tell) {
-  data_directory looked_at;
-  auto wrong = looked_at.look(
-    files, directory, {found->getCluster().cStr(), found->getNode().cStr(), found->getId(), found->getAgreement().cStr()});
+                     const std::function<void(const finding&)>& on_finding) {
+  data_directory checked;
+  auto wrong = checked.check(files, directory,
+                             {found->getCluster().cStr(), found->getNode().cStr(), found->getId(), found->getAgreement().cStr()});
   if (wrong) {
-    tell({"identity", wrong->text, true});
+    on_finding({"identity", wrong->text, true});
     return found->getFormatVersion() >= data_directory::oldest_format_version;
   }
   auto origin = origin_in(found->getAgreement().cStr());
-  tell({"identity", fmt::format("belongs to node '{}' (id {}) of cluster '{}', data directory {:016x}{}", found->getNode().cStr(),
-                                found->getId(), found->getCluster().cStr(), found->getToken(),
-                                origin.empty() ? "" : "; restored from " + origin)});
+  on_finding({"identity", fmt::format("belongs to node '{}' (id {}) of cluster '{}', data directory {:016x}{}",
+                                      found->getNode().cStr(), found->getId(), found->getCluster().cStr(), found->getToken(),
+                                      origin.empty() ? "" : "; restored from " + origin)});
   return true;
 }
 
-void verify_rest(disk& files, const fs::path& directory, const std::function<void(const finding&)>& tell) {
+void verify_rest(disk& files, const fs::path& directory, const std::function<void(const finding&)>& on_finding) {
   constexpr auto incarnation = data_directory::incarnation_file;
   auto names = files.list(directory);
   if (!names)
-    return tell({"identity", text_of(names.error()), true});
+    return on_finding({"identity", text_of(names.error()), true});
   auto has = [&](const char* name) { return std::find(names->begin(), names->end(), name) != names->end(); };
   if (has(incarnation)) {
     auto found = read_message<schema::Incarnation>(files, directory / incarnation);
-    tell(found ? finding{incarnation, fmt::format("started {} times", (*found)->getNumber())}
-               : finding{incarnation, text_of(found.error()), true});
+    on_finding(found ? finding{incarnation, fmt::format("started {} times", (*found)->getNumber())}
+                     : finding{incarnation, text_of(found.error()), true});
   }
   if (has(peer_identities::file_name)) {
     auto found = read_message<schema::KnownNodes>(files, directory / peer_identities::file_name);
-    tell(found ? finding{peer_identities::file_name, fmt::format("{} other nodes are known", (*found)->getNodes().size())}
-               : finding{peer_identities::file_name, text_of(found.error()), true});
+    on_finding(found ? finding{peer_identities::file_name, fmt::format("{} other nodes are known", (*found)->getNodes().size())}
+                     : finding{peer_identities::file_name, text_of(found.error()), true});
   }
 }
 
 } // namespace
 
 bool verify_data_directory(const registry& known, disk& files, const fs::path& directory,
-                           const std::function<void(const finding&)>& tell,
-                           const std::function<progress(const std::string& what)>& reading) {
+                           const std::function<void(const finding&)>& on_finding,
+                           const std::function<progress(const std::string& what)>& make_progress) {
   auto good = true;
-  const std::function<void(const finding&)> told = [&](const finding& x) {
+  const std::function<void(const finding&)> record_finding = [&](const finding& x) {
     good &= !x.is_problem;
-    tell(x);
+    on_finding(x);
   };
   std::error_code missing;
   if (!fs::is_directory(directory, missing)) {
-    told({"identity", directory.string() + ": is not a directory", true});
+    record_finding({"identity", directory.string() + ": is not a directory", true});
     return good;
   }
   directory_lock lock;
   if (auto wrong = lock.acquire(directory)) {
-    told({"identity", wrong->text + "; nothing was verified", true});
+    record_finding({"identity", wrong->text + "; nothing was verified", true});
     return good;
   }
   auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
   if (!identity) {
-    told({"identity", text_of(identity.error()), true});
+    record_finding({"identity", text_of(identity.error()), true});
     return good;
   }
-  if (!verify_identity(files, directory, *identity, told))
+  if (!verify_identity(files, directory, *identity, record_finding))
     return good;
-  verify_rest(files, directory, told);
+  verify_rest(files, directory, record_finding);
   std::string cluster = (*identity)->getCluster().cStr(), node = (*identity)->getNode().cStr();
   std::error_code none;
   for (auto& [name, role] : known.roles())
     if (role.verify && fs::is_directory(directory / name, none))
-      role.verify({files, directory, cluster, node, told, reading});
+      role.verify({files, directory, cluster, node, record_finding, make_progress});
   return good;
 }
 

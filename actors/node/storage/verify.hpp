@@ -1,4 +1,4 @@
-// A look at a data directory that no node uses.
+// Checks the data directory of a stopped node.
 #pragma once
 
 #include "synod/actors/role/registry.hpp"
@@ -8,12 +8,12 @@
 
 namespace synod {
 
-/// Looks at everything in a data directory: whose it is, whether it is whole, and what its roles have stored (as far as `known`
-/// has them, `role_definition::verify`). Changes nothing, and lets no node use it meanwhile. Tells each finding as soon as it is
-/// there; true: none is a problem. Blocks, for as long as there is much to read; `reading` makes what is told how far the reading
-/// of a large part is.
+/// Checks the directory's identity and completeness, and the data of each role in `known` (`role_definition::verify`). Locks the
+/// directory and changes nothing. Passes each finding to `on_finding` at once, and returns true if none is a problem.
+/// `make_progress` creates the progress reporter for a large part. Blocks until all data is read.
 bool verify_data_directory(
-  const registry& known, disk& files, const std::filesystem::path& directory, const std::function<void(const finding&)>& tell,
-  const std::function<progress(const std::string& what)>& reading = [](const std::string&) { return progress{}; });
+  const registry& known, disk& files, const std::filesystem::path& directory,
+  const std::function<void(const finding&)>& on_finding,
+  const std::function<progress(const std::string& what)>& make_progress = [](const std::string&) { return progress{}; });
 
 } // namespace synod

@@ -28,7 +28,7 @@ bool has(const std::string& text, const std::string& part) {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a node that has joined is added, with the address that it has told") {
+TEST_CASE_FIXTURE(fixture, "a joined node is added with the address from its hello") {
   auto made = ask([](schema::Change::Builder x) { x.setAddNode("new"); });
   REQUIRE(made.refusal == "");
   CHECK(made.next.number() == 5);
@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(fixture, "a node that has joined is added, with the address th
   CHECK(made.next.acceptors() == node_set{0, 1, 2, 9});
 }
 
-TEST_CASE_FIXTURE(fixture, "what is not there is not changed, and the reason told") {
+TEST_CASE_FIXTURE(fixture, "an invalid change is refused with the reason") {
   CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("other"); }).refusal, "node 'other' has not joined"));
   CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("node-1"); }).refusal, "is already a member"));
   CHECK(has(ask([](schema::Change::Builder x) { x.setRemoveNode("new"); }).refusal,
@@ -49,7 +49,7 @@ TEST_CASE_FIXTURE(fixture, "what is not there is not changed, and the reason tol
   CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("new"); }).refusal, "has id 2, like node 'node-2'"));
 }
 
-TEST_CASE_FIXTURE(fixture, "one takes another's place in one step") {
+TEST_CASE_FIXTURE(fixture, "a node replaces another node in one configuration") {
   auto made = ask([](schema::Change::Builder x) {
     x.initReplaceNode().setNode("node-1");
     x.getReplaceNode().setBy("new");
@@ -64,7 +64,7 @@ TEST_CASE_FIXTURE(fixture, "one takes another's place in one step") {
   CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("again"); }).refusal, "of a node that was removed"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a node is found elsewhere") {
+TEST_CASE_FIXTURE(fixture, "a node's address can change to a valid, unused address") {
   auto to = [](schema::Change::Builder x) {
     auto moved = x.initSetAddress();
     moved.setNode("node-1");
@@ -93,7 +93,7 @@ TEST_CASE_FIXTURE(fixture, "a node is found elsewhere") {
   CHECK(has(ask([](schema::Change::Builder x) { x.initSetAddress().setNode("node-1"); }).refusal, "expected an address"));
 }
 
-TEST_CASE("the last of a kind is not removed") {
+TEST_CASE("the last acceptor cannot be removed") {
   configuration one{0, {{1, "a", "h", 1, {"acceptor"}, 0}, {2, "b", "h", 2, {"leader", "replica"}, 0}}};
   builder<schema::Change> asked;
   asked->setRemoveNode("a");
@@ -101,7 +101,7 @@ TEST_CASE("the last of a kind is not removed") {
   CHECK(has(change(one, *built, [](auto&) { return nullptr; }).refusal, "a replica, a leader and an acceptor must be left"));
 }
 
-TEST_CASE("a configuration that could not go on is told by what it lacks") {
+TEST_CASE("missing_quorum names the role of which too few are reachable") {
   auto next = nodes_of({1, 2, 3});
   CHECK(missing_quorum(next, {1, 3, 7}) == "");
   CHECK(has(missing_quorum(next, {1, 7}), "1 of 3 acceptors are reachable, but 2 are needed"));

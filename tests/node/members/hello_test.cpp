@@ -31,9 +31,9 @@ struct side {
     subject = std::make_unique<hello_exchange>(config, config->find(name)->id, token, known);
   }
 
-  void met(const peer_identities::tokens& told) { REQUIRE(!known->remember_now(*files_, told)); }
-  /// Why it does not take the other one.
-  std::string judge(const side& other) const { return subject->refusal_of(*other.subject->opening()); }
+  void met(const peer_identities::tokens& reported) { REQUIRE(!known->remember_now(*files_, reported)); }
+  /// Returns why this node refuses `other`, or an empty string.
+  std::string refusal_for(const side& other) const { return subject->refusal_of(*other.subject->opening()); }
 
   std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
   std::unique_ptr<hello_exchange> subject;
@@ -50,15 +50,15 @@ bool has(const std::string& text, const std::string& part) {
 
 } // namespace
 
-TEST_CASE("nodes that have never met take each other, and tell their data directories") {
+TEST_CASE("new nodes accept each other and report the data directories that they know") {
   side a{"a", 5}, b{"b", 7};
-  CHECK(a.judge(b).empty());
-  CHECK(b.judge(a).empty());
+  CHECK(a.refusal_for(b).empty());
+  CHECK(b.refusal_for(a).empty());
   b.met({{"c", 9}});
   CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}, {"c", 9}});
 }
 
-TEST_CASE("what brings roles says so") {
+TEST_CASE("only an accepting hello is marked as carrying roles") {
   side a{"a", 5};
   CHECK_FALSE(a.subject->opening()->getTakes());
   auto accepting = a.subject->accepting({"leader", "acceptor"});
@@ -66,57 +66,57 @@ TEST_CASE("what brings roles says so") {
   CHECK(accepting->getRoles()[1] == "acceptor");
 }
 
-TEST_CASE("a node with another data directory than before is refused, and does not take those who know that") {
+TEST_CASE("a wiped node and a node that knew its old directory refuse each other") {
   side a{"a", 5}, emptied{"b", 8};
   a.met({{"b", 7}});
-  CHECK(
-    has(a.judge(emptied), "data directory of node 'b' was wiped or replaced (token=0000000000000008 expected=0000000000000007)"));
-  CHECK(has(emptied.judge(a),
+  CHECK(has(a.refusal_for(emptied),
+            "data directory of node 'b' was wiped or replaced (token=0000000000000008 expected=0000000000000007)"));
+  CHECK(has(emptied.refusal_for(a),
             "the peer knows this node with a different data directory: the data directory of node 'b' was wiped or replaced"));
 }
 
-TEST_CASE("a node that knows a third one otherwise is refused, by both") {
+TEST_CASE("nodes that disagree on a third node's directory refuse each other") {
   side a{"a", 5}, b{"b", 7};
   a.met({{"c", 9}});
   b.met({{"c", 10}});
-  CHECK(has(a.judge(b), "the peer knows node 'c' with a different data directory"));
-  CHECK(has(b.judge(a), "the peer knows node 'c' with a different data directory"));
+  CHECK(has(a.refusal_for(b), "the peer knows node 'c' with a different data directory"));
+  CHECK(has(b.refusal_for(a), "the peer knows node 'c' with a different data directory"));
 }
 
-TEST_CASE("a node that neither promises nor accepts may begin anew") {
+TEST_CASE("a node without acceptor and leader may start with a new directory") {
   side a{"a", 5}, g{"g", 1}, again{"g", 2};
   CHECK(a.subject->directories_in(*g.subject->opening()).empty());
-  CHECK(a.judge(g).empty());
-  CHECK(a.judge(again).empty());
+  CHECK(a.refusal_for(g).empty());
+  CHECK(a.refusal_for(again).empty());
 }
 
-TEST_CASE("a node of another cluster, file or version, and one that is not in the file, are refused") {
+TEST_CASE("a node with another cluster name, other members or an unlisted name is refused") {
   auto changed = [](void (*change)(cluster&)) {
     auto config = three_and_a_gateway();
     change(*config);
     return config;
   };
   side a{"a", 5};
-  CHECK(has(a.judge({"b", 7, changed([](cluster& x) { x.name = "other"; })}), "cluster 'other'"));
-  CHECK(has(a.judge({"b", 7, changed([](cluster& x) { x.nodes[2].roles = {"gateway"}; })}), "the cluster files differ"));
-  CHECK(has(a.judge({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
-  CHECK(has(a.judge(a), "'a' is not listed as a peer"));
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.name = "other"; })}), "cluster 'other'"));
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.nodes[2].roles = {"gateway"}; })}), "the cluster files differ"));
+  CHECK(has(a.refusal_for({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
+  CHECK(has(a.refusal_for(a), "'a' is not listed as a peer"));
 }
 
-TEST_CASE("who is refused tells it on") {
+TEST_CASE("a refused node reports the peer's reason") {
   side a{"a", 5}, b{"b", 7};
   CHECK(a.subject->refusal_of(*b.subject->refusing("no")) == "refused by the peer: no");
 }
 
-TEST_CASE("what a greeting tells of nodes that are not in the file is left out") {
+TEST_CASE("directories of unknown nodes, gateways and the receiver are not remembered from a hello") {
   side a{"a", 5}, b{"b", 7};
-  b.met({{"nobody", 9}, {"a", 5}, {"g", 3}});
+  b.met({{"unknown", 9}, {"a", 5}, {"g", 3}});
   CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}});
 }
 
-TEST_CASE("who knows of later configurations is taken, and so is one that joins, or was removed; a stranger is not") {
-  auto begun = three_and_a_gateway();
-  auto later = std::make_shared<cluster>(*begun);
+TEST_CASE("nodes with later configurations, joining nodes and removed nodes are accepted; unknown nodes are not") {
+  auto initial = three_and_a_gateway();
+  auto later = std::make_shared<cluster>(*initial);
   auto nodes = later->members().latest().nodes();
   std::erase_if(nodes, [](auto& x) { return x.name == "c"; });
   nodes.push_back({78, "d", "127.0.0.1", 7309, {"acceptor", "leader", "replica"}, 1});
@@ -126,38 +126,38 @@ TEST_CASE("who knows of later configurations is taken, and so is one that joins,
   description.name = "d";
   description.id = 78;
   later->nodes.push_back(description);
-  side a{"a", 5, begun}, b{"b", 7, later}, c{"c", 9, begun}, d{"d", 11, later};
-  CHECK(a.judge(b).empty());
-  CHECK(b.judge(a).empty());
-  CHECK(a.judge(d).empty()); // It knows of a configuration that has got it.
-  CHECK(b.judge(c).empty()); // It was removed, and does not know that.
+  side a{"a", 5, initial}, b{"b", 7, later}, c{"c", 9, initial}, d{"d", 11, later};
+  CHECK(a.refusal_for(b).empty());
+  CHECK(b.refusal_for(a).empty());
+  CHECK(a.refusal_for(d).empty()); // d knows a configuration that contains d.
+  CHECK(b.refusal_for(c).empty()); // c has not learned of its removal.
   b.met({{"c", 10}});
-  CHECK(has(b.judge(c), "data directory of node 'c' was wiped or replaced"));
-  auto joining = std::make_shared<cluster>(*begun);
-  joining->decided = begun->members();
+  CHECK(has(b.refusal_for(c), "data directory of node 'c' was wiped or replaced"));
+  auto joining = std::make_shared<cluster>(*initial);
+  joining->decided = initial->members();
   description.name = "e";
   description.id = 79;
   joining->nodes.push_back(description);
   side e{"e", 13, joining};
   CHECK(e.subject->opening()->getJoins());
-  CHECK(a.judge(e).empty());
-  CHECK(e.judge(a).empty());
-  auto named = std::make_shared<cluster>(*begun);
+  CHECK(a.refusal_for(e).empty());
+  CHECK(e.refusal_for(a).empty());
+  auto named = std::make_shared<cluster>(*initial);
   named->nodes.push_back(description);
   side stranger{"e", 13, named};
-  CHECK(has(a.judge(stranger), "is not listed as a peer in the cluster file"));
+  CHECK(has(a.refusal_for(stranger), "is not listed as a peer in the cluster file"));
 }
 
-TEST_CASE("what another cluster of that name has decided is not believed") {
-  auto begun = three_and_a_gateway();
-  auto foreign = std::make_shared<cluster>(*begun);
+TEST_CASE("configurations of another cluster with the same name are refused") {
+  auto initial = three_and_a_gateway();
+  auto foreign = std::make_shared<cluster>(*initial);
   auto nodes = foreign->members().latest().nodes();
   nodes[0].roles = {"acceptor"};
   foreign->decided = configurations{configuration{0, nodes}};
-  foreign->decided.add({1, begun->members().latest().nodes()}, 300);
-  side a{"a", 5, begun}, b{"b", 7, foreign};
-  CHECK(has(a.judge(b), "belong to different clusters"));
-  CHECK(has(b.judge(a), "belong to different clusters"));
+  foreign->decided.add({1, initial->members().latest().nodes()}, 300);
+  side a{"a", 5, initial}, b{"b", 7, foreign};
+  CHECK(has(a.refusal_for(b), "belong to different clusters"));
+  CHECK(has(b.refusal_for(a), "belong to different clusters"));
 }
 
 } // namespace synod::hello_test

@@ -26,7 +26,7 @@ struct fixture {
 
   node_id id(const std::string& name) const { return file.find(name)->id; }
 
-  /// Without c, and with d.
+  /// Returns configurations in which d replaces c.
   configurations later() const {
     auto nodes = file.members().latest().nodes();
     std::erase_if(nodes, [](auto& x) { return x.name == "c"; });
@@ -50,14 +50,14 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "as long as nothing was decided there is nothing to keep") {
+TEST_CASE_FIXTURE(fixture, "nothing needs storing until a change is decided") {
   CHECK(read().empty());
   CHECK_FALSE(subject.needs_storing());
   CHECK(subject.now(file, id("a")).members() == file.members());
   CHECK(subject.contradiction(file).empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "what is decided is kept, and so is what the cluster began with") {
+TEST_CASE_FIXTURE(fixture, "the decided and the initial configuration are stored") {
   CHECK_FALSE(subject.learn(file.members()));
   CHECK(subject.learn(later()));
   CHECK_FALSE(subject.learn(later()));
@@ -66,14 +66,14 @@ TEST_CASE_FIXTURE(fixture, "what is decided is kept, and so is what the cluster 
   auto found = read();
   CHECK(found.all() == later());
   CHECK(found.beginning() == file.members());
-  CHECK_FALSE(found.needs_storing()); // It is.
+  CHECK_FALSE(found.needs_storing()); // Already stored.
   CHECK_FALSE(found.has_left());
   found.leave();
   REQUIRE(!found.remember(*files, "/data")());
   CHECK(read().has_left());
 }
 
-TEST_CASE_FIXTURE(fixture, "one that joined has no beginning of its own") {
+TEST_CASE_FIXTURE(fixture, "a node that joined has no initial configuration") {
   membership joined;
   joined.join(file.members());
   CHECK(joined.needs_storing());
@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "one that joined has no beginning of its own") {
   CHECK(read().now(file, id("a")).initial_members().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "the cluster is what was decided, and the node itself what its file says") {
+TEST_CASE_FIXTURE(fixture, "peers come from the decided configuration, the local node from the cluster file") {
   subject.learn(later());
   auto now = subject.now(file, id("a"));
   REQUIRE(now.find("d"));
@@ -91,28 +91,28 @@ TEST_CASE_FIXTURE(fixture, "the cluster is what was decided, and the node itself
   CHECK(now.find("a")->resp);
   CHECK(now.members() == later());
   CHECK(now.initial_members() == file.members());
-  CHECK(subject.now(file, id("c")).find("c")); // It is no member, and knows itself.
+  CHECK(subject.now(file, id("c")).find("c")); // A removed node still finds itself.
 }
 
-TEST_CASE_FIXTURE(fixture, "a file that says otherwise is told of") {
+TEST_CASE_FIXTURE(fixture, "differences between the cluster file and the decided configuration are reported") {
   subject.learn(later());
   CHECK(subject.contradiction(file).find("names node 'c', which is not in configuration 1") != std::string::npos);
   std::erase_if(file.nodes, [](auto& x) { return x.name == "c"; });
   CHECK(subject.contradiction(file).find("has node 'd', which the cluster file does not name") != std::string::npos);
   file.nodes[0].address.port = 1;
-  auto moved = subject.other_addresses(file, 0);
+  auto moved = subject.address_mismatches(file, 0);
   REQUIRE(moved.size() == 1);
   CHECK(moved[0].starts_with("node a is at 127.0.0.1:1 in the cluster file, and at 127.0.0.1:7301 in configuration 1"));
-  CHECK(subject.other_addresses(file, file.find("a")->id).at(0).ends_with("set-address a 127.0.0.1:1"));
+  CHECK(subject.address_mismatches(file, file.find("a")->id).at(0).ends_with("set-address a 127.0.0.1:1"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a node that was removed leaves when as many members hold what it was asked for as would have to") {
+TEST_CASE_FIXTURE(fixture, "a removed node may leave when enough members have snapshots that cover its slots") {
   CHECK_FALSE(subject.was_removed(id("c")));
-  CHECK_FALSE(subject.was_removed(77)); // It has never been one.
+  CHECK_FALSE(subject.was_removed(77)); // Never a member.
   subject.learn(later());
   CHECK(subject.was_removed(id("c")));
   CHECK_FALSE(subject.was_removed(id("a")));
-  subject.note_durable(id("c"), 1000); // Is no member.
+  subject.note_durable(id("c"), 1000); // Not a member.
   subject.note_durable(id("a"), 299);
   subject.note_durable(77, 300);
   CHECK_FALSE(subject.may_leave(id("c")));
@@ -127,7 +127,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   CHECK(found.read(*files, "/data"));
 }
 
-TEST_CASE_FIXTURE(fixture, "what another cluster of that name has decided is told apart") {
+TEST_CASE_FIXTURE(fixture, "configurations of another cluster with the same name do not continue the history") {
   auto others = later();
   auto nodes = others.for_slot(1).nodes();
   nodes[0].id = 12345;
@@ -136,21 +136,21 @@ TEST_CASE_FIXTURE(fixture, "what another cluster of that name has decided is tol
   CHECK_FALSE(follows(foreign, file.members()));
   CHECK(follows(later(), file.members()));
   nodes = file.members().latest().nodes();
-  nodes[0].roles.push_back("auditor"); // Roles that do not decide may differ.
+  nodes[0].roles.push_back("auditor"); // Only Paxos roles must match.
   configurations same{configuration{0, nodes}};
   same.add(others.latest(), 300);
   CHECK(follows(same, file.members()));
 }
 
-TEST_CASE_FIXTURE(fixture, "a node does not start with other roles that decide than it is counted with") {
+TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles is an error") {
   subject.learn(later());
-  CHECK(subject.other_roles(file, id("a")).empty());
+  CHECK(subject.role_mismatch(file, id("a")).empty());
   for (auto& each : file.nodes)
     each.roles = {"replica", "leader", "gateway"};
-  CHECK(subject.other_roles(file, id("a")).find("has no role acceptor in the cluster file") != std::string::npos);
+  CHECK(subject.role_mismatch(file, id("a")).find("has no role acceptor in the cluster file") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "who was a member long ago was removed all the same") {
+TEST_CASE_FIXTURE(fixture, "a node stays removed after its last configuration has been dropped") {
   subject.learn(later());
   auto all = subject.all();
   for (uint64_t number = 2; number <= configurations::max_size + 2; ++number)

@@ -20,7 +20,7 @@ struct fixture {
     REQUIRE(!subject.open(*files, "/data"));
   }
 
-  void remember(const tokens& told) { REQUIRE(!subject.remember_now(*files, told)); }
+  void remember(const tokens& reported) { REQUIRE(!subject.remember_now(*files, reported)); }
 
   simulation::platter on{1, 0};
   std::unique_ptr<disk> files;
@@ -29,7 +29,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a node that was met is known by its directory, after a restart, too") {
+TEST_CASE_FIXTURE(fixture, "a peer's token is remembered across restarts") {
   CHECK_FALSE(subject.has({{"b", 77}}));
   CHECK_FALSE(subject.differs({{"b", 77}}));
   remember({{"b", 77}});
@@ -42,11 +42,11 @@ TEST_CASE_FIXTURE(fixture, "a node that was met is known by its directory, after
     REQUIRE(wrong);
     CHECK(wrong->node == "b");
     CHECK(wrong->known == 77);
-    CHECK(wrong->told == 78);
+    CHECK(wrong->reported == 78);
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "a node is not known before that is durable") {
+TEST_CASE_FIXTURE(fixture, "an identity counts as stored only when it is durable") {
   auto work = subject.remember(*files, {{"b", 77}});
   CHECK_FALSE(subject.has({{"b", 77}}));
   CHECK(subject.differs({{"b", 78}}));
@@ -55,7 +55,7 @@ TEST_CASE_FIXTURE(fixture, "a node is not known before that is durable") {
   CHECK_FALSE(subject.differs({{"b", 78}}));
 }
 
-TEST_CASE_FIXTURE(fixture, "what others know is known, too, and works that are done in order lose nothing") {
+TEST_CASE_FIXTURE(fixture, "disk jobs that run in order store all identities") {
   auto first = subject.remember(*files, {{"b", 77}});
   auto second = subject.remember(*files, {{"c", 88}, {"d", 99}});
   REQUIRE(!first());
@@ -64,13 +64,13 @@ TEST_CASE_FIXTURE(fixture, "what others know is known, too, and works that are d
   CHECK(subject.all() == tokens{{"b", 77}, {"c", 88}, {"d", 99}});
 }
 
-TEST_CASE_FIXTURE(fixture, "a node keeps the directory that it was met with first") {
+TEST_CASE_FIXTURE(fixture, "the first token of a peer is never replaced") {
   remember({{"b", 77}});
   remember({{"b", 78}, {"c", 88}});
   CHECK(subject.all() == tokens{{"b", 77}, {"c", 88}});
 }
 
-TEST_CASE("a history has had what was seen of it, and a copy from before has not") {
+TEST_CASE("a history contains its own starts and records, but no later ones") {
   directory_history x{{{5, 0}, {6, 100}, {7, 200}}, 250};
   CHECK(x.contains({5, 100}));
   CHECK(x.contains({6, 200}));
@@ -81,11 +81,11 @@ TEST_CASE("a history has had what was seen of it, and a copy from before has not
   x.starts.clear();
   for (uint64_t i = 0; i < directory_history::max_starts; ++i)
     x.starts.push_back({100 + i, 1000 + i});
-  CHECK(x.contains({5, 1000})); // It may have been forgotten.
+  CHECK(x.contains({5, 1000})); // This start may have been dropped from the history.
   CHECK_FALSE(x.contains({5, 1001}));
 }
 
-TEST_CASE_FIXTURE(fixture, "the latest start that was met is remembered, and how far its log was durable") {
+TEST_CASE_FIXTURE(fixture, "a peer's latest start and last durable record are remembered") {
   remember({{"b", {77, 5}}});
   CHECK_FALSE(subject.remember_records(*files));
   subject.note_record("b", {4, 99});
@@ -101,7 +101,7 @@ TEST_CASE_FIXTURE(fixture, "the latest start that was met is remembered, and how
     CHECK_FALSE(subject.has({{"b", {77, 6}}}));
     CHECK_FALSE(subject.is_older_copy("b", {{{5, 0}, {6, 30}}, 40}));
     CHECK(subject.is_older_copy("b", {{{5, 0}, {6, 29}}, 40}));
-    CHECK_FALSE(subject.is_older_copy("b", {{{5, 0}}, 29})); // The node itself looks at its present start.
+    CHECK_FALSE(subject.is_older_copy("b", {{{5, 0}}, 29})); // The peer itself checks its current start.
     CHECK(subject.is_older_copy("b", {{{4, 0}}, 99}));
   }
   remember({{"b", {77, 6}}});

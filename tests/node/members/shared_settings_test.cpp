@@ -28,14 +28,14 @@ std::string difference_by(void (*change)(cluster&), std::string (*of)(const clus
 
 } // namespace
 
-TEST_CASE("the order of nodes and roles in a cluster file means nothing") {
+TEST_CASE("the order of nodes and roles in a cluster file does not matter") {
   CHECK(difference_by([](cluster& x) {
           std::reverse(x.nodes.begin(), x.nodes.end());
           std::reverse(x.nodes[0].roles.begin(), x.nodes[0].roles.end());
         }).empty());
 }
 
-TEST_CASE("a difference is told with both sides' lines") {
+TEST_CASE("a difference is reported with the lines of both sides") {
   CHECK(difference_by([](cluster& x) { x.nodes.pop_back(); }).find(" | (not set)") != std::string::npos);
   CHECK(difference_by([](cluster& x) { x.nodes[0].id = 99; }).find("node 99 is 'a'") != std::string::npos);
   CHECK(difference_by([](cluster& x) { x.nodes[0].roles = {"replica", "gateway"}; }).find("with replica") != std::string::npos);
@@ -44,7 +44,7 @@ TEST_CASE("a difference is told with both sides' lines") {
   CHECK(difference_by([](cluster& x) { x.state_machine = "bank"; }).find("state machine bank") != std::string::npos);
 }
 
-TEST_CASE("leases are for good what they were when the cluster began; without any nothing is said of them") {
+TEST_CASE("lease settings cannot change, and are omitted if leases are off") {
   auto with = [](const char* option, int64_t value) {
     auto x = three();
     x.role_options["leader"].set("lease", int64_t{500});
@@ -60,13 +60,13 @@ TEST_CASE("leases are for good what they were when the cluster began; without an
   CHECK(change_since(with("lease-clock-drift", 10'000), with("lease-clock-drift", 20'000)));
 }
 
-TEST_CASE("options that concern a node alone may differ") {
+TEST_CASE("local options may differ between nodes") {
   CHECK(difference_by([](cluster& x) { x.role_options["gateway"].set("max-clients", int64_t{7}); }).empty());
   CHECK(difference_by([](cluster& x) { x.nodes[0].roles.push_back("auditor"); }).empty());
   CHECK(difference_by([](cluster& x) { x.nodes[1].address.port = 9; }).empty());
 }
 
-TEST_CASE("what is decided beside the file is compared apart from it") {
+TEST_CASE("without_members drops the members and keeps the other settings") {
   auto common = [](const cluster& x) { return without_members(shared_settings_of(x)); };
   CHECK(difference_by([](cluster& x) { x.nodes.pop_back(); }, common).empty());
   CHECK_FALSE(difference_by([](cluster& x) { x.role_options["replica"].set("window", int64_t{7}); }, common).empty());
@@ -83,12 +83,12 @@ TEST_CASE("members are those of the latest configuration") {
   CHECK(text.find("' with acceptor") != std::string::npos);
 }
 
-TEST_CASE("a directory of a version that did not keep WINDOW is none with another one") {
+TEST_CASE("stored settings without WINDOW accept any WINDOW") {
   CHECK_FALSE(change_since("cluster 'x'\n", "cluster 'x'\nWINDOW 256\n"));
   CHECK(change_since("cluster 'x'\nWINDOW 256\n", "cluster 'x'\nWINDOW 7\n"));
 }
 
-TEST_CASE("an option that a later version of the state machine brings is no change; one that is gone is") {
+TEST_CASE("a new state machine option is accepted; a changed or removed option is not") {
   std::string before = "cluster 'x'\nstate machine's limit 5\n";
   CHECK_FALSE(change_since(before, before));
   CHECK_FALSE(change_since(before, before + "state machine's new 7\n"));

@@ -18,7 +18,7 @@ namespace synod::cluster_file_test {
 
 namespace {
 
-const std::string sound = R"(cluster = "test"
+const std::string valid = R"(cluster = "test"
 [[node]]
 name = "a"
 address = "127.0.0.1:7301"
@@ -45,8 +45,8 @@ std::string replaced(std::string text, const std::string& from, const std::strin
 
 } // namespace
 
-TEST_CASE("a sound cluster file is read, with the defaults of what it leaves out") {
-  auto found = parse_cluster(sound + "[replica]\nwindow = 7\nbatch-limit = \"64KiB\"\n[leader]\nping-interval = \"50ms\"\n",
+TEST_CASE("a valid cluster file is read, with defaults for omitted options") {
+  auto found = parse_cluster(valid + "[replica]\nwindow = 7\nbatch-limit = \"64KiB\"\n[leader]\nping-interval = \"50ms\"\n",
                              "file.conf", built_in());
   REQUIRE(found);
   CHECK(found->nodes.size() == 2);
@@ -58,64 +58,64 @@ TEST_CASE("a sound cluster file is read, with the defaults of what it leaves out
   CHECK(found->nodes_with("acceptor") == node_set{id_of_name("a"), id_of_name("b")});
 }
 
-TEST_CASE("what is wrong in a cluster file is named with file, line, key, what was found and what was expected") {
-  CHECK_ERROR("clusster = \"x\"\n" + sound, "file.conf:1: unknown key 'clusster'");
-  CHECK_ERROR(replaced(sound, "roles = [\"acceptor\"]", "rolles = [\"acceptor\"]"),
+TEST_CASE("an error in a cluster file names file, line, key, what was found and what was expected") {
+  CHECK_ERROR("clusster = \"x\"\n" + valid, "file.conf:1: unknown key 'clusster'");
+  CHECK_ERROR(replaced(valid, "roles = [\"acceptor\"]", "rolles = [\"acceptor\"]"),
               "file.conf:10: unknown key 'rolles' in [[node]]; expected one of: name, id, address");
-  CHECK_ERROR(sound + "[replica]\nwindw = 5\n", "file.conf:12: unknown key 'windw' in [replica]; expected one of: window");
-  CHECK_ERROR(sound + "[replica]\nwindow = \"x\"\n", "file.conf:12: key 'window' in [replica]: a string is of the wrong type");
-  CHECK_ERROR(sound + "[replica]\nwindow = 0\n", "out of range (1 to 1024)");
-  CHECK_ERROR(sound + "[leader]\nping-interval = \"5 minutes\"\n", "expected a duration like");
-  CHECK_ERROR(sound + "[leader]\nping-interval = 5\n", "wrong type");
-  CHECK_ERROR(sound + "[gateway]\nidle-timeout = \"9999999h\"\n", "'9999999h' is out of range (0 to 315360000000 ms)");
-  CHECK_ERROR(sound + "[gateway]\nidle-timeout = \"87601h\"\n", "out of range");
-  CHECK(error_of(sound + "[gateway]\nidle-timeout = \"87600h\"\n") == "no error");
-  CHECK_ERROR(sound + "[leader]\nping-interval = \"300ms\"\n", "min-timeout is 500 ms, and ping-interval 300 ms");
-  CHECK_ERROR(sound + "[leader]\nmax-timeout = \"100ms\"\n", "max-timeout is 100 ms, shorter than min-timeout");
-  CHECK_ERROR(replaced(sound, "\"127.0.0.1:7302\"", "7302"), "key 'address': expected a string, found a integer");
-  CHECK_ERROR(replaced(sound, "127.0.0.1:7302", "127.0.0.1"), "expected \"HOST:PORT\", found '127.0.0.1'");
-  CHECK_ERROR(replaced(sound, "127.0.0.1:7302", "127.0.0.1:77777"), "expected \"HOST:PORT\"");
-  CHECK_ERROR(replaced(sound, "127.0.0.1:7302", "127.0.0.1:7301"),
+  CHECK_ERROR(valid + "[replica]\nwindw = 5\n", "file.conf:12: unknown key 'windw' in [replica]; expected one of: window");
+  CHECK_ERROR(valid + "[replica]\nwindow = \"x\"\n", "file.conf:12: key 'window' in [replica]: a string is of the wrong type");
+  CHECK_ERROR(valid + "[replica]\nwindow = 0\n", "out of range (1 to 1024)");
+  CHECK_ERROR(valid + "[leader]\nping-interval = \"5 minutes\"\n", "expected a duration like");
+  CHECK_ERROR(valid + "[leader]\nping-interval = 5\n", "wrong type");
+  CHECK_ERROR(valid + "[gateway]\nidle-timeout = \"9999999h\"\n", "'9999999h' is out of range (0 to 315360000000 ms)");
+  CHECK_ERROR(valid + "[gateway]\nidle-timeout = \"87601h\"\n", "out of range");
+  CHECK(error_of(valid + "[gateway]\nidle-timeout = \"87600h\"\n") == "no error");
+  CHECK_ERROR(valid + "[leader]\nping-interval = \"300ms\"\n", "min-timeout is 500 ms, and ping-interval 300 ms");
+  CHECK_ERROR(valid + "[leader]\nmax-timeout = \"100ms\"\n", "max-timeout is 100 ms, shorter than min-timeout");
+  CHECK_ERROR(replaced(valid, "\"127.0.0.1:7302\"", "7302"), "key 'address': expected a string, found a integer");
+  CHECK_ERROR(replaced(valid, "127.0.0.1:7302", "127.0.0.1"), "expected \"HOST:PORT\", found '127.0.0.1'");
+  CHECK_ERROR(replaced(valid, "127.0.0.1:7302", "127.0.0.1:77777"), "expected \"HOST:PORT\"");
+  CHECK_ERROR(replaced(valid, "127.0.0.1:7302", "127.0.0.1:7301"),
               "file.conf:9: key 'address': node 'b' has the address of node 'a' in line 4");
   for (auto* same : {"localhost", "[::ffff:127.0.0.1]"})
-    CHECK_ERROR(replaced(sound, "127.0.0.1:7302", std::string{same} + ":7301"),
+    CHECK_ERROR(replaced(valid, "127.0.0.1:7302", std::string{same} + ":7301"),
                 "file.conf:9: key 'address': node 'b' has the address of node 'a' in line 4, 127.0.0.1:7301");
   for (auto* any : {"0.0.0.0", "[::]", "[0:0::0]", "[::ffff:0.0.0.0]"})
-    CHECK_ERROR(replaced(sound, "127.0.0.1:7302", std::string{any} + ":7302"),
+    CHECK_ERROR(replaced(valid, "127.0.0.1:7302", std::string{any} + ":7302"),
                 "file.conf:9: key 'address': expected an address at which other nodes reach this one, found '");
-  auto two = replaced(sound, "7302\"\n", "7302\"\nresp = \"7201\"\n");
+  auto two = replaced(valid, "7302\"\n", "7302\"\nresp = \"7201\"\n");
   CHECK_ERROR(two,
               "file.conf:10: key 'resp': node 'b' has the resp of node 'a' in line 5, 127.0.0.1:7201: expected a unique address");
   CHECK_ERROR(replaced(two, "\"7201\"", "\"localhost:7302\""), "key 'address': node 'b' has the resp of node 'a'");
   CHECK(error_of(replaced(replaced(two, "\"7201\"", "\"0\""), "\"7201\"", "\"0\"")) == "no error");
-  CHECK_ERROR(replaced(sound, "\"7201\"", "\"elsewhere\""), "file.conf:5: key 'resp': expected \"HOST:PORT\" or \"PORT\", found");
-  CHECK_ERROR(replaced(sound, "name = \"b\"", "name = \"a\""), "node 'a' is a duplicate: first defined in line 2");
-  CHECK_ERROR(replaced(sound, "name = \"b\"\n", ""), "a [[node]] without 'name'");
-  CHECK_ERROR(replaced(sound, "[\"acceptor\"]", "[\"aceptor\"]"), "unknown role 'aceptor'; expected one of: acceptor");
-  CHECK_ERROR(replaced(sound, "[\"acceptor\"]", "[]"), "expected a list of role names");
-  CHECK_ERROR(replaced(sound, "resp = \"7201\"\n", ""), "has a gateway and no 'resp'");
+  CHECK_ERROR(replaced(valid, "\"7201\"", "\"elsewhere\""), "file.conf:5: key 'resp': expected \"HOST:PORT\" or \"PORT\", found");
+  CHECK_ERROR(replaced(valid, "name = \"b\"", "name = \"a\""), "node 'a' is a duplicate: first defined in line 2");
+  CHECK_ERROR(replaced(valid, "name = \"b\"\n", ""), "a [[node]] without 'name'");
+  CHECK_ERROR(replaced(valid, "[\"acceptor\"]", "[\"aceptor\"]"), "unknown role 'aceptor'; expected one of: acceptor");
+  CHECK_ERROR(replaced(valid, "[\"acceptor\"]", "[]"), "expected a list of role names");
+  CHECK_ERROR(replaced(valid, "resp = \"7201\"\n", ""), "has a gateway and no 'resp'");
   CHECK_ERROR("cluster = \"test\"\n", "no node");
-  CHECK_ERROR(sound.substr(sound.find("[[node]]")), "key 'cluster' is missing");
-  CHECK_ERROR(replaced(replaced(sound, ", \"acceptor\"", ""), "[\"acceptor\"]", "[\"replica\"]"),
+  CHECK_ERROR(valid.substr(valid.find("[[node]]")), "key 'cluster' is missing");
+  CHECK_ERROR(replaced(replaced(valid, ", \"acceptor\"", ""), "[\"acceptor\"]", "[\"replica\"]"),
               "there would be no majority of acceptors");
-  CHECK_ERROR("state-machine = \"nope\"\n" + sound, "unknown state machine 'nope'; expected one of: key-value");
+  CHECK_ERROR("state-machine = \"nope\"\n" + valid, "unknown state machine 'nope'; expected one of: key-value");
   CHECK_ERROR("cluster = \n", "file.conf:1:");
-  CHECK_ERROR(sound + "node = 5\n", "file.conf");
+  CHECK_ERROR(valid + "node = 5\n", "file.conf");
 }
 
-TEST_CASE("a node's id is given in the file or made of its name, and does not depend on the order of nodes") {
+TEST_CASE("a node's id is explicit or derived from its name, and does not depend on the order of nodes") {
   auto ids = [](const std::string& text) {
     auto found = parse_cluster(text, "file.conf", built_in());
     REQUIRE(found);
     return std::pair{found->find("a")->id, found->find("b")->id};
   };
-  auto swapped = sound.substr(0, sound.find("[[node]]")) + sound.substr(sound.rfind("[[node]]"))
-                 + sound.substr(sound.find("[[node]]"), sound.rfind("[[node]]") - sound.find("[[node]]"));
-  CHECK(ids(sound) == std::pair{id_of_name("a"), id_of_name("b")});
-  CHECK(ids(swapped) == ids(sound));
-  CHECK(ids(replaced(sound, "name = \"b\"", "name = \"b\"\nid = 7")) == std::pair{id_of_name("a"), node_id{7}});
+  auto swapped = valid.substr(0, valid.find("[[node]]")) + valid.substr(valid.rfind("[[node]]"))
+                 + valid.substr(valid.find("[[node]]"), valid.rfind("[[node]]") - valid.find("[[node]]"));
+  CHECK(ids(valid) == std::pair{id_of_name("a"), id_of_name("b")});
+  CHECK(ids(swapped) == ids(valid));
+  CHECK(ids(replaced(valid, "name = \"b\"", "name = \"b\"\nid = 7")) == std::pair{id_of_name("a"), node_id{7}});
   auto with_ids = [](const std::string& a, const std::string& b) {
-    return replaced(replaced(sound, "name = \"b\"", "name = \"b\"\nid = " + b), "name = \"a\"", "name = \"a\"\nid = " + a);
+    return replaced(replaced(valid, "name = \"b\"", "name = \"b\"\nid = " + b), "name = \"a\"", "name = \"a\"\nid = " + a);
   };
   CHECK_ERROR(with_ids("7", "7"), "node 'b' has the id of node 'a' in line 2, 7: expected a unique 'id'");
   CHECK_ERROR(with_ids("7", "0"), "key 'id': expected a whole number from 1 to 4294967295");
@@ -124,24 +124,24 @@ TEST_CASE("a node's id is given in the file or made of its name, and does not de
 }
 
 TEST_CASE("the old name of a renamed option is accepted, but not together with the new name") {
-  auto old = parse_cluster(sound + "[gateway]\nmost-clients = 7\n[leader]\nsmallest-timeout = '2s'\nlargest-timeout = '9s'\n",
+  auto old = parse_cluster(valid + "[gateway]\nmost-clients = 7\n[leader]\nsmallest-timeout = '2s'\nlargest-timeout = '9s'\n",
                            "file.conf", built_in());
   REQUIRE(old);
   CHECK(old->options_of("gateway").number("max-clients") == 7);
   CHECK(old->options_of("leader").duration("min-timeout").count() == 2000);
   CHECK(old->options_of("leader").duration("max-timeout").count() == 9000);
   // Data directories store the shared settings, so these must not depend on a renamed option.
-  CHECK(shared_settings_of(*old) == shared_settings_of(*parse_cluster(sound, "file.conf", built_in())));
-  CHECK_ERROR(sound + "[gateway]\nmost-clients = 7\nmax-clients = 7\n",
+  CHECK(shared_settings_of(*old) == shared_settings_of(*parse_cluster(valid, "file.conf", built_in())));
+  CHECK_ERROR(valid + "[gateway]\nmost-clients = 7\nmax-clients = 7\n",
               "file.conf:12: key 'most-clients' in [gateway] is the old name of 'max-clients', and both are given");
-  CHECK_ERROR(sound + "[leader]\nmost-clients = 7\n", "unknown key 'most-clients' in [leader]");
+  CHECK_ERROR(valid + "[leader]\nmost-clients = 7\n", "unknown key 'most-clients' in [leader]");
 }
 
 TEST_CASE("a mutated cluster file is read or refused") {
   std::mt19937 random{1};
   const std::string alphabet = std::string{"[]{}=\"'.,#\n\\ ab1-"} + '\0';
   for (int run = 0; run < 20000; ++run) {
-    auto text = sound;
+    auto text = valid;
     for (auto changes = 1 + random() % 5; changes > 0; --changes)
       text.insert(random() % text.size(), 1 + random() % 3, alphabet[random() % alphabet.size()]);
     CHECK_FALSE(error_of(text).empty());
@@ -158,14 +158,14 @@ std::string error_with_secret(const std::string& text) {
 }
 
 TEST_CASE("a node address that others can reach needs a secret") {
-  auto open = replaced(sound, "127.0.0.1:7302", "192.0.2.5:7302");
+  auto open = replaced(valid, "127.0.0.1:7302", "192.0.2.5:7302");
   CHECK_ERROR("allow-plain-traffic = true\n" + open, "or a secret-file");
   CHECK_ERROR(open, "file.conf:9: key 'address': node 'b': others can reach 192.0.2.5:7302");
   CHECK(error_with_secret(open) == "no error");
 }
 
 TEST_CASE("a client address that others can reach needs TLS and users, or consent to plain traffic") {
-  auto open = replaced(sound, "\"7201\"", "\"192.0.2.5:7201\"");
+  auto open = replaced(valid, "\"7201\"", "\"192.0.2.5:7201\"");
   CHECK_ERROR(open, "file.conf:5: key 'resp': node 'a': others can reach 192.0.2.5:7201, and clients need no password");
   std::string users = "users-file = 'users'\n", tls = "resp-tls = {certificate = 'c', key = 'k'}\n";
   CHECK_ERROR(tls + open, "clients need no password");
@@ -176,35 +176,36 @@ TEST_CASE("a client address that others can reach needs TLS and users, or consen
   CHECK(error_of("allow-plain-traffic = true\n" + open) == "no error");
 }
 
-TEST_CASE("the secret is the content of a file beside the cluster file, that others cannot read") {
+TEST_CASE("the secret file is relative to the cluster file and must not be world-readable") {
   test::temporary_directory scratch;
-  auto file = (scratch.path() / "cluster.conf").string(), beside = (scratch.path() / "secret").string();
-  auto with_secret = "secret-file = \"secret\"\n" + sound;
+  auto file = (scratch.path() / "cluster.conf").string(), secret_path = (scratch.path() / "secret").string();
+  auto with_secret = "secret-file = \"secret\"\n" + valid;
   auto read = [&] { return parse_cluster(with_secret, file, built_in()); };
   auto error = [&] { return text_of(read().error()); };
-  auto write = [&](const std::string& secret) { std::ofstream{beside} << secret; };
-  CHECK(error() == file + ":1: key 'secret-file': " + beside + ": cannot be read: No such file or directory");
+  auto write = [&](const std::string& secret) { std::ofstream{secret_path} << secret; };
+  CHECK(error() == file + ":1: key 'secret-file': " + secret_path + ": cannot be read: No such file or directory");
   write("sixteen or more bytes \r\n\n# a comment of some length\nand a second secret");
-  std::filesystem::permissions(beside, std::filesystem::perms{0644});
-  CHECK(error().starts_with(file + ":1: key 'secret-file': " + beside + ": everybody on this host can read it"));
-  std::filesystem::permissions(beside, std::filesystem::perms{0640});
+  std::filesystem::permissions(secret_path, std::filesystem::perms{0644});
+  CHECK(error().starts_with(file + ":1: key 'secret-file': " + secret_path + ": everybody on this host can read it"));
+  std::filesystem::permissions(secret_path, std::filesystem::perms{0640});
   REQUIRE(read());
   CHECK(read()->secrets == std::vector<std::string>{"sixteen or more bytes", "and a second secret"});
   write("too short\n");
-  CHECK(error().starts_with(file + ":1: key 'secret-file': " + beside + ": expected 16 to 1024 bytes in each line, found 9"));
+  CHECK(
+    error().starts_with(file + ":1: key 'secret-file': " + secret_path + ": expected 16 to 1024 bytes in each line, found 9"));
   write("");
   CHECK(error().find("found 0") != std::string::npos);
   write(std::string(1025, 'x'));
   CHECK(error().find("found 1025") != std::string::npos);
   write(std::string(2 << 20, 'x'));
-  CHECK(error().ends_with(beside + ": is too large: expected at most 1048576 bytes"));
-  CHECK_ERROR("secret-file = 5\n" + sound, "file.conf:1: key 'secret-file': expected a string");
+  CHECK(error().ends_with(secret_path + ": is too large: expected at most 1048576 bytes"));
+  CHECK_ERROR("secret-file = 5\n" + valid, "file.conf:1: key 'secret-file': expected a string");
 }
 
-TEST_CASE("another file may hold the secret than the one that the cluster file names, which need not be readable then") {
+TEST_CASE("--secret-file overrides the key secret-file, whose file then need not be readable") {
   test::temporary_directory scratch;
   auto file = (scratch.path() / "cluster.conf").string(), given = (scratch.path() / "given").string();
-  std::ofstream{file} << "secret-file = \"not there\"\n" << sound;
+  std::ofstream{file} << "secret-file = \"not there\"\n" << valid;
   std::ofstream{given} << "given in another way\n";
   std::filesystem::permissions(given, std::filesystem::perms{0400});
   REQUIRE(read_cluster(file, built_in(), given));
@@ -215,43 +216,43 @@ TEST_CASE("another file may hold the secret than the one that the cluster file n
   std::ofstream{empty} << "\n";
   std::filesystem::permissions(empty, std::filesystem::perms{0400});
   CHECK(text_of(read_cluster(file, built_in(), empty).error()).find("not there: cannot be read") != std::string::npos);
-  std::ofstream{file} << "secret-file = \"empty\"\n" << sound;
+  std::ofstream{file} << "secret-file = \"empty\"\n" << valid;
   CHECK(text_of(read_cluster(file, built_in(), empty).error()).find("found 0") != std::string::npos);
-  std::ofstream{file} << sound;
+  std::ofstream{file} << valid;
   REQUIRE(read_cluster(file, built_in(), empty));
   CHECK(read_cluster(file, built_in(), empty)->secrets.empty());
 }
 
-TEST_CASE("what is on this host is told by the address, not by how its name begins") {
+TEST_CASE("loopback is recognized by the address, not by a prefix of the host name") {
   for (auto* host : {"127.0.0.1", "127.200.0.9", "::1", "::ffff:127.0.0.1", "localhost"})
     CHECK_MESSAGE(is_loopback(host), host);
   for (auto* host : {"127.evil.example.org", "127.0.0.1.example.org", "localhost.example.org", "127.", "0.0.0.0",
                      "::", "::ffff:10.0.0.1", "128.0.0.1", "1270.0.0.1", "::2", "", "[::1]"})
     CHECK_MESSAGE(!is_loopback(host), host);
-  CHECK_ERROR(replaced(sound, "127.0.0.1:7302", "127.evil.example.org:7302"), "others can reach 127.evil.example.org:7302");
-  CHECK(error_of(replaced(sound, "127.0.0.1:7302", "[::1]:7302")) == "no error");
+  CHECK_ERROR(replaced(valid, "127.0.0.1:7302", "127.evil.example.org:7302"), "others can reach 127.evil.example.org:7302");
+  CHECK(error_of(replaced(valid, "127.0.0.1:7302", "[::1]:7302")) == "no error");
 }
 
 TEST_CASE("nodes on different hosts may have the same loopback address for clients") {
   auto apart =
-    replaced(replaced(sound, "127.0.0.1:7301", "192.0.2.1:7301"), "127.0.0.1:7302\"\n", "192.0.2.2:7302\"\nresp = \"7201\"\n");
+    replaced(replaced(valid, "127.0.0.1:7301", "192.0.2.1:7301"), "127.0.0.1:7302\"\n", "192.0.2.2:7302\"\nresp = \"7201\"\n");
   CHECK(error_with_secret(apart) == "no error");
   CHECK_ERROR(replaced(apart, "192.0.2.2", "192.0.2.1"), "key 'resp': node 'b' has the resp of node 'a'");
 }
 
-TEST_CASE("clients may find a node by a name") {
-  auto named = replaced(sound, "\"7201\"", "\"host-a.example.org:7201\"");
+TEST_CASE("the client address may be a host name") {
+  auto named = replaced(valid, "\"7201\"", "\"host-a.example.org:7201\"");
   CHECK_ERROR(named, "others can reach host-a.example.org:7201");
   CHECK(error_of("allow-plain-traffic = true\n" + named) == "no error");
 }
 
-TEST_CASE("localhost is an address for clients, too") {
-  auto found = parse_cluster(replaced(sound, "\"7201\"", "\"localhost:7201\""), "file.conf", built_in());
+TEST_CASE("localhost as a client address means 127.0.0.1") {
+  auto found = parse_cluster(replaced(valid, "\"7201\"", "\"localhost:7201\""), "file.conf", built_in());
   REQUIRE(found);
   CHECK(to_string(*found->nodes[0].resp) == "127.0.0.1:7201");
 }
 
-TEST_CASE("an empty cluster file is said to be empty") {
+TEST_CASE("an empty cluster file is reported as empty") {
   CHECK_ERROR("", "file.conf: is empty: expected cluster");
   CHECK_ERROR("\n \t\r\n", "file.conf: is empty");
   test::temporary_directory scratch;
@@ -263,7 +264,7 @@ TEST_CASE("an empty cluster file is said to be empty") {
   CHECK(text_of(read_cluster(scratch.path(), built_in()).error()).ends_with("cannot be read: expected a regular file"));
 }
 
-TEST_CASE("what does not end is not read: only regular files are, of a size that makes sense") {
+TEST_CASE("a cluster file must be a regular file of at most 1 MiB") {
   test::temporary_directory scratch;
   auto path = scratch.path() / "cluster.conf";
   auto error = [&] { return text_of(read_cluster(path, built_in()).error()); };
@@ -273,13 +274,13 @@ TEST_CASE("what does not end is not read: only regular files are, of a size that
   REQUIRE(::mkfifo(path.c_str(), 0600) == 0);
   CHECK(error() == path.string() + ": cannot be read: expected a regular file");
   std::filesystem::remove(path);
-  std::ofstream{path} << sound << std::string((1 << 20) - sound.size(), '#');
+  std::ofstream{path} << valid << std::string((1 << 20) - valid.size(), '#');
   CHECK(read_cluster(path, built_in()));
   std::ofstream{path, std::ios::app} << "#";
   CHECK(error() == path.string() + ": is too large: expected at most 1048576 bytes");
 }
 
-TEST_CASE("the cluster files that are delivered are sound") {
+TEST_CASE("the example cluster files are valid") {
   for (auto* name : {"three-nodes.conf", "separate-acceptors.conf"})
     CHECK(read_cluster(test::config_directory / name, built_in()));
 }

@@ -20,12 +20,12 @@ using namespace synod::test;
 
 namespace {
 
-constexpr unsigned whole_seconds = 30;
+constexpr unsigned timeout_seconds = 30;
 
-/// A program in a process of its own, with one more role, in a cluster of one node that has it.
+/// Runs a one-node cluster with an additional role in a child process.
 struct fixture {
   fixture() {
-    REQUIRE(::pipe(said.data()) == 0);
+    REQUIRE(::pipe(ready_pipe.data()) == 0);
     auto free = listen_at({"127.0.0.1", 0}, 1);
     ::close(free.socket);
     std::ofstream{scratch.path() / "cluster.conf"} << "cluster = \"test\"\n[[node]]\nname = \"a\"\n"
@@ -33,7 +33,7 @@ struct fixture {
                                                    << "roles = [\"replica\", \"leader\", \"acceptor\", \"odd\"]\n";
   }
   ~fixture() {
-    for (auto each : said)
+    for (auto each : ready_pipe)
       ::close(each);
   }
 
@@ -44,7 +44,7 @@ struct fixture {
     REQUIRE(child >= 0);
     if (child > 0)
       return;
-    ::alarm(whole_seconds);
+    ::alarm(timeout_seconds);
     ::setenv("TMPDIR", (scratch.path() / "tmp").c_str(), 1);
     for (auto each : {STDOUT_FILENO, STDERR_FILENO})
       ::dup2(::open("/dev/null", O_WRONLY), each);
@@ -56,12 +56,12 @@ struct fixture {
       pointers.push_back(each.data());
     ::_exit(program(known, static_cast<int>(pointers.size()), pointers.data()));
   }
-  void say() const { static_cast<void>(::write(said[1], "x", 1)); }
-  void hear() const {
+  void notify_parent() const { static_cast<void>(::write(ready_pipe[1], "x", 1)); }
+  void wait_for_child() const {
     char got;
-    REQUIRE(::read(said[0], &got, 1) == 1);
+    REQUIRE(::read(ready_pipe[0], &got, 1) == 1);
   }
-  /// Its exit status; -1: a signal has ended it.
+  /// Waits for the child. Returns its exit status, or -1 if a signal killed it.
   int status() const {
     int how = 0;
     REQUIRE(::waitpid(child, &how, 0) == child);
@@ -69,30 +69,30 @@ struct fixture {
   }
 
   temporary_directory scratch;
-  std::array<int, 2> said{};
+  std::array<int, 2> ready_pipe{};
   pid_t child = 0;
 };
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a signal ends a node that is long in starting") {
+TEST_CASE_FIXTURE(fixture, "a signal stops a node that is still starting") {
   start(run_node, {"--node=a", "--data-dir=" + (scratch.path() / "a").string()},
         [this](const role_context&) -> caf::expected<caf::actor> {
-          say();
+          notify_parent();
           for (;;)
             ::pause();
         });
-  hear();
+  wait_for_child();
   ::kill(child, SIGTERM);
   CHECK(status() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a temporary directory goes, however its process ends") {
+TEST_CASE_FIXTURE(fixture, "the temporary directory is deleted when the process exits early") {
   int expected = 0;
   std::function<caf::expected<caf::actor>(const role_context&)> spawn;
   SUBCASE("by a signal, before it is ready") {
     spawn = [this](const role_context&) -> caf::expected<caf::actor> {
-      say();
+      notify_parent();
       for (;;)
         ::pause();
     };
@@ -100,13 +100,13 @@ TEST_CASE_FIXTURE(fixture, "a temporary directory goes, however its process ends
   SUBCASE("by a failure") {
     expected = 1;
     spawn = [this](const role_context& context) -> caf::expected<caf::actor> {
-      say();
+      notify_parent();
       context.environment->fatal("the test ends it");
       return caf::sec::runtime_error;
     };
   }
   start(run_dev, {}, spawn);
-  hear();
+  wait_for_child();
   if (expected == 0)
     ::kill(child, SIGTERM);
   CHECK(status() == expected);

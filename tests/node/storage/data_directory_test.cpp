@@ -41,14 +41,14 @@ using fault = data_directory::fault;
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "each start has a number of its own") {
+TEST_CASE_FIXTURE(fixture, "each start increments the incarnation") {
   for (uint32_t start = 1; start <= 3; ++start) {
     CHECK(!open());
     CHECK(subject.incarnation() == start);
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "no number of a start that succeeded is used again, whenever the power goes") {
+TEST_CASE_FIXTURE(fixture, "a power failure never causes the incarnation of a successful start to be reused") {
   simulation::random_stream random{1, "starts"};
   uint32_t last = 0;
   int interrupted = 0;
@@ -72,7 +72,7 @@ TEST_CASE_FIXTURE(fixture, "no number of a start that succeeded is used again, w
   CHECK(interrupted > 100);
 }
 
-TEST_CASE_FIXTURE(fixture, "a directory keeps the token that it was begun with") {
+TEST_CASE_FIXTURE(fixture, "a directory keeps its token until it is wiped") {
   REQUIRE(!open());
   CHECK(subject.token() == 5);
   token = 7;
@@ -83,14 +83,14 @@ TEST_CASE_FIXTURE(fixture, "a directory keeps the token that it was begun with")
   CHECK(subject.token() == 7);
 }
 
-TEST_CASE_FIXTURE(fixture, "what a directory held at its last start must be there") {
+TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start is refused") {
   REQUIRE(!open());
   REQUIRE(files->create("/data/acceptor/000000000001.log"));
   REQUIRE(files->create("/data/nodes"));
   REQUIRE(!subject.seal(*files, {"replica", "acceptor"}));
   REQUIRE(!open());
   std::string gone;
-  SUBCASE("a role's folder but for what a file system and a crash leave") {
+  SUBCASE("a role's folder with only lost+found and an unfinished file") {
     gone = "acceptor";
     REQUIRE(!files->remove("/data/acceptor/000000000001.log"));
     REQUIRE(files->create("/data/acceptor/extent.new"));
@@ -114,7 +114,7 @@ TEST_CASE_FIXTURE(fixture, "what a directory held at its last start must be ther
   CHECK(wrong->text.find("missing " + gone + " (present") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a role is told whether it has stored something at an earlier start") {
+TEST_CASE_FIXTURE(fixture, "has_stored reports whether a role had data at an earlier start") {
   REQUIRE(!open());
   CHECK_FALSE(subject.has_stored("acceptor"));
   REQUIRE(files->create("/data/acceptor/000000000001.log"));
@@ -125,13 +125,13 @@ TEST_CASE_FIXTURE(fixture, "a role is told whether it has stored something at an
   CHECK_FALSE(subject.has_stored("replica"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a start that came to nothing before its roles had started can be tried again") {
+TEST_CASE_FIXTURE(fixture, "a start that failed before sealing can be repeated") {
   REQUIRE(!open()); // Not sealed.
   REQUIRE(!open());
   CHECK(subject.incarnation() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "what must not change is what it was when the directory was begun") {
+TEST_CASE_FIXTURE(fixture, "changed shared settings are refused") {
   REQUIRE(!open());
   shared_settings = "another thing\none thing more\n";
   auto wrong = open();
@@ -196,7 +196,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   SUBCASE("incarnation") {}
   auto opened = files->open(file);
   REQUIRE(opened);
-  for (auto copy : {size_t{0}, (*opened)->size() / 2}) // It is there twice.
+  for (auto copy : {size_t{0}, (*opened)->size() / 2}) // The file holds two copies.
     damage(file.c_str(), copy + 20);
   auto wrong = open();
   REQUIRE(wrong);
@@ -204,7 +204,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   CHECK(wrong->text.find(file + ": is damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "starts are not counted from 1 again where something was written already") {
+TEST_CASE_FIXTURE(fixture, "a missing incarnation file is refused once a role has stored data") {
   REQUIRE(!open());
   REQUIRE(!files->remove("/data/incarnation"));
   CHECK(!open()); // As after a crash between the two files.
@@ -215,19 +215,19 @@ TEST_CASE_FIXTURE(fixture, "starts are not counted from 1 again where something 
   CHECK(wrong->text.find("/data/incarnation: is missing") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "looking at a directory writes nothing there") {
+TEST_CASE_FIXTURE(fixture, "checking a directory writes no file") {
   files = on.plug();
-  CHECK(!subject.look(*files, "/data", {"test", "a", 1, shared_settings}));
+  CHECK(!subject.check(*files, "/data", {"test", "a", 1, shared_settings}));
   CHECK(files->list("/data")->empty());
   REQUIRE(!open());
-  auto wrong = data_directory{}.look(*files, "/data", {"test", "b", 1, shared_settings});
+  auto wrong = data_directory{}.check(*files, "/data", {"test", "b", 1, shared_settings});
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(!data_directory{}.look(*files, "/data", {"test", "a", 1, shared_settings}));
+  CHECK(!data_directory{}.check(*files, "/data", {"test", "a", 1, shared_settings}));
   CHECK(files->list("/data")->size() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a disk that fails is no wrong directory") {
+TEST_CASE_FIXTURE(fixture, "a disk error makes the directory unusable, not wrong") {
   REQUIRE(!open());
   files = on.plug();
   on.behaviour().error_per_million = 1'000'000;
@@ -245,18 +245,18 @@ TEST_CASE("one process at a time uses a directory") {
   CHECK(wrong->text.find("another process uses this data directory") != std::string::npos);
 }
 
-TEST_CASE("a lock is the directory's, whatever becomes of the files in it") {
+TEST_CASE("the lock applies to the directory itself and needs no file") {
   temporary_directory directory;
   directory_lock first, second, third;
   CHECK(!first.acquire(directory.path()));
   std::filesystem::remove_all(directory.path());
   CHECK(second.acquire(directory.path())->text.find("cannot open") != std::string::npos);
   std::filesystem::create_directory(directory.path());
-  CHECK(!third.acquire(directory.path())); // Another one by the same name.
+  CHECK(!third.acquire(directory.path())); // A new directory with the same name.
   CHECK(std::filesystem::is_empty(directory.path()));
 }
 
-TEST_CASE_FIXTURE(fixture, "a start is counted on a full disk, too") {
+TEST_CASE_FIXTURE(fixture, "a node can start on a full disk") {
   REQUIRE(!open());
   REQUIRE(!write_atomically(*files, "/data/nodes", std::vector<std::byte>(8)));
   REQUIRE(!subject.seal(*files, {}));
@@ -265,7 +265,7 @@ TEST_CASE_FIXTURE(fixture, "a start is counted on a full disk, too") {
   for (uint32_t start = 2; start <= 4; ++start) {
     REQUIRE(!open());
     CHECK(subject.incarnation() == start);
-    CHECK(!subject.seal(*files, {"replica"})); // It holds more than before.
+    CHECK(!subject.seal(*files, {"replica"})); // Adds a required entry to `identity`.
     CHECK(subject.has_stored("replica"));
   }
 }

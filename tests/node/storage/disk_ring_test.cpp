@@ -26,7 +26,7 @@ struct fixture {
     file = std::move(*files.open_to_append(path));
   }
 
-  /// The next ones.
+  /// Returns the next `size` bytes to append.
   disk::records records(size_t size) {
     std::string text(size, static_cast<char>('a' + expected.size() % 23));
     disk::records x{file, expected.size(), size, {}};
@@ -39,7 +39,7 @@ struct fixture {
     return x;
   }
 
-  /// Calls `then` in the loop's thread, with the number of a completed work.
+  /// Runs on the loop's thread, with the number of a completed job.
   using continuation = std::function<void(uint64_t number, const caf::error& failure)>;
   disk::completion call(uint64_t number) {
     return {role, [this, number](auto& failure) { then(number, failure); }};
@@ -75,7 +75,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE("a write that the ring is asked for is synced before it ends") {
+TEST_CASE("a ring write is synced before it completes") {
   io_uring_sqe entry{};
   std::array<std::byte, 4096> block{};
   disk_ring::prepare(entry, 7, 8192, block);
@@ -86,25 +86,24 @@ TEST_CASE("a write that the ring is asked for is synced before it ends") {
   CHECK(entry.len == block.size());
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "records that are appended in the loop are written one behind the other, without a thread where they can be") {
+TEST_CASE_FIXTURE(fixture, "appends from the event loop are written in order, through the ring where possible") {
   const std::vector<size_t> sizes{4, 100, 4000, 4096, 1, 8191, 300'000, 50'000, 4096, 7};
   std::promise<uint64_t> failed;
   start([&](uint64_t number, auto& failure) {
     if (failure || number == sizes.size())
       return failed.set_value(failure ? number : 0);
-    std::this_thread::sleep_for(1ms); // The lane's thread has time to see that it has nothing to do.
+    std::this_thread::sleep_for(1ms); // Lets the lane's thread become idle.
     files.append(records(sizes[number]), call(number + 1));
   });
   CHECK(failed.get_future().get() == 0);
   check_content();
   CHECK(in_ring + in_thread >= static_cast<int>(sizes.size()));
-  CHECK(in_thread >= 1); // The large one.
+  CHECK(in_thread >= 1); // The largest append exceeds the ring's buffer.
   if (has_ring())
     CHECK(in_ring >= 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "what the lane is asked for while the ring writes is done behind that, in its order") {
+TEST_CASE_FIXTURE(fixture, "jobs submitted during a ring write run after it, in order") {
   std::vector<uint64_t> completed;
   std::promise<void> done;
   start([&](uint64_t number, auto&) {
@@ -124,7 +123,7 @@ TEST_CASE_FIXTURE(fixture, "what the lane is asked for while the ring writes is 
   check_content();
 }
 
-TEST_CASE_FIXTURE(fixture, "a disk waits for what the ring writes before it goes") {
+TEST_CASE_FIXTURE(fixture, "finish waits for the ring's write") {
   std::promise<void> asked;
   start([&](uint64_t, auto&) {
     files.append(records(10'000), {});
@@ -136,24 +135,24 @@ TEST_CASE_FIXTURE(fixture, "a disk waits for what the ring writes before it goes
   check_content();
 }
 
-TEST_CASE_FIXTURE(fixture, "behind records that were not written nothing is") {
-  CHECK(file->appended(caf::make_error(caf::sec::runtime_error, "as told")));
+TEST_CASE_FIXTURE(fixture, "nothing is appended after a failed append") {
+  CHECK(file->appended(caf::make_error(caf::sec::runtime_error, "injected")));
   CHECK(to_string(records(10).append()).find("an earlier write") != std::string::npos);
-  std::promise<caf::error> told;
+  std::promise<caf::error> reported;
   start([&](uint64_t number, auto& failure) {
     if (number == 1)
-      return told.set_value(failure);
+      return reported.set_value(failure);
     files.append(records(10), call(1));
   });
-  CHECK(told.get_future().get());
+  CHECK(reported.get_future().get());
   std::byte first{};
   REQUIRE(!file->read(0, {&first, 1}));
   CHECK(first == std::byte{'-'});
 }
 
-TEST_CASE("a ring tells why it could not write") {
+TEST_CASE("a ring reports the error number of a failed write") {
   int failure = EBADF;
-  // Of a thread of its own, as the loop's is: who made a ring is interrupted when it has ended, whatever comes then.
+  // Use a separate thread: closing a ring later interrupts the thread that created it, which could disturb other tests.
   std::thread{[&] {
     disk_ring subject;
     if (!subject.problem().empty())

@@ -38,10 +38,10 @@ struct fixture {
   local_disk files;
 };
 
-/// An actor system with real threads, and an actor that counts what was completed.
+/// An actor system with real threads, and an actor that records completions.
 struct threads {
   threads() {
-    // With an argument: for none CAF binds a reference to nothing, which a sanitizer notices.
+    // Pass an argument, because without one CAF binds a null reference, which a sanitizer reports.
     auto listen = [](caf::event_based_actor*, threads*) -> caf::behavior {
       return {[](const io_completed& x) { x.then(x.failure); }};
     };
@@ -55,7 +55,7 @@ struct threads {
   }
   ~threads() { caf::anon_send_exit(asker, caf::exit_reason::user_shutdown); }
 
-  /// All that was sent to the asker has been received.
+  /// Stops the actor after it has handled its mailbox, and returns the numbers of the completed jobs.
   std::vector<uint64_t> all_completed() {
     caf::scoped_actor self{system};
     self->send_exit(asker, caf::exit_reason::user_shutdown);
@@ -87,7 +87,7 @@ TEST_CASE_FIXTURE(fixture, "a file is written in parts, grows, and is read back"
   CHECK((*files.create(path("f")))->size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "more parts than the system takes at once are written") {
+TEST_CASE_FIXTURE(fixture, "a write may have more than IOV_MAX parts") {
   std::vector<std::vector<std::byte>> texts;
   std::vector<std::span<const std::byte>> parts;
   std::string expected;
@@ -101,23 +101,23 @@ TEST_CASE_FIXTURE(fixture, "more parts than the system takes at once are written
   CHECK(content_of(files, path("f")) == expected);
 }
 
-TEST_CASE_FIXTURE(fixture, "a new file holds what was written in order, in pieces of any size") {
+TEST_CASE_FIXTURE(fixture, "sequential writes of any size are read back from a new file") {
   std::string expected;
   auto file = files.create(path("f"));
   REQUIRE(file);
   for (size_t size : {1u, 4094u, 1u, 5000u, 300'000u, 3192u, 8192u, 0u, 600'000u, 7u}) {
-    std::string piece(size, static_cast<char>('a' + expected.size() % 23));
-    auto bytes = bytes_of(piece);
+    std::string chunk(size, static_cast<char>('a' + expected.size() % 23));
+    auto bytes = bytes_of(chunk);
     const std::span<const std::byte> parts[]{std::span{bytes}.first(size / 3), std::span{bytes}.subspan(size / 3)};
     REQUIRE(!(*file)->write(expected.size(), parts));
-    expected += piece;
+    expected += chunk;
     CHECK((*file)->size() == expected.size());
     CHECK(fs::file_size(path("f")) == expected.size());
     CHECK(content_of(files, path("f")) == expected);
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "records take the place of what was there, and of the rest of their last block") {
+TEST_CASE_FIXTURE(fixture, "appended records overwrite old content and zero the rest of their last block") {
   REQUIRE(!write_atomically(files, path("f"), std::vector<std::byte>(3 * disk::block_bytes + 100, std::byte{'-'})));
   auto expected = content_of(files, path("f"));
   auto write = [&](disk::file& to, size_t offset, const std::string& record) {
@@ -139,16 +139,16 @@ TEST_CASE_FIXTURE(fixture, "records take the place of what was there, and of the
     write(**file, 4, std::string(100, 'a'));
     write(**file, 104, std::string(disk::block_bytes - 104, 'b'));
     write(**file, disk::block_bytes, std::string(8, 'c'));
-    write(**file, 50, std::string(disk::block_bytes, 'd')); // Written again from there, as at a start.
+    write(**file, 50, std::string(disk::block_bytes, 'd')); // Rewrites from an earlier offset, as recovery does.
   }
   auto again = files.open_to_append(path("f"));
   REQUIRE(again);
   write(**again, disk::block_bytes + 50, std::string(disk::block_bytes, 'e'));
-  write(**again, 2 * disk::block_bytes + 50, std::string(disk::block_bytes + 10, 'f')); // Into the last one, which is not whole.
+  write(**again, 2 * disk::block_bytes + 50, std::string(disk::block_bytes + 10, 'f')); // Reaches the partial last block.
   CHECK((*again)->size() == 3 * disk::block_bytes + 100);
 }
 
-TEST_CASE_FIXTURE(fixture, "an unfinished file can be read so far, and goes on") {
+TEST_CASE_FIXTURE(fixture, "an unfinished file can be read and then continued") {
   unfinished_file subject{files, path("f")};
   std::string expected;
   auto append = [&](const std::string& text) {
@@ -167,7 +167,7 @@ TEST_CASE_FIXTURE(fixture, "an unfinished file can be read so far, and goes on")
   CHECK(content_of(files, path("f")) == expected);
 }
 
-TEST_CASE_FIXTURE(fixture, "names come and go") {
+TEST_CASE_FIXTURE(fixture, "files can be created, listed, renamed and removed") {
   auto inner = directory.path() / "one" / "two";
   REQUIRE(!files.make_directory(inner));
   REQUIRE(!files.make_directory(inner));
@@ -183,7 +183,7 @@ TEST_CASE_FIXTURE(fixture, "names come and go") {
   CHECK(files.list(inner)->empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "an error names the file and what could not be done with it") {
+TEST_CASE_FIXTURE(fixture, "an error names the file and the cause") {
   auto missing = path("missing");
   for (auto& text : {to_string(files.open(missing).error()), to_string(files.remove(missing)),
                      to_string(files.rename(missing, path("f"))), to_string(files.list(missing).error()),
@@ -198,7 +198,7 @@ TEST_CASE_FIXTURE(fixture, "an error names the file and what could not be done w
   CHECK(to_string(files.make_directory("/proc/none")).find("/proc/none: cannot create") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a file that cannot be written leaves no remains, and what was there stays") {
+TEST_CASE_FIXTURE(fixture, "a failed atomic write keeps the previous content") {
   REQUIRE(!write_atomically(files, path("f"), bytes_of("before")));
   CHECK(write_atomically(files, "/dev/full/f", bytes_of("x")));
   REQUIRE(!files.make_directory(path("f.new")));
@@ -206,7 +206,7 @@ TEST_CASE_FIXTURE(fixture, "a file that cannot be written leaves no remains, and
   CHECK(content_of(files, path("f")) == "before");
 }
 
-TEST_CASE_FIXTURE(fixture, "work of one lane is done in order, in a thread of its own, and its end is told") {
+TEST_CASE_FIXTURE(fixture, "jobs of a lane run in order on one separate thread, and their completions are delivered") {
   threads around;
   auto here = std::this_thread::get_id();
   std::vector<uint64_t> done;
@@ -217,7 +217,7 @@ TEST_CASE_FIXTURE(fixture, "work of one lane is done in order, in a thread of it
       [&, i]() -> caf::error {
         done.push_back(i);
         ids.insert(std::this_thread::get_id());
-        return i % 10 == 0 ? caf::make_error(caf::sec::runtime_error, "as told") : caf::error{};
+        return i % 10 == 0 ? caf::make_error(caf::sec::runtime_error, "injected") : caf::error{};
       },
       around.note(i));
   files.finish();
@@ -250,7 +250,7 @@ TEST_CASE_FIXTURE(fixture, "a durable write does not wait for work in the backgr
   CHECK(found == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "what many threads ask for is all done before the disk goes") {
+TEST_CASE_FIXTURE(fixture, "jobs from many threads all finish before the disk is destroyed") {
   std::atomic<int> done{0};
   {
     local_disk inner;
@@ -296,11 +296,11 @@ TEST_CASE_FIXTURE(fixture, "a log on real files is written and read by both thre
   CHECK(number_of(read->front()) == 1);
   local_disk again;
   auto found = opened_log{again, options}.found;
-  CHECK(found.size() > 100); // As many as the first segment takes.
+  CHECK(found.size() > 100); // As many as fit into the first segment.
   CHECK(found == numbers(1, static_cast<int64_t>(found.size())));
 }
 
-TEST_CASE("a disk tells how much room it has; a disk that is full is told from one that fails") {
+TEST_CASE("a disk reports its free space, and a full disk is distinguished from other errors") {
   temporary_directory directory;
   local_disk files;
   auto free = files.free_bytes(directory.path());

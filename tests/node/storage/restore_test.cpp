@@ -73,15 +73,17 @@ struct fixture {
     return names && std::find(names->begin(), names->end(), "identity") != names->end();
   }
 
-  /// What the roles have stored, as `verify` tells it; with problems marked.
+  /// Returns the findings of the roles' `verify` hooks, with problems marked.
   std::string stored() {
     std::string all;
     std::string cluster = config.name, node = config.nodes.front().name;
     std::filesystem::path data{"/data"};
-    std::function<void(const finding&)> tell = [&](const finding& x) { all += (x.is_problem ? "PROBLEM " : "") + x.text + "\n"; };
+    std::function<void(const finding&)> on_finding = [&](const finding& x) {
+      all += (x.is_problem ? "PROBLEM " : "") + x.text + "\n";
+    };
     std::function<progress(const std::string&)> reading = [](const std::string&) { return progress{}; };
     for (auto* name : {"acceptor", "replica"})
-      built_in().role(name)->verify({*files, data, cluster, node, tell, reading});
+      built_in().role(name)->verify({*files, data, cluster, node, on_finding, reading});
     return all;
   }
 
@@ -101,7 +103,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a restored node begins at the backup's slot, with the backup's state, in a cluster of its own") {
+TEST_CASE_FIXTURE(fixture, "a restored node starts with the backup's slot and state, in a new cluster") {
   REQUIRE(restore() == "");
   CHECK(is_whole());
   data_directory directory;
@@ -124,7 +126,7 @@ TEST_CASE_FIXTURE(fixture, "a restored node begins at the backup's slot, with th
   CHECK(view(value->asReader().getBulk()) == "value");
 }
 
-TEST_CASE_FIXTURE(fixture, "a node that was not restored, or from another backup, does not agree with one that was") {
+TEST_CASE_FIXTURE(fixture, "nodes with different origins have different shared settings") {
   REQUIRE(restore() == "");
   CHECK(data_directory::origin_of(*files, "/data") == config.origin);
   CHECK(data_directory::origin_of(*files, "/none") == "");
@@ -135,12 +137,12 @@ TEST_CASE_FIXTURE(fixture, "a node that was not restored, or from another backup
   what.what.token = 100;
   other.origin = origin_of(what);
   CHECK(disagreement(shared_settings_of(config), shared_settings_of(other)));
-  auto wrong = data_directory{}.look(*files, "/data", {"new", owner().node, owner().id, shared_settings_of(other)});
+  auto wrong = data_directory{}.check(*files, "/data", {"new", owner().node, owner().id, shared_settings_of(other)});
   REQUIRE(wrong);
   CHECK(wrong->kind == data_directory::fault::wrong_directory);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is there already is not restored to, and another state machine's backup is not taken") {
+TEST_CASE_FIXTURE(fixture, "restore refuses a non-empty directory and a backup of another state machine") {
   REQUIRE(!files->make_directory("/data"));
   REQUIRE(files->create("/data/something"));
   CHECK(restore() == "/data: is not empty (found 'something'): restore needs an empty directory");
@@ -149,9 +151,9 @@ TEST_CASE_FIXTURE(fixture, "what is there already is not restored to, and anothe
   CHECK(restore() == "/backups/one: was written by state machine 'key-value', but the cluster file says 'other'");
 }
 
-TEST_CASE_FIXTURE(fixture, "whatever a crash leaves of a restored node is whole, or is no data directory") {
+TEST_CASE_FIXTURE(fixture, "a crash during restore leaves a complete data directory or no valid one") {
   on.behaviour().torn = true;
-  auto begun = 0, whole = 0;
+  auto partial = 0, whole = 0;
   for (uint64_t operations = 0; whole == 0; ++operations) {
     REQUIRE(operations < 1000);
     on.unplug_after(operations);
@@ -162,9 +164,9 @@ TEST_CASE_FIXTURE(fixture, "whatever a crash leaves of a restored node is whole,
     files = on.plug();
     if (has_identity()) {
       CHECK(is_whole());
-      CHECK(!data_directory{}.look(*files, "/data", owner()));
-    } else if (auto wrong = data_directory{}.look(*files, "/data", owner())) {
-      ++begun;
+      CHECK(!data_directory{}.check(*files, "/data", owner()));
+    } else if (auto wrong = data_directory{}.check(*files, "/data", owner())) {
+      ++partial;
       CHECK(wrong->text.find("is not empty and not a data directory") != std::string::npos);
     }
     whole += finished;
@@ -173,7 +175,7 @@ TEST_CASE_FIXTURE(fixture, "whatever a crash leaves of a restored node is whole,
     REQUIRE(!files->make_directory("/backups"));
     write_backup();
   }
-  CHECK(begun > 5);
+  CHECK(partial > 5);
 }
 
 } // namespace synod::restore_test

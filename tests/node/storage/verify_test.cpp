@@ -55,7 +55,7 @@ struct fixture {
     f.put(byte);
   }
 
-  /// Names and sizes, and when they were changed.
+  /// Returns the size and modification time of each entry.
   std::map<std::string, std::pair<uintmax_t, fs::file_time_type>> names() const {
     std::map<std::string, std::pair<uintmax_t, fs::file_time_type>> found;
     for (auto& each : fs::recursive_directory_iterator{path})
@@ -72,7 +72,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a whole data directory is told in parts, and not changed") {
+TEST_CASE_FIXTURE(fixture, "verify reports each part of an intact directory and changes nothing") {
   auto before = names();
   CHECK(verify());
   CHECK(problems.empty());
@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "a whole data directory is told in parts, and not cha
   CHECK(names() == before);
 }
 
-TEST_CASE_FIXTURE(fixture, "how far the reading of a large part is, is told") {
+TEST_CASE_FIXTURE(fixture, "verify reports its progress through a large part") {
   std::string what;
   uint64_t last = 0, of = 0;
   CHECK(verify_data_directory(
@@ -101,9 +101,9 @@ TEST_CASE_FIXTURE(fixture, "how far the reading of a large part is, is told") {
   CHECK(of % (64 << 10) == 0); // Whole segments.
 }
 
-TEST_CASE_FIXTURE(fixture, "damage is told with file and offset, every part that has some") {
+TEST_CASE_FIXTURE(fixture, "verify reports every damaged part, with file and offset") {
   flip(path / "acceptor" / "000000000001.log", 1000);
-  for (auto copy : {uintmax_t{0}, fs::file_size(path / "incarnation") / 2}) // It is there twice.
+  for (auto copy : {uintmax_t{0}, fs::file_size(path / "incarnation") / 2}) // The file holds two copies.
     flip(path / "incarnation", static_cast<std::streamoff>(copy + 20));
   CHECK_FALSE(verify());
   REQUIRE(problems.size() == 2);
@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "damage is told with file and offset, every part that
   CHECK(problems[1].find("is damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "what a crash left is no damage, and is told") {
+TEST_CASE_FIXTURE(fixture, "verify reports an unfinished write, but not as damage") {
   auto log = path / "acceptor" / "000000000001.log";
   opened_log opened{files, {path / "acceptor", "test", "a", 64 << 10, 7}};
   flip(log, static_cast<std::streamoff>(opened.positions.back().offset + 50));
@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(fixture, "what a crash left is no damage, and is told") {
   CHECK(all.find("cut an unfinished write") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is missing is told") {
+TEST_CASE_FIXTURE(fixture, "verify reports missing parts") {
   SUBCASE("a role's folder") {
     fs::remove_all(path / "acceptor");
     CHECK_FALSE(verify());
@@ -136,7 +136,7 @@ TEST_CASE_FIXTURE(fixture, "what is missing is told") {
     CHECK_FALSE(verify());
     CHECK(problems.at(0).find("identity") != std::string::npos);
   }
-  SUBCASE("all of it") {
+  SUBCASE("the whole directory") {
     fs::remove_all(path);
     CHECK_FALSE(verify());
     CHECK(problems.at(0).find("is not a directory") != std::string::npos);
@@ -144,7 +144,7 @@ TEST_CASE_FIXTURE(fixture, "what is missing is told") {
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "a data directory that is in use is not looked at") {
+TEST_CASE_FIXTURE(fixture, "verify refuses a directory that is in use") {
   directory_lock lock;
   REQUIRE(!lock.acquire(path));
   CHECK_FALSE(verify());
