@@ -119,7 +119,7 @@ public:
   /// Returns an error text, or an empty string.
   std::string read(const std::vector<fs::path>& directories, const cluster& file, terminal_progress& shown) {
     for (auto& each : directories) {
-      if (auto wrong = locks_.emplace_back().take(each))
+      if (auto wrong = locks_.emplace_back().acquire(each))
         return wrong->text;
       std::error_code none;
       if (!fs::exists(each / data_directory::identity_file, none))

@@ -1,4 +1,4 @@
-// One node's view of the members of its cluster.
+// A node's view of the members of its cluster.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"

@@ -23,7 +23,7 @@ struct alignas(disk::block_bytes) staging {
   std::array<std::byte, 256u << 10> bytes;
 };
 
-/// One buffer for each thread is enough, because its writes are synchronous.
+/// Each thread needs only one buffer, because its writes are synchronous.
 std::span<std::byte> thread_staging_buffer() {
   thread_local auto own = std::make_unique_for_overwrite<staging>();
   return own->bytes;
