@@ -279,7 +279,7 @@ std::optional<int> process::publish() {
     };
     each.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
       credentials_->keys(), each.self->name, to_string(system_.node()), each.refused, each.environment->shared_log(),
-      std::move(on_accepted), peer_listener::room(max_open_files() / nodes_.size())});
+      std::move(on_accepted), peer_listener::max_pending_for(max_open_files() / nodes_.size())});
     auto problem = each.peer_listener->open(peer_address_of(*each.self));
     if (problem.empty())
       continue;

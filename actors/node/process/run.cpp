@@ -146,7 +146,7 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   // Reserve descriptors for logs, segments, snapshots, links and incoming handshakes.
   constexpr rlim_t min_clients = 2;
   auto own = 24 + 8 * nodes + 2 * config.nodes.size();
-  auto min_open_files = own + nodes * peer_listener::room(0) + gateways * min_clients;
+  auto min_open_files = own + nodes * peer_listener::max_pending_for(0) + gateways * min_clients;
   if (limit.rlim_cur < min_open_files) {
     std::cerr << "error: " << error_prefix << "the limit on open files is too low: found " << limit.rlim_cur
               << " (ulimit -n), expected at least " << min_open_files << std::endl;
@@ -155,8 +155,8 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   auto found = config.role_options.find("gateway");
   if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
     return;
-  auto reserved =
-    std::max<rlim_t>(own + nodes * peer_listener::room(limit.rlim_cur / nodes), std::min<rlim_t>(256, limit.rlim_cur / 4));
+  auto reserved = std::max<rlim_t>(own + nodes * peer_listener::max_pending_for(limit.rlim_cur / nodes),
+                                   std::min<rlim_t>(256, limit.rlim_cur / 4));
   auto for_clients = std::max(min_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / gateways);
   auto wanted = found->second.number("max-clients");
   if (for_clients >= static_cast<rlim_t>(wanted))

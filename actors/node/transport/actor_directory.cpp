@@ -78,15 +78,15 @@ private:
   }
 
   /// Sends its own request instead of delegating, so that the other directory can monitor this one as the owner.
-  void forward(node_id to, caf::message question) {
+  void forward(node_id to, caf::message content) {
     auto promise = make_response_promise();
     auto other = directories_.find(to);
     if (other == directories_.end())
       return reply(promise,
                    caf::make_error(caf::sec::cannot_connect_to_node, fmt::format("the node with id {} is not connected", to)));
-    if (auto problem = check_sendable(system(), question))
+    if (auto problem = check_sendable(system(), content))
       return reply(promise, problem);
-    request(other->second, remote_actors::timeout, std::move(question))
+    request(other->second, remote_actors::timeout, std::move(content))
       .then([promise](const handle& actor) { actor ? reply(promise, actor) : reply(promise, caf::sec::request_receiver_down); },
             [promise](const caf::error& why) { reply(promise, why); });
   }

@@ -36,7 +36,7 @@ void append_word(std::vector<char>& out, uint64_t value) {
 
 /// The layout of a frequent message: a Cap'n Proto message alone, or between an atom and an ack offset.
 struct shape {
-  bool is_marked;
+  bool has_ack_offset;
   const std::type_info* type;
   capnp::StructSchema schema;
   std::string prefix; // no stages, no type number, and the names of the types
@@ -44,20 +44,20 @@ struct shape {
   caf::mailbox_element_ptr (*make)(caf::atom_value, block_ptr, uint64_t ack_offset);
 };
 
-template <class Schema, bool IsMarked = false>
+template <class Schema, bool HasAckOffset = false>
 shape shape_of() {
   using type = message<Schema>;
   std::string name = caf::type_name_by_id<caf::type_id<type>::value>::value;
-  auto names = IsMarked ? "@<>+@atom+" + name + "+@u64" : "@<>+" + name;
+  auto names = HasAckOffset ? "@<>+@atom+" + name + "+@u64" : "@<>+" + name;
   auto block_of = [](const void* element) -> const block_ptr& { return static_cast<const type*>(element)->content(); };
   auto make = []([[maybe_unused]] caf::atom_value atom, block_ptr content, [[maybe_unused]] uint64_t ack_offset) {
-    if constexpr (IsMarked)
+    if constexpr (HasAckOffset)
       return caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, atom, type{std::move(content)}, ack_offset);
     else
       return caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, type{std::move(content)});
   };
   auto prefix = std::string(3, '\0') + static_cast<char>(names.size()) + names;
-  return {IsMarked, &typeid(type), capnp::Schema::from<Schema>(), prefix, block_of, make};
+  return {HasAckOffset, &typeid(type), capnp::Schema::from<Schema>(), prefix, block_of, make};
 }
 
 template <class Predicate>
@@ -82,13 +82,13 @@ header read_header(std::string_view bytes) {
 }
 
 bool write_frequent(std::vector<char>& out, header frame, const caf::type_erased_tuple& content, recent_blocks& sent) {
-  auto is_marked = content.size() == 3 && content.type(0).first == caf::type_nr<caf::atom_value>::value
-                   && content.type(2).first == caf::type_nr<uint64_t>::value;
-  if (!is_marked && content.size() != 1)
+  auto has_ack_offset = content.size() == 3 && content.type(0).first == caf::type_nr<caf::atom_value>::value
+                        && content.type(2).first == caf::type_nr<uint64_t>::value;
+  if (!has_ack_offset && content.size() != 1)
     return false;
-  size_t index = is_marked ? 1 : 0;
+  size_t index = has_ack_offset ? 1 : 0;
   auto* known =
-    find_shape([&, type = content.type(index).second](auto& x) { return x.type == type && x.is_marked == is_marked; });
+    find_shape([&, type = content.type(index).second](auto& x) { return x.type == type && x.has_ack_offset == has_ack_offset; });
   if (!known)
     return false;
   auto& block = known->block_of(content.get(index));
@@ -98,12 +98,12 @@ bool write_frequent(std::vector<char>& out, header frame, const caf::type_erased
   for (auto each : {uint64_t{0}, frame.operation_data, frame.source_actor, frame.dest_actor})
     append_word(out, each);
   out.insert(out.end(), known->prefix.begin(), known->prefix.end());
-  if (is_marked)
+  if (has_ack_offset)
     append_word(out, static_cast<uint64_t>(content.get_as<caf::atom_value>(0)));
   block_transfer repeated{sent, known->type == &typeid(message<schema::Pvalue>) ? block : nullptr};
   caf::binary_serializer sink{nullptr, out};
   save_words(sink, block->words());
-  if (is_marked)
+  if (has_ack_offset)
     append_word(out, content.get_as<uint64_t>(2));
   auto payload_bytes = out.size() - start - caf::io::basp::header_size;
   store_word(&out[start], static_cast<uint64_t>(frame.operation) << 56 | uint64_t{frame.flags} << 32 | payload_bytes);
@@ -116,7 +116,7 @@ caf::mailbox_element_ptr read_frequent(std::string_view payload, recent_blocks& 
     return nullptr;
   payload.remove_prefix(known->prefix.size());
   uint64_t atom = 0, ack_offset = 0;
-  if (known->is_marked) {
+  if (known->has_ack_offset) {
     atom = load_word(payload.data());
     ack_offset = load_word(payload.data() + payload.size() - word_bytes);
     payload = payload.substr(word_bytes, payload.size() - 2 * word_bytes);

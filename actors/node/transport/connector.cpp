@@ -29,20 +29,20 @@ bool is_readable(int socket, clock::time_point until) {
 }
 
 /// Typical of a suspended process, because its kernel still accepts connections.
-const std::string silent = "the peer accepted the connection but did not complete the handshake";
+const std::string no_handshake_text = "the peer accepted the connection but did not complete the handshake";
 
 /// Runs the handshake until it is complete or refused, or until the other side stops answering.
 void run_handshake(int socket, link_handshake& handshake) {
-  std::array<char, 4096> piece;
+  std::array<char, 4096> buffer;
   for (auto until = clock::now() + handshake_limit;;) {
     auto bytes = handshake.take_output();
     auto sent = ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
     if (!sent || handshake.is_complete() || !handshake.refusal().empty())
       return;
-    auto size = is_readable(socket, until) ? ::recv(socket, piece.data(), piece.size(), 0) : 0;
+    auto size = is_readable(socket, until) ? ::recv(socket, buffer.data(), buffer.size(), 0) : 0;
     if (size <= 0)
       return;
-    handshake.receive({piece.data(), static_cast<size_t>(size)});
+    handshake.receive({buffer.data(), static_cast<size_t>(size)});
   }
 }
 
@@ -75,17 +75,17 @@ private:
     run_handshake(socket, handshake);
     if (!handshake.is_complete()) {
       ::close(socket);
-      return handshake.refusal().empty() ? caf::make_error(caf::sec::cannot_connect_to_node, silent)
+      return handshake.refusal().empty() ? caf::make_error(caf::sec::cannot_connect_to_node, no_handshake_text)
                                          : caf::make_error(caf::sec::invalid_argument, handshake.refusal());
     }
-    auto shown = std::make_shared<std::promise<caf::strong_actor_ptr>>();
-    auto comes = shown->get_future();
+    auto published = std::make_shared<std::promise<caf::strong_actor_ptr>>();
+    auto node_actor_future = published->get_future();
     where_ = where;
-    remote_link::connect(system(), handshake.finish(socket), [shown](auto& other) { shown->set_value(other); });
-    if (comes.wait_for(first_word_limit) == std::future_status::ready && (other_ = comes.get()))
+    remote_link::connect(system(), handshake.finish(socket), [published](auto& other) { published->set_value(other); });
+    if (node_actor_future.wait_for(node_actor_limit) == std::future_status::ready && (other_ = node_actor_future.get()))
       return {};
     drop();
-    return caf::make_error(caf::sec::cannot_connect_to_node, silent);
+    return caf::make_error(caf::sec::cannot_connect_to_node, no_handshake_text);
   }
 
   void drop() { remote_link::close_of(std::exchange(other_, nullptr)); }

@@ -13,7 +13,7 @@ namespace synod {
 /// Timeouts for the three steps of connecting: TCP, the TLS handshake, and receiving the handle of the other node actor.
 constexpr std::chrono::milliseconds connect_limit{1000};
 constexpr std::chrono::milliseconds handshake_limit{3000};
-constexpr std::chrono::milliseconds first_word_limit{3000};
+constexpr std::chrono::milliseconds node_actor_limit{3000};
 
 /// Connects to one peer and replies with the peer's node actor. Each connector has its own thread, so a slow peer delays no
 /// other. A repeated request reuses an open link to the same address. The link stays open when the connector stops.

@@ -120,7 +120,7 @@ void link_broker::enqueue(caf::mailbox_element_ptr what, caf::execution_unit* un
   loop_.post(loop_task{[this, alive = caf::strong_actor_ptr{ctrl()}] { log_lost(why); }});
 }
 
-void link_broker::open(peer_connection with, caf::strong_actor_ptr shown, remote_link::when_connected then) {
+void link_broker::open(peer_connection with, caf::strong_actor_ptr published, remote_link::when_connected then) {
   auto x = std::make_shared<link>(*this, std::move(with), ++last_handle_, std::move(then));
   if (getf(is_terminated_flag) || links_.size() >= max_links) {
     if (links_.size() >= max_links)
@@ -135,9 +135,9 @@ void link_broker::open(peer_connection with, caf::strong_actor_ptr shown, remote
     instance.write_client_handshake(&loop_.unit(), x->control_output());
   } else { // CAF looks up the published actor by port.
     constexpr uint16_t any_port = 1;
-    if (shown)
-      system().registry().put(shown->id(), shown);
-    instance.add_published_actor(any_port, std::move(shown), {});
+    if (published)
+      system().registry().put(published->id(), published);
+    instance.add_published_actor(any_port, std::move(published), {});
     instance.write_server_handshake(&loop_.unit(), x->control_output(), any_port);
     instance.remove_published_actor(any_port);
   }
@@ -295,11 +295,11 @@ bool link_broker::on_handshake(link& from, header& frame, std::string_view paylo
 }
 
 /// Called when the other process has accepted the connection and sent the id of its published actor.
-void link_broker::finalize_handshake(const caf::node_id& node, caf::actor_id shown, std::set<std::string>&) {
-  if (shown == caf::invalid_actor_id)
+void link_broker::finalize_handshake(const caf::node_id& node, caf::actor_id published, std::set<std::string>&) {
+  if (published == caf::invalid_actor_id)
     reading_->connected(nullptr);
   else
-    reading_->connected(node == system().node() ? system().registry().get(shown) : proxies().get_or_put(node, shown));
+    reading_->connected(node == system().node() ? system().registry().get(published) : proxies().get_or_put(node, published));
 }
 
 /// Lets CAF handle the frame.
@@ -402,18 +402,18 @@ link_broker::proxy* proxy_of(const caf::strong_actor_ptr& actor) {
   return actor ? dynamic_cast<link_broker::proxy*>(actor->get()) : nullptr;
 }
 
-void open_in_loop(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr shown,
+void open_in_loop(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr published,
                   remote_link::when_connected then) {
   loop_scheduler::of(system).post(
-    loop_task{[&system, with = std::move(with), shown = std::move(shown), then = std::move(then)]() mutable {
-      link_broker::of(system).open(std::move(with), std::move(shown), std::move(then));
+    loop_task{[&system, with = std::move(with), published = std::move(published), then = std::move(then)]() mutable {
+      link_broker::of(system).open(std::move(with), std::move(published), std::move(then));
     }});
 }
 
 } // namespace
 
-void remote_link::accept(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr shown) {
-  open_in_loop(system, std::move(with), std::move(shown), nullptr);
+void remote_link::accept(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr published) {
+  open_in_loop(system, std::move(with), std::move(published), nullptr);
 }
 
 void remote_link::connect(caf::actor_system& system, peer_connection with, when_connected then) {

@@ -39,8 +39,8 @@ public:
 
   static link_broker& of(caf::actor_system& system);
 
-  /// Starts a link. An incoming link sends the handle `shown` to the other process. An outgoing link calls `then`.
-  void open(peer_connection with, caf::strong_actor_ptr shown, remote_link::when_connected then);
+  /// Starts a link. An incoming link sends the handle `published` to the other process. An outgoing link calls `then`.
+  void open(peer_connection with, caf::strong_actor_ptr published, remote_link::when_connected then);
 
   /// Handles a frame of `from`. Returns false if it is malformed.
   bool on_frame(basp_link& from, caf::io::basp::header& frame, std::string_view payload);
@@ -59,7 +59,7 @@ private:
 
   void on_exit() override;
   caf::strong_actor_ptr make_proxy(caf::node_id node, caf::actor_id id) override;
-  void finalize_handshake(const caf::node_id& node, caf::actor_id shown, std::set<std::string>&) override;
+  void finalize_handshake(const caf::node_id& node, caf::actor_id published, std::set<std::string>&) override;
   void purge_state(const caf::node_id& node) override;
   /// CAF would start an actor for each process that was ever connected.
   void learned_new_node_directly(const caf::node_id&, bool) override {}

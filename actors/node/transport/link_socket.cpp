@@ -27,8 +27,8 @@ void release_if_large(std::vector<char>& buffer) {
 } // namespace
 
 link_socket::~link_socket() {
-  if (with_.socket >= 0)
-    ::close(with_.socket);
+  if (connection_.socket >= 0)
+    ::close(connection_.socket);
 }
 
 void link_socket::begin() {
@@ -36,25 +36,25 @@ void link_socket::begin() {
   uv_timer_init(&loop_.loop(), &timer_);
   stream_.data = timer_.data = this;
   open_handles_ = 2;
-  loop_.enter(shared_from_this());
-  if (auto failure = uv_tcp_open(&stream_, with_.socket); failure != 0)
+  loop_.add_handler(shared_from_this());
+  if (auto failure = uv_tcp_open(&stream_, connection_.socket); failure != 0)
     return end(uv_strerror(failure));
-  with_.socket = -1;
-  if (with_.tls)
+  connection_.socket = -1;
+  if (connection_.tls)
     encrypted_.resize(encrypted_read_bytes);
   uv_timer_start(
     &timer_, [](uv_timer_t* x) { static_cast<link_socket*>(x->data)->on_timer(); }, heartbeat.count(), heartbeat.count());
   uv_read_start(
     reinterpret_cast<uv_stream_t*>(&stream_),
-    [](uv_handle_t* x, size_t, uv_buf_t* buffer) { *buffer = static_cast<link_socket*>(x->data)->room(); },
+    [](uv_handle_t* x, size_t, uv_buf_t* buffer) { *buffer = static_cast<link_socket*>(x->data)->read_buffer(); },
     [](uv_stream_t* x, ssize_t size, const uv_buf_t*) { static_cast<link_socket*>(x->data)->on_read(size); });
 }
 
 void link_socket::read_early_bytes() {
-  if (with_.tls)
+  if (connection_.tls)
     return decrypt();
-  auto early = std::exchange(with_.early_bytes, {});
-  make_room(); // The buffer is larger than `link_handshake::max_bytes`.
+  auto early = std::exchange(connection_.early_bytes, {});
+  reserve_input(); // The buffer is larger than `link_handshake::max_bytes`.
   std::memcpy(in_.get(), early.data(), early.size());
   in_end_ = early.size();
   read_frames();
@@ -78,10 +78,10 @@ void link_socket::on_closed() {
     return;
   for (auto* each : {&out_, &in_flight_, &encrypted_})
     *each = std::vector<char>{};
-  with_.tls = nullptr;
+  connection_.tls = nullptr;
   release_buffers();
   in_.reset();
-  loop_.leave(*this);
+  loop_.remove_handler(*this);
 }
 
 // -- sending ------------------------------------------------------------------------
@@ -93,7 +93,7 @@ void link_socket::end_if_overfull() {
 
 void link_socket::on_turn_end() {
   end_if_overfull();
-  turn_left_ = loop_.is_behind() ? busy_turn_bytes : turn_bytes;
+  read_budget_bytes_ = loop_.is_overloaded() ? busy_turn_bytes : turn_bytes;
   if (is_writing_)
     return;
   if (!is_urgent_ && loop_.is_busy() && ++delayed_turns_ < max_delayed_turns)
@@ -114,12 +114,12 @@ void link_socket::flush() {
   if (has_more && !std::exchange(limits_unsent_, true)) // Urgent bytes cannot overtake what the kernel has accepted.
     limit_unsent(descriptor(), max_kernel_unsent_bytes);
   has_written_ = true;
-  if (with_.tls) {
-    if (!with_.tls->write({out_.data(), out_.size()}))
-      return end("TLS has failed: " + with_.tls->failure());
+  if (connection_.tls) {
+    if (!connection_.tls->write({out_.data(), out_.size()}))
+      return end("TLS has failed: " + connection_.tls->failure());
     release_if_large(out_);
   }
-  auto& bytes = with_.tls ? with_.tls->output() : out_;
+  auto& bytes = connection_.tls ? connection_.tls->output() : out_;
   auto* stream = reinterpret_cast<uv_stream_t*>(&stream_);
   uv_buf_t all{bytes.data(), bytes.size()};
   auto written = has_more ? 0 : uv_try_write(stream, &all, 1); // Only `uv_write` wakes the loop for the next piece.
@@ -146,11 +146,11 @@ void link_socket::on_written(int status) {
 }
 
 void link_socket::on_timer() {
-  if (with_.is_revoked && with_.is_revoked())
+  if (connection_.is_revoked && connection_.is_revoked())
     return end("the secret of this link was deleted from the secret-file");
   if (++silent_heartbeats_ * heartbeat > max_silence)
     return end("nothing was received for " + std::to_string(max_silence.count()) + " s");
-  if (is_cut()) {
+  if (is_stalled()) {
     drop_unsent(descriptor()); // Otherwise a suspended process would later read requests that have already failed.
     return end("the peer's host acknowledged no bytes for " + std::to_string(max_unacknowledged.count()) + " s");
   }
@@ -166,7 +166,7 @@ int link_socket::descriptor() const {
 
 /// Counts heartbeats, because time during which this process was suspended says nothing about the other host. The kernel's limit,
 /// TCP_USER_TIMEOUT, counts from the first lost packet that is still missing, so it would end connections that are only slow.
-bool link_socket::is_cut() {
+bool link_socket::is_stalled() {
   auto now = acknowledged_on(descriptor());
   auto progress = now.bytes != std::exchange(acknowledged_, now.bytes) || now.all;
   unacknowledged_heartbeats_ = progress ? 0 : unacknowledged_heartbeats_ + 1;
@@ -175,35 +175,35 @@ bool link_socket::is_cut() {
 
 // -- receiving ----------------------------------------------------------------------
 
-void link_socket::make_room() {
+void link_socket::reserve_input() {
   if (in_begin_ == in_end_)
     in_begin_ = in_end_ = 0;
   if (in_size_ > max_idle_buffer_bytes && in_end_ == 0)
     in_size_ = 0;
   if (in_size_ - in_end_ >= min_read_bytes)
     return;
-  auto waiting = in_end_ - in_begin_;
-  if (in_size_ - waiting >= min_read_bytes) {
-    std::memmove(in_.get(), in_.get() + in_begin_, waiting);
+  auto unread = in_end_ - in_begin_;
+  if (in_size_ - unread >= min_read_bytes) {
+    std::memmove(in_.get(), in_.get() + in_begin_, unread);
   } else {
     in_size_ = std::max(first_buffer_bytes, 2 * in_size_);
     auto larger = std::make_unique_for_overwrite<char[]>(in_size_);
-    if (waiting > 0)
-      std::memcpy(larger.get(), in_.get() + in_begin_, waiting);
+    if (unread > 0)
+      std::memcpy(larger.get(), in_.get() + in_begin_, unread);
     in_ = std::move(larger);
   }
   in_begin_ = 0;
-  in_end_ = waiting;
+  in_end_ = unread;
 }
 
 /// Returns the buffer for the next read. The buffer is empty if this turn's read budget is used up.
-uv_buf_t link_socket::room() {
-  if (turn_left_ == 0 || ended_)
+uv_buf_t link_socket::read_buffer() {
+  if (read_budget_bytes_ == 0 || ended_)
     return {nullptr, 0};
-  if (with_.tls)
-    return {encrypted_.data(), std::min(encrypted_.size(), turn_left_)};
-  make_room();
-  return {in_.get() + in_end_, std::min(in_size_ - in_end_, turn_left_)};
+  if (connection_.tls)
+    return {encrypted_.data(), std::min(encrypted_.size(), read_budget_bytes_)};
+  reserve_input();
+  return {in_.get() + in_end_, std::min(in_size_ - in_end_, read_budget_bytes_)};
 }
 
 void link_socket::on_read(ssize_t size) {
@@ -212,9 +212,9 @@ void link_socket::on_read(ssize_t size) {
   if (size < 0)
     return end(size == UV_EOF ? std::string{"the peer closed the connection"} : uv_strerror(static_cast<int>(size)));
   silent_heartbeats_ = 0;
-  turn_left_ -= static_cast<size_t>(size);
-  if (with_.tls) {
-    with_.tls->receive({encrypted_.data(), static_cast<size_t>(size)});
+  read_budget_bytes_ -= static_cast<size_t>(size);
+  if (connection_.tls) {
+    connection_.tls->receive({encrypted_.data(), static_cast<size_t>(size)});
     return decrypt();
   }
   in_end_ += static_cast<size_t>(size);
@@ -223,10 +223,11 @@ void link_socket::on_read(ssize_t size) {
 
 void link_socket::decrypt() {
   while (!ended_) {
-    make_room();
-    auto size = with_.tls->read(in_.get() + in_end_, in_size_ - in_end_);
+    reserve_input();
+    auto size = connection_.tls->read(in_.get() + in_end_, in_size_ - in_end_);
     if (!size)
-      return end(with_.tls->failure().empty() ? "the peer closed the connection" : "TLS has failed: " + with_.tls->failure());
+      return end(connection_.tls->failure().empty() ? "the peer closed the connection"
+                                                    : "TLS has failed: " + connection_.tls->failure());
     if (*size == 0)
       return;
     in_end_ += *size;

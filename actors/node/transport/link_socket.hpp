@@ -52,7 +52,7 @@ public:
   void end(const std::string& why);
 
 protected:
-  link_socket(loop_scheduler& loop, peer_connection with) : loop_{loop}, with_{std::move(with)} {}
+  link_socket(loop_scheduler& loop, peer_connection with) : loop_{loop}, connection_{std::move(with)} {}
 
   void begin();
   /// Reads the bytes that arrived with the handshake. Call it after writing the first output.
@@ -84,15 +84,15 @@ private:
   void flush();
   void on_written(int status);
   int descriptor() const;
-  bool is_cut();
-  uv_buf_t room();
-  void make_room();
+  bool is_stalled();
+  uv_buf_t read_buffer();
+  void reserve_input();
   void on_read(ssize_t size);
   void decrypt();
   void read_frames();
 
   loop_scheduler& loop_;
-  peer_connection with_; // owns the socket until libuv does
+  peer_connection connection_; // owns the socket until libuv does
   uv_tcp_t stream_;
   uv_timer_t timer_;
   uv_write_t writing_;
@@ -116,7 +116,7 @@ private:
   size_t in_size_ = 0;
   size_t in_begin_ = 0;
   size_t in_end_ = 0;
-  size_t turn_left_ = turn_bytes;
+  size_t read_budget_bytes_ = turn_bytes;
   int silent_heartbeats_ = 0;
 };
 

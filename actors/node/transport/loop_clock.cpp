@@ -6,43 +6,43 @@ namespace synod {
 
 // -- setting and cancelling timeouts ------------------------------------------
 
-/// Runs `what` now if called in the loop's thread, and otherwise queues it for the loop.
+/// Runs `task` now if called in the loop's thread, and otherwise queues it for the loop.
 template <class Do>
-void loop_clock::in_loop(Do what) {
+void loop_clock::in_loop(Do task) {
   if (in_loop_()) {
-    what();
+    task();
     return wake_when_due();
   }
   {
     std::lock_guard guard{mutex_};
-    asked_.emplace_back(std::move(what));
+    queued_.emplace_back(std::move(task));
   }
   wake_();
 }
 
-void loop_clock::set_ordinary_timeout(time_point when, caf::abstract_actor* whose, caf::atom_value type, uint64_t id) {
-  in_loop([=, this, kept = caf::strong_actor_ptr{whose->ctrl()}] { base::set_ordinary_timeout(when, kept->get(), type, id); });
+void loop_clock::set_ordinary_timeout(time_point when, caf::abstract_actor* owner, caf::atom_value type, uint64_t id) {
+  in_loop([=, this, kept = caf::strong_actor_ptr{owner->ctrl()}] { base::set_ordinary_timeout(when, kept->get(), type, id); });
 }
 
-void loop_clock::set_request_timeout(time_point when, caf::abstract_actor* whose, caf::message_id id) {
-  in_loop([=, this, kept = caf::strong_actor_ptr{whose->ctrl()}] { base::set_request_timeout(when, kept->get(), id); });
+void loop_clock::set_request_timeout(time_point when, caf::abstract_actor* owner, caf::message_id id) {
+  in_loop([=, this, kept = caf::strong_actor_ptr{owner->ctrl()}] { base::set_request_timeout(when, kept->get(), id); });
 }
 
-void loop_clock::set_multi_timeout(time_point when, caf::abstract_actor* whose, caf::atom_value type, uint64_t id) {
-  in_loop([=, this, kept = caf::strong_actor_ptr{whose->ctrl()}] { base::set_multi_timeout(when, kept->get(), type, id); });
+void loop_clock::set_multi_timeout(time_point when, caf::abstract_actor* owner, caf::atom_value type, uint64_t id) {
+  in_loop([=, this, kept = caf::strong_actor_ptr{owner->ctrl()}] { base::set_multi_timeout(when, kept->get(), type, id); });
 }
 
 // Cancellations capture only the id, because the actor may be destroyed before they run.
-void loop_clock::cancel_ordinary_timeout(caf::abstract_actor* whose, caf::atom_value type) {
-  in_loop([this, which = ordinary_timeout_cancellation{whose->id(), type}] { handle(which); });
+void loop_clock::cancel_ordinary_timeout(caf::abstract_actor* owner, caf::atom_value type) {
+  in_loop([this, which = ordinary_timeout_cancellation{owner->id(), type}] { handle(which); });
 }
 
-void loop_clock::cancel_request_timeout(caf::abstract_actor* whose, caf::message_id id) {
-  in_loop([this, which = request_timeout_cancellation{whose->id(), id}] { handle(which); });
+void loop_clock::cancel_request_timeout(caf::abstract_actor* owner, caf::message_id id) {
+  in_loop([this, which = request_timeout_cancellation{owner->id(), id}] { handle(which); });
 }
 
-void loop_clock::cancel_timeouts(caf::abstract_actor* whose) {
-  in_loop([this, which = timeouts_cancellation{whose->id()}] { handle(which); });
+void loop_clock::cancel_timeouts(caf::abstract_actor* owner) {
+  in_loop([this, which = timeouts_cancellation{owner->id()}] { handle(which); });
 }
 
 void loop_clock::schedule_message(time_point when, caf::strong_actor_ptr to, caf::mailbox_element_ptr content) {
@@ -67,7 +67,7 @@ void loop_clock::advance() {
   std::vector<loop_task> taken;
   {
     std::lock_guard guard{mutex_};
-    taken.swap(asked_);
+    taken.swap(queued_);
   }
   for (auto& each : taken)
     each();
@@ -91,7 +91,7 @@ void loop_clock::stop() {
   std::vector<loop_task> dropped;
   {
     std::lock_guard guard{mutex_};
-    dropped.swap(asked_);
+    dropped.swap(queued_);
   }
   base::cancel_all();
 }

@@ -27,12 +27,12 @@ public:
   /// Runs the calls queued by other threads, and sends the messages that are due. Call it in the loop's thread.
   void advance();
 
-  void set_ordinary_timeout(time_point when, caf::abstract_actor* whose, caf::atom_value type, uint64_t id) override;
-  void set_request_timeout(time_point when, caf::abstract_actor* whose, caf::message_id id) override;
-  void set_multi_timeout(time_point when, caf::abstract_actor* whose, caf::atom_value type, uint64_t id) override;
-  void cancel_ordinary_timeout(caf::abstract_actor* whose, caf::atom_value type) override;
-  void cancel_request_timeout(caf::abstract_actor* whose, caf::message_id id) override;
-  void cancel_timeouts(caf::abstract_actor* whose) override;
+  void set_ordinary_timeout(time_point when, caf::abstract_actor* owner, caf::atom_value type, uint64_t id) override;
+  void set_request_timeout(time_point when, caf::abstract_actor* owner, caf::message_id id) override;
+  void set_multi_timeout(time_point when, caf::abstract_actor* owner, caf::atom_value type, uint64_t id) override;
+  void cancel_ordinary_timeout(caf::abstract_actor* owner, caf::atom_value type) override;
+  void cancel_request_timeout(caf::abstract_actor* owner, caf::message_id id) override;
+  void cancel_timeouts(caf::abstract_actor* owner) override;
   void schedule_message(time_point when, caf::strong_actor_ptr to, caf::mailbox_element_ptr content) override;
   void schedule_message(time_point when, caf::group to, caf::strong_actor_ptr from, caf::message content) override;
   void cancel_all() override;
@@ -41,7 +41,7 @@ private:
   using base = caf::detail::simple_actor_clock;
 
   template <class Do>
-  void in_loop(Do what);
+  void in_loop(Do task);
   void wake_when_due();
 
   std::function<bool()> in_loop_;
@@ -52,7 +52,7 @@ private:
   time_point wakes_at_ = time_point::max();
 
   std::mutex mutex_;
-  std::vector<loop_task> asked_; // by other threads
+  std::vector<loop_task> queued_; // by other threads
 };
 
 } // namespace synod

@@ -25,7 +25,7 @@ void require(int failure) {
 
 /// The first libuv loop of a process opens one descriptor and then a signal pipe, and aborts if the pipe fails. Returns 0 if
 /// three descriptors are available, or a libuv error code.
-int problem_of_first_loop() {
+int probe_loop_descriptors() {
   int loop = ::eventfd(0, EFD_CLOEXEC), pipe[2] = {-1, -1};
   auto failure = loop < 0 || ::pipe2(pipe, O_CLOEXEC) != 0 ? uv_translate_sys_error(errno) : 0;
   for (auto each : {loop, pipe[0], pipe[1]})
@@ -35,7 +35,7 @@ int problem_of_first_loop() {
 }
 
 /// Resets the counter of an eventfd or a timerfd.
-void forget_times(int descriptor) {
+void drain_counter(int descriptor) {
   uint64_t times = 0;
   static_cast<void>(::read(descriptor, &times, sizeof times));
 }
@@ -43,9 +43,9 @@ void forget_times(int descriptor) {
 } // namespace
 
 /// CAF's execution context for the actors in the loop.
-class loop_scheduler::resuming : public caf::execution_unit {
+class loop_scheduler::loop_unit : public caf::execution_unit {
 public:
-  explicit resuming(loop_scheduler& of) : execution_unit{&of.system()}, ready_{of.ready_} {}
+  explicit loop_unit(loop_scheduler& of) : execution_unit{&of.system()}, ready_{of.ready_} {}
 
   /// Called when the running actor sends a message to an idle actor.
   void exec_later(caf::resumable* actor) override { ready_.push_back(actor); }
@@ -56,21 +56,21 @@ private:
 
 loop_scheduler::loop_scheduler(caf::actor_system& system)
   : abstract_coordinator{system},
-    clock_{[this] { return in_loop(); }, [this] { from_outside([] {}); }, [this](auto when) { wake_at(when); }},
-    unit_{std::make_unique<resuming>(*this)} {
-  require(problem_of_first_loop());
+    clock_{[this] { return in_loop(); }, [this] { queue_and_wake([] {}); }, [this](auto when) { wake_at(when); }},
+    unit_{std::make_unique<loop_unit>(*this)} {
+  require(probe_loop_descriptors());
   require(uv_loop_init(&loop_));
   // With a uv_async_t, the loop spins until the waking thread continues. That thread may be waiting for the same processor.
-  arrival_at_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  wait_for(arrival_, arrival_at_, [](uv_poll_t* x, int, int) {
+  arrival_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+  poll_readable(arrival_, arrival_fd_, [](uv_poll_t* x, int, int) {
     auto& self = *static_cast<loop_scheduler*>(x->data);
-    forget_times(self.arrival_at_);
+    drain_counter(self.arrival_fd_);
     self.take_arrived();
   });
-  alarm_at_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-  wait_for(alarm_, alarm_at_, [](uv_poll_t* x, int, int) {
+  alarm_fd_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+  poll_readable(alarm_, alarm_fd_, [](uv_poll_t* x, int, int) {
     auto& self = *static_cast<loop_scheduler*>(x->data);
-    forget_times(self.alarm_at_); // Reads nothing if the timer was set again in the meantime.
+    drain_counter(self.alarm_fd_); // Reads nothing if the timer was set again in the meantime.
     self.clock_.advance();
   });
 }
@@ -79,11 +79,11 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
 void loop_scheduler::make_ring() {
   ring_ = std::make_unique<disk_ring>();
   if (ring_->problem().empty())
-    wait_for(written_, ring_->descriptor(),
-             [](uv_poll_t* x, int, int) { static_cast<loop_scheduler*>(x->data)->ring_->reap_completions(); });
+    poll_readable(ring_poll_, ring_->descriptor(),
+                  [](uv_poll_t* x, int, int) { static_cast<loop_scheduler*>(x->data)->ring_->reap_completions(); });
 }
 
-void loop_scheduler::wait_for(uv_poll_t& handle, int descriptor, uv_poll_cb then) {
+void loop_scheduler::poll_readable(uv_poll_t& handle, int descriptor, uv_poll_cb then) {
   require(descriptor < 0 ? uv_translate_sys_error(errno) : uv_poll_init(&loop_, &handle, descriptor));
   handle.data = this;
   require(uv_poll_start(&handle, UV_READABLE, then));
@@ -94,8 +94,8 @@ loop_scheduler::~loop_scheduler() {
   uv_close(reinterpret_cast<uv_handle_t*>(&alarm_), nullptr);
   uv_run(&loop_, UV_RUN_DEFAULT); // Completes the closes.
   uv_loop_close(&loop_);
-  ::close(arrival_at_);
-  ::close(alarm_at_);
+  ::close(arrival_fd_);
+  ::close(alarm_fd_);
 }
 
 void loop_scheduler::start() {
@@ -142,7 +142,7 @@ void loop_scheduler::run() {
       resume_actors();
       for (auto& each : handlers_)
         each->on_turn_end();
-    } while (++turns < max_turns && is_short());
+    } while (++turns < max_turns && is_next_turn_short());
   }
   end();
 }
@@ -151,7 +151,7 @@ void loop_scheduler::end() {
   uv_unref(reinterpret_cast<uv_handle_t*>(&arrival_));
   uv_unref(reinterpret_cast<uv_handle_t*>(&alarm_));
   if (ring_->problem().empty())
-    uv_unref(reinterpret_cast<uv_handle_t*>(&written_));
+    uv_unref(reinterpret_cast<uv_handle_t*>(&ring_poll_));
   do { // Waits until the handles of all handlers are closed. New handlers may still be added here.
     for (auto& each : std::vector{handlers_})
       each->on_loop_end();
@@ -160,7 +160,7 @@ void loop_scheduler::end() {
   uv_poll_stop(&arrival_); // From here on no handler can be added.
   ring_->finish();         // The disks wait for their writes in flight.
   if (ring_->problem().empty()) {
-    uv_close(reinterpret_cast<uv_handle_t*>(&written_), nullptr);
+    uv_close(reinterpret_cast<uv_handle_t*>(&ring_poll_), nullptr);
     uv_run(&loop_, UV_RUN_DEFAULT); // Completes the close.
   }
   ring_.reset();
@@ -174,18 +174,18 @@ caf::execution_unit& loop_scheduler::unit() {
   return *unit_;
 }
 
-void loop_scheduler::leave(const loop_handler& x) {
+void loop_scheduler::remove_handler(const loop_handler& x) {
   std::erase_if(handlers_, [&](auto& each) { return each.get() == &x; });
 }
 
 /// Resumes each ready actor once.
 void loop_scheduler::resume_actors() {
-  is_behind_ = false;
+  is_overloaded_ = false;
   running_.swap(ready_);
   for (auto* each : running_)
     switch (each->resume(unit_.get(), max_throughput_)) {
       case caf::resumable::resume_later:
-        is_behind_ = true;
+        is_overloaded_ = true;
         ready_.push_back(each);
         break;
       case caf::resumable::awaiting_message:
@@ -204,31 +204,31 @@ void loop_scheduler::enqueue(caf::resumable* actor) {
   if (in_loop())
     ready_.push_back(actor);
   else
-    from_outside([&] { arrived_.push_back(actor); });
+    queue_and_wake([&] { arrived_.push_back(actor); });
 }
 
 void loop_scheduler::post(loop_task what) {
-  from_outside([&] { posted_.push_back(std::move(what)); });
+  queue_and_wake([&] { posted_.push_back(std::move(what)); });
 }
 
 /// Runs `add` under the lock, and wakes the loop unless a wake-up is pending.
 template <class Add>
-void loop_scheduler::from_outside(Add add) {
+void loop_scheduler::queue_and_wake(Add add) {
   {
     std::lock_guard guard{mutex_};
     add();
-    if (std::exchange(told_, true))
+    if (std::exchange(wake_pending_, true))
       return;
   }
   uint64_t once = 1;
-  static_cast<void>(::write(arrival_at_, &once, sizeof once));
+  static_cast<void>(::write(arrival_fd_, &once, sizeof once));
 }
 
 void loop_scheduler::take_arrived() {
   std::vector<loop_task> posted;
   {
     std::lock_guard guard{mutex_};
-    told_ = false;
+    wake_pending_ = false;
     ready_.insert(ready_.end(), arrived_.begin(), arrived_.end());
     arrived_.clear();
     posted.swap(posted_);
@@ -247,7 +247,7 @@ void loop_scheduler::wake_at(caf::actor_clock::time_point when) {
   itimerspec at{};
   at.it_value.tv_sec = seconds.count();
   at.it_value.tv_nsec = std::chrono::nanoseconds{left - seconds}.count();
-  ::timerfd_settime(alarm_at_, 0, &at, nullptr);
+  ::timerfd_settime(alarm_fd_, 0, &at, nullptr);
 }
 
 } // namespace synod

@@ -36,8 +36,8 @@ public:
 /// cost of a single command.
 ///
 /// In one turn, each ready actor runs once, in the order in which the actors became ready. Output is sent and sockets are polled
-/// between turns, so a busy role does not delay other hosts. While at most `few` actors are ready, as for a single command, up to
-/// `max_turns` turns run without polling.
+/// between turns, so a busy role does not delay other hosts. While at most `short_turn_actors` actors are ready, as for a single
+/// command, up to `max_turns` turns run without polling.
 ///
 /// An actor that blocks or computes for long must be spawned detached. An exception that escapes from an actor or a handler
 /// terminates the process. The constructor throws std::runtime_error if the process has too few descriptors.
@@ -67,23 +67,23 @@ public:
   /// Returns whether any actor is ready to run.
   bool is_busy() const { return !ready_.empty(); }
   /// Returns whether an actor had more messages than it could handle in the last turn.
-  bool is_behind() const { return is_behind_; }
+  bool is_overloaded() const { return is_overloaded_; }
   /// Handlers must not be added or removed during `on_polled` or `on_turn_end`.
-  void enter(std::shared_ptr<loop_handler> x) { handlers_.push_back(std::move(x)); }
+  void add_handler(std::shared_ptr<loop_handler> x) { handlers_.push_back(std::move(x)); }
   /// Call this from the close callback of the handler's last libuv handle.
-  void leave(const loop_handler& x);
+  void remove_handler(const loop_handler& x);
   /// Sets the receiver of the transport's warnings. Earlier warnings are dropped.
-  void on_warning(std::function<void(const std::string& what)> tell) { tell_ = std::move(tell); }
+  void on_warning(std::function<void(const std::string& what)> sink) { warning_sink_ = std::move(sink); }
   void warn(const std::string& what) const {
-    if (tell_)
-      tell_(what);
+    if (warning_sink_)
+      warning_sink_(what);
   }
 
 private:
-  static constexpr size_t few = 2;
+  static constexpr size_t short_turn_actors = 2;
   static constexpr int max_turns = 4; // between two polls
 
-  class resuming;
+  class loop_unit;
 
   void start() override;
   void stop() override;
@@ -92,21 +92,21 @@ private:
   void end();
   void resume_actors();
   /// Returns whether the next turn probably costs less than a poll.
-  bool is_short() const { return !ready_.empty() && ready_.size() <= few && !is_behind_; }
+  bool is_next_turn_short() const { return !ready_.empty() && ready_.size() <= short_turn_actors && !is_overloaded_; }
   void take_arrived();
   void wake_at(caf::actor_clock::time_point when);
-  void wait_for(uv_poll_t& handle, int descriptor, uv_poll_cb then);
+  void poll_readable(uv_poll_t& handle, int descriptor, uv_poll_cb then);
   template <class Add>
-  void from_outside(Add add);
+  void queue_and_wake(Add add);
 
   loop_clock clock_;
-  std::unique_ptr<resuming> unit_;
+  std::unique_ptr<loop_unit> unit_;
   uv_loop_t loop_;
   uv_poll_t arrival_;
-  int arrival_at_; // an eventfd that other threads signal
+  int arrival_fd_; // an eventfd that other threads signal
   uv_poll_t alarm_;
-  int alarm_at_;      // a timerfd for the clock
-  uv_poll_t written_; // used only if io_uring is available
+  int alarm_fd_;        // a timerfd for the clock
+  uv_poll_t ring_poll_; // used only if io_uring is available
   std::thread thread_;
 
   // used only by the loop's thread
@@ -114,15 +114,15 @@ private:
   std::vector<caf::resumable*> ready_;
   std::vector<caf::resumable*> running_;
   std::vector<std::shared_ptr<loop_handler>> handlers_;
-  std::function<void(const std::string& what)> tell_;
-  bool is_behind_ = false;
+  std::function<void(const std::string& what)> warning_sink_;
+  bool is_overloaded_ = false;
   bool ended_ = false;
 
   // from other threads
   std::mutex mutex_;
   std::vector<caf::resumable*> arrived_;
   std::vector<loop_task> posted_;
-  bool told_ = false; // the eventfd was signalled
+  bool wake_pending_ = false; // the eventfd was signalled
 };
 
 } // namespace synod

@@ -47,9 +47,9 @@ void peer_listener::close() {
     static_cast<void>(::eventfd_write(wake_, 1)); // Cannot fail, because the counter is 0.
     thread_.join();
   }
-  for (auto& each : waiting_)
+  for (auto& each : pending_)
     ::close(each.socket);
-  waiting_.clear();
+  pending_.clear();
   for (auto* each : {&listener_, &wake_})
     if (auto number = std::exchange(*each, -1); number >= 0)
       ::close(number);
@@ -59,101 +59,102 @@ void peer_listener::run() {
   std::vector<pollfd> polled;
   for (;;) {
     polled.assign({{wake_, POLLIN, 0}, {accepts_ ? listener_ : -1, POLLIN, 0}});
-    for (auto& each : waiting_)
+    for (auto& each : pending_)
       polled.push_back({each.socket, POLLIN, 0});
-    auto found = ::poll(polled.data(), polled.size(), milliseconds_to_wait());
+    auto ready = ::poll(polled.data(), polled.size(), milliseconds_to_wait());
     if (polled[0].revents != 0)
       return;
     accepts_ = true;
-    if (found > 0) {
+    if (ready > 0) {
       auto next = polled.begin() + 2;
-      for (auto each = waiting_.begin(); each != waiting_.end(); ++next)
-        each = next->revents != 0 && !go_on(*each) ? waiting_.erase(each) : std::next(each);
+      for (auto each = pending_.begin(); each != pending_.end(); ++next)
+        each = next->revents != 0 && !continue_handshake(*each) ? pending_.erase(each) : std::next(each);
       if (polled[1].revents != 0)
         accept_all();
     }
-    drop_late();
+    drop_expired();
   }
 }
 
 int peer_listener::milliseconds_to_wait() const {
   auto limit = accepts_ ? std::chrono::milliseconds::max() : no_descriptors_pause;
-  if (!waiting_.empty())
-    limit = std::min(limit, std::chrono::ceil<std::chrono::milliseconds>(waiting_.front().until - clock::now()));
+  if (!pending_.empty())
+    limit = std::min(limit, std::chrono::ceil<std::chrono::milliseconds>(pending_.front().deadline - clock::now()));
   return limit == std::chrono::milliseconds::max() ? -1 : static_cast<int>(std::max<int64_t>(0, limit.count()));
 }
 
 void peer_listener::accept_all() {
-  for (size_t i = 0; i < options_.max_waiting; ++i) { // Limited, so that pending handshakes make progress.
-    auto came = accept_at(listener_);
-    if (came.out_of_descriptors)
-      return do_without_descriptors();
-    if (came.socket < 0)
+  for (size_t i = 0; i < options_.max_pending; ++i) { // Limited, so that pending handshakes make progress.
+    auto accepted = accept_at(listener_);
+    if (accepted.out_of_descriptors)
+      return on_out_of_descriptors();
+    if (accepted.socket < 0)
       return;
-    if (waiting_.size() >= options_.max_waiting)
-      make_room();
-    waiting_.push_back({came.socket, came.from.host, to_string(came.from), clock::now() + options_.wait_limit,
+    if (pending_.size() >= options_.max_pending)
+      evict_handshake();
+    pending_.push_back({accepted.socket, accepted.from.host, to_string(accepted.from), clock::now() + options_.handshake_timeout,
                         std::make_unique<link_handshake>(
                           tls_side::accepts, link_handshake::options{options_.keys, options_.name, options_.process})});
   }
 }
 
-void peer_listener::do_without_descriptors() {
-  if (auto line = told_.line("cannot accept a connection from another node: too many open files; raise ulimit -n", clock::now()))
+void peer_listener::on_out_of_descriptors() {
+  if (auto line =
+        accept_failures_.line("cannot accept a connection from another node: too many open files; raise ulimit -n", clock::now()))
     options_.log->warn("{}", *line);
-  if (waiting_.empty())
+  if (pending_.empty())
     accepts_ = false;
   else
-    make_room();
+    evict_handshake();
 }
 
-void peer_listener::make_room() {
+void peer_listener::evict_handshake() {
   std::map<std::string, size_t> hosts;
-  for (auto& each : waiting_)
+  for (auto& each : pending_)
     ++hosts[each.host];
-  auto most = std::max_element(hosts.begin(), hosts.end(), [](auto& a, auto& b) { return a.second < b.second; })->first;
-  auto oldest = std::find_if(waiting_.begin(), waiting_.end(), [&](auto& x) { return x.host == most; });
-  end(*oldest, "too many handshakes are incomplete");
-  waiting_.erase(oldest);
+  auto busiest_host = std::max_element(hosts.begin(), hosts.end(), [](auto& a, auto& b) { return a.second < b.second; })->first;
+  auto oldest = std::find_if(pending_.begin(), pending_.end(), [&](auto& x) { return x.host == busiest_host; });
+  reject(*oldest, "too many handshakes are incomplete");
+  pending_.erase(oldest);
 }
 
-void peer_listener::drop_late() {
-  while (!waiting_.empty() && waiting_.front().until <= clock::now()) {
-    end(waiting_.front(), "it did not complete the handshake in time");
-    waiting_.pop_front();
+void peer_listener::drop_expired() {
+  while (!pending_.empty() && pending_.front().deadline <= clock::now()) {
+    reject(pending_.front(), "it did not complete the handshake in time");
+    pending_.pop_front();
   }
 }
 
 /// Returns false if the handshake is complete or has failed.
-bool peer_listener::go_on(waiting& x) {
-  std::array<char, 4096> piece;
-  auto size = ::recv(x.socket, piece.data(), piece.size(), 0);
+bool peer_listener::continue_handshake(pending_handshake& x) {
+  std::array<char, 4096> buffer;
+  auto size = ::recv(x.socket, buffer.data(), buffer.size(), 0);
   if (size < 0 && (errno == EAGAIN || errno == EINTR))
     return true;
   if (size <= 0) {
-    end(x, "it closed the connection during the handshake");
+    reject(x, "it closed the connection during the handshake");
     return false;
   }
-  x.handshake->receive({piece.data(), static_cast<size_t>(size)});
+  x.handshake->receive({buffer.data(), static_cast<size_t>(size)});
   auto sent = send(x);
   if (!x.handshake->refusal().empty() || !sent) {
-    end(x, x.handshake->refusal().empty() ? "the handshake cannot be sent to it" : x.handshake->refusal());
+    reject(x, x.handshake->refusal().empty() ? "the handshake cannot be sent to it" : x.handshake->refusal());
     return false;
   }
   if (!x.handshake->is_complete())
     return true;
-  options_.refused->let_in(x.handshake->other_node());
+  options_.refused->forget(x.handshake->other_node());
   options_.on_accepted(x.handshake->finish(x.socket));
   return false;
 }
 
 /// Treats a partial write as a failure, because a handshake fits into the send buffer of a new socket.
-bool peer_listener::send(waiting& x) {
+bool peer_listener::send(pending_handshake& x) {
   auto bytes = x.handshake->take_output();
   return bytes.empty() || ::send(x.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
 }
 
-void peer_listener::end(waiting& x, const std::string& why) {
+void peer_listener::reject(pending_handshake& x, const std::string& why) {
   ::close(x.socket);
   if (auto line = options_.refused->refused(x.from, x.handshake->other_node(), why, clock::now()))
     options_.log->warn("{}", *line);

@@ -24,12 +24,12 @@ namespace synod {
 /// Accepts connections from other processes and runs their handshakes (link_handshake.hpp). Uses its own thread, so that
 /// strangers cannot delay the roles.
 ///
-/// Bounds: `max_waiting` incomplete handshakes, each for `wait_limit`. A further connection evicts the oldest handshake of the
-/// host that has the most.
+/// Bounds: `max_pending` incomplete handshakes, each for `handshake_timeout`. A further connection evicts the oldest handshake of
+/// the host that has the most.
 class peer_listener {
 public:
   /// Returns how many handshakes may be incomplete if the node may have this many open files.
-  static size_t room(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 8, 64); }
+  static size_t max_pending_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 8, 64); }
 
   struct options {
     std::shared_ptr<const cluster_keys> keys;
@@ -38,8 +38,8 @@ public:
     std::shared_ptr<rejected_peers> refused;
     std::shared_ptr<spdlog::logger> log;
     std::function<void(peer_connection)> on_accepted; ///< called in the listener's thread after a successful handshake
-    size_t max_waiting = room(UINT64_MAX);
-    std::chrono::milliseconds wait_limit{3000};
+    size_t max_pending = max_pending_for(UINT64_MAX);
+    std::chrono::milliseconds handshake_timeout{3000};
   };
 
   explicit peer_listener(options opts) : options_{std::move(opts)} {}
@@ -57,23 +57,23 @@ public:
 private:
   using clock = std::chrono::steady_clock;
 
-  struct waiting {
+  struct pending_handshake {
     int socket;
     std::string host;
     std::string from;
-    clock::time_point until;
+    clock::time_point deadline;
     std::unique_ptr<link_handshake> handshake;
   };
-  using waiting_list = std::list<waiting>; // the oldest first
+  using pending_list = std::list<pending_handshake>; // the oldest first
 
   void run();
   void accept_all();
-  void do_without_descriptors();
-  void make_room();
-  bool go_on(waiting& x);
-  bool send(waiting& x);
-  void end(waiting& x, const std::string& why);
-  void drop_late();
+  void on_out_of_descriptors();
+  void evict_handshake();
+  bool continue_handshake(pending_handshake& x);
+  bool send(pending_handshake& x);
+  void reject(pending_handshake& x, const std::string& why);
+  void drop_expired();
   int milliseconds_to_wait() const;
 
   options options_;
@@ -81,9 +81,9 @@ private:
   int wake_ = -1;
   uint16_t port_ = 0;
   std::thread thread_;
-  waiting_list waiting_;
+  pending_list pending_;
   bool accepts_ = true; // false during a pause after running out of descriptors
-  log_throttle told_;
+  log_throttle accept_failures_;
 };
 
 } // namespace synod

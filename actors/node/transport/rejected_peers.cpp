@@ -14,7 +14,7 @@ std::optional<std::string> rejected_peers::refused(const std::string& from, cons
   return throttles_[known ? name : std::string{}].line(text, now);
 }
 
-void rejected_peers::let_in(const std::string& name) {
+void rejected_peers::forget(const std::string& name) {
   std::lock_guard guard{mutex_};
   nodes_.erase(name);
 }

@@ -16,8 +16,8 @@ namespace synod::remote_link {
 
 using when_connected = std::function<void(const caf::strong_actor_ptr& other)>;
 
-/// Takes a connection that the other process has opened, and gives that process a handle to `shown`. From any thread.
-void accept(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr shown);
+/// Takes a connection that the other process has opened, and gives that process a handle to `published`. From any thread.
+void accept(caf::actor_system& system, peer_connection with, caf::strong_actor_ptr published);
 /// Takes a connection that this process has opened. Calls `then` once, in the loop, with the other process's published actor,
 /// or with null if the connection closes first. `then` is destroyed without a call if the loop has stopped. From any thread.
 void connect(caf::actor_system& system, peer_connection with, when_connected then);

@@ -23,10 +23,10 @@ constexpr unsigned keepalive_seconds = 300;            // idle time before the f
 constexpr size_t kept_client_buffer_bytes = 64u << 10; // a larger reply buffer is released after sending
 
 /// A write that the socket did not accept completely.
-struct late_write {
+struct queued_client_write {
   uv_write_t request;
   std::string bytes;
-  size_t taken; // bytes that the socket accepted at once
+  size_t written; // bytes that the socket accepted at once
 };
 
 /// Unlike `uv_buf_init`, does not truncate the size to 32 bits.
@@ -54,8 +54,8 @@ void write_before_close(uv_tcp_t& socket, char* bytes, size_t size) {
 } // namespace
 
 socket_server::~socket_server() {
-  if (listening_at_ >= 0)
-    ::close(listening_at_);
+  if (listener_fd_ >= 0)
+    ::close(listener_fd_);
 }
 
 void socket_server::start() {
@@ -66,8 +66,8 @@ void socket_server::begin() {
   if (stopping_)
     return;
   loop_ = &loop_scheduler::of(system_);
-  loop_->enter(shared_from_this());
-  if (auto failure = uv_poll_init(&loop_->loop(), &listener_, listening_at_); failure != 0)
+  loop_->add_handler(shared_from_this());
+  if (auto failure = uv_poll_init(&loop_->loop(), &listener_, listener_fd_); failure != 0)
     throw std::system_error{-failure, std::generic_category(), "cannot poll the listening socket for clients"};
   ++open_handles_;
   uv_timer_init(&loop_->loop(), &pause_);
@@ -80,8 +80,8 @@ void socket_server::on_polled() {
   while (!handshake_deadlines_.empty() && handshake_deadlines_.begin()->second < std::chrono::steady_clock::now())
     close(handshake_deadlines_.begin()->first);
   ++turn_;
-  turn_left_ = turn_bytes;
-  for_those_ = std::exchange(some_wait_, false);
+  read_budget_bytes_ = turn_bytes;
+  serves_only_deferred_ = std::exchange(has_deferred_, false);
   end_turn();
 }
 
@@ -101,7 +101,7 @@ void socket_server::end_turn() {
 
 std::string socket_server::listen(const std::string& host, uint16_t port) {
   auto found = listen_at({host, port}, client_backlog);
-  listening_at_ = found.socket;
+  listener_fd_ = found.socket;
   port_ = found.port;
   return found.problem.empty() ? "" : "cannot listen at " + to_string(endpoint{host, port}) + ": " + found.problem;
 }
@@ -120,13 +120,13 @@ void socket_server::stop() {
   auto closed = [](uv_handle_t* x) { static_cast<socket_server*>(x->data)->on_closed(); };
   uv_close(reinterpret_cast<uv_handle_t*>(&listener_), closed);
   uv_close(reinterpret_cast<uv_handle_t*>(&pause_), closed);
-  ::close(std::exchange(listening_at_, -1));
+  ::close(std::exchange(listener_fd_, -1));
 }
 
 /// The loop releases this server after its last handle has closed.
 void socket_server::on_closed() {
   if (--open_handles_ == 0)
-    loop_->leave(*this);
+    loop_->remove_handler(*this);
 }
 
 /// Calls accept4 directly, because libuv would retry a persistent error forever and block all roles. After an error such as
@@ -136,7 +136,7 @@ void socket_server::accept_all() {
   uv_poll_start(&listener_, UV_READABLE, [](uv_poll_t* poll, int, int) {
     auto* self = static_cast<socket_server*>(poll->data);
     for (int i = 0; i < turn_clients && self->accepts_; ++i) {
-      auto descriptor = ::accept4(self->listening_at_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+      auto descriptor = ::accept4(self->listener_fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (descriptor >= 0)
         self->accept(descriptor);
       else if (errno == EAGAIN || errno == EWOULDBLOCK)
@@ -149,7 +149,7 @@ void socket_server::accept_all() {
 
 void socket_server::accept_later(int why) {
   auto text = std::string{"cannot accept clients, retrying: "} + uv_strerror(uv_translate_sys_error(why));
-  if (auto line = told_.line(std::move(text), std::chrono::steady_clock::now()))
+  if (auto line = accept_failures_.line(std::move(text), std::chrono::steady_clock::now()))
     log_->warn("{}", *line);
   accepts_ = false;
   uv_poll_stop(&listener_);
@@ -193,8 +193,8 @@ void socket_server::start_reading(accepted_socket& x) {
   uv_read_start(
     reinterpret_cast<uv_stream_t*>(&x.socket),
     [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
-      auto& asked = *static_cast<accepted_socket*>(handle->data);
-      *buffer = asked.owner->room(asked);
+      auto& reader = *static_cast<accepted_socket*>(handle->data);
+      *buffer = reader.owner->read_buffer(reader);
     },
     [](uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
       auto& from = *static_cast<accepted_socket*>(stream->data);
@@ -204,23 +204,23 @@ void socket_server::start_reading(accepted_socket& x) {
 
 /// Returns the buffer for a read, or an empty buffer to defer it. The kernel reports ready sockets in a stable order, so the turn
 /// after a deferral serves only deferred clients. Otherwise the last clients would starve.
-uv_buf_t socket_server::room(accepted_socket& x) {
-  if (turn_left_ == 0 || (for_those_ && !x.waits) || x.read_in == turn_) {
-    some_wait_ |= x.waits = x.read_in != turn_;
+uv_buf_t socket_server::read_buffer(accepted_socket& x) {
+  if (read_budget_bytes_ == 0 || (serves_only_deferred_ && !x.is_deferred) || x.last_read_turn == turn_) {
+    has_deferred_ |= x.is_deferred = x.last_read_turn != turn_;
     return uv_buf_init(nullptr, 0);
   }
-  x.waits = false;
-  x.read_in = turn_;
-  return uv_buf_init(buffer_.data(), static_cast<unsigned>(std::min(buffer_.size(), turn_left_)));
+  x.is_deferred = false;
+  x.last_read_turn = turn_;
+  return uv_buf_init(buffer_.data(), static_cast<unsigned>(std::min(buffer_.size(), read_budget_bytes_)));
 }
 
-void socket_server::on_read(accepted_socket& x, ssize_t size, const uv_buf_t& room) {
+void socket_server::on_read(accepted_socket& x, ssize_t size, const uv_buf_t& buffer) {
   if (size > 0) {
-    turn_left_ -= static_cast<size_t>(size);
+    read_budget_bytes_ -= static_cast<size_t>(size);
     if (uses_tls_)
-      decrypt(x, {room.base, static_cast<size_t>(size)});
+      decrypt(x, {buffer.base, static_cast<size_t>(size)});
     else if (events_)
-      events_->on_bytes(x.id, {room.base, static_cast<size_t>(size)});
+      events_->on_bytes(x.id, {buffer.base, static_cast<size_t>(size)});
   } else if (size == UV_EOF) {
     end(x);
   } else if (size < 0 && size != UV_ENOBUFS) { // UV_ENOBUFS means that the read was deferred.
@@ -232,7 +232,7 @@ void socket_server::decrypt(accepted_socket& x, std::string_view bytes) {
   if (!x.tls)
     x.tls = std::make_unique<tls_stream>(tls_(), tls_side::accepts);
   if (!x.tls->is_established())
-    turn_left_ -= std::min(turn_left_, handshake_cost_bytes);
+    read_budget_bytes_ -= std::min(read_budget_bytes_, handshake_cost_bytes);
   x.tls->receive(bytes);
   std::optional<size_t> size;
   while (!x.closing && (size = x.tls->read(buffer_.data(), buffer_.size())) > 0u)
@@ -298,7 +298,7 @@ void socket_server::write_encrypted(accepted_socket& x) {
 
 void socket_server::write(accepted_socket& x, std::string& bytes) {
   auto* stream = reinterpret_cast<uv_stream_t*>(&x.socket);
-  size_t taken = 0;
+  size_t written = 0;
   if (x.unsent == 0) {
     auto now = buffer_of(bytes.data(), bytes.size());
     auto result = uv_try_write(stream, &now, 1);
@@ -306,22 +306,22 @@ void socket_server::write(accepted_socket& x, std::string& bytes) {
       bytes.clear();
       return close(x.id);
     }
-    taken = result > 0 ? static_cast<size_t>(result) : 0;
+    written = result > 0 ? static_cast<size_t>(result) : 0;
   }
-  if (taken == bytes.size()) {
+  if (written == bytes.size()) {
     bytes.clear();
     if (bytes.capacity() > kept_client_buffer_bytes)
       bytes.shrink_to_fit();
     return;
   }
-  auto* late = new late_write{{}, std::exchange(bytes, {}), taken};
-  x.unsent += late->bytes.size() - taken;
-  late->request.data = late;
-  auto rest = buffer_of(late->bytes.data() + taken, late->bytes.size() - taken);
-  uv_write(&late->request, stream, &rest, 1, [](uv_write_t* request, int status) {
-    std::unique_ptr<late_write> done{static_cast<late_write*>(request->data)};
+  auto* queued = new queued_client_write{{}, std::exchange(bytes, {}), written};
+  x.unsent += queued->bytes.size() - written;
+  queued->request.data = queued;
+  auto rest = buffer_of(queued->bytes.data() + written, queued->bytes.size() - written);
+  uv_write(&queued->request, stream, &rest, 1, [](uv_write_t* request, int status) {
+    std::unique_ptr<queued_client_write> done{static_cast<queued_client_write*>(request->data)};
     auto* to = static_cast<accepted_socket*>(request->handle->data);
-    to->unsent -= done->bytes.size() - done->taken;
+    to->unsent -= done->bytes.size() - done->written;
     auto* owner = to->owner;
     if (status != 0)
       owner->close(to->id);

@@ -69,8 +69,8 @@ private:
     bool ended = false; // the client has closed its sending side
     bool closing = false;
     size_t unsent = 0;
-    uint64_t read_in = 0;
-    bool waits = false;                // a read was deferred to a later turn
+    uint64_t last_read_turn = 0;
+    bool is_deferred = false;          // a read was deferred to a later turn
     std::unique_ptr<tls_stream> tls{}; // null: plain text, or no byte has arrived
   };
 
@@ -87,8 +87,8 @@ private:
   void accept(int descriptor);
   void discard(accepted_socket& x);
   void start_reading(accepted_socket& x);
-  uv_buf_t room(accepted_socket& x);
-  void on_read(accepted_socket& x, ssize_t size, const uv_buf_t& room);
+  uv_buf_t read_buffer(accepted_socket& x);
+  void on_read(accepted_socket& x, ssize_t size, const uv_buf_t& buffer);
   void decrypt(accepted_socket& x, std::string_view bytes);
   void write_encrypted(accepted_socket& x);
   void write(accepted_socket& x, std::string& bytes);
@@ -104,9 +104,9 @@ private:
   uv_poll_t listener_;
   uv_timer_t pause_;     // resumes accepting after an error
   int open_handles_ = 0; // the listener, the timer and the client sockets
-  int listening_at_ = -1;
+  int listener_fd_ = -1;
   bool accepts_ = false; // false during the pause after an error
-  log_throttle told_;
+  log_throttle accept_failures_;
   bool stopping_ = false;
   bool turn_ends_soon_ = false;
   uint16_t port_ = 0;
@@ -115,9 +115,9 @@ private:
   uint64_t next_id_ = 1;
   std::vector<char> buffer_;
   uint64_t turn_ = 1;
-  size_t turn_left_ = turn_bytes; // bytes that this turn may still read
-  bool some_wait_ = false;        // this turn has deferred a read
-  bool for_those_ = false;        // the previous turn has deferred a read
+  size_t read_budget_bytes_ = turn_bytes; // bytes that this turn may still read
+  bool has_deferred_ = false;             // this turn has deferred a read
+  bool serves_only_deferred_ = false;     // the previous turn has deferred a read
 };
 
 } // namespace synod

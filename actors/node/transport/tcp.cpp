@@ -33,7 +33,7 @@ int new_socket(const addrinfo& address) {
   return ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 }
 
-void tune(int socket) {
+void set_no_delay(int socket) {
   int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
@@ -126,7 +126,7 @@ accepted_connection accept_at(int listener) {
   auto socket = ::accept4(listener, reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
   if (socket < 0)
     return {-1, {}, errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM};
-  tune(socket);
+  set_no_delay(socket);
   return {socket, endpoint_of(from), false};
 }
 
@@ -158,7 +158,7 @@ int connect_to(const endpoint& where, std::chrono::milliseconds limit) {
     if (socket < 0)
       continue;
     if (connects(socket, *each, limit)) {
-      tune(socket);
+      set_no_delay(socket);
       return socket;
     }
     ::close(socket);

@@ -28,35 +28,35 @@ std::shared_ptr<const cluster_keys> keys_of(const char* name) {
   return std::make_shared<cluster_keys>(named(name));
 }
 
-struct place {
+struct local_process {
   system_config settings;
   caf::actor_system system{settings};
 };
 
 /// A process with a peer listener. Its published actor replies with `number`.
-struct host : place {
+struct host : local_process {
   explicit host(uint64_t number) {
-    REQUIRE(at_listener.open({"127.0.0.1", 0}).empty());
-    shown =
+    REQUIRE(listener.open({"127.0.0.1", 0}).empty());
+    published =
       system.spawn([number](caf::event_based_actor*) -> caf::behavior { return {[number](caf::get_atom) { return number; }}; });
   }
   ~host() {
-    at_listener.close();
-    caf::anon_send_exit(shown, caf::exit_reason::user_shutdown);
+    listener.close();
+    caf::anon_send_exit(published, caf::exit_reason::user_shutdown);
   }
 
-  caf::actor shown;
-  std::atomic<int> let_in{0};
+  caf::actor published;
+  std::atomic<int> accepted{0};
   std::shared_ptr<const cluster> config = std::make_shared<const cluster>(named("test"));
-  peer_listener at_listener{{keys_of("test"), "b", to_string(system.node()), std::make_shared<rejected_peers>(config),
-                             std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
-                             [this](peer_connection with) {
-                               ++let_in;
-                               remote_link::accept(system, std::move(with), caf::actor_cast<caf::strong_actor_ptr>(shown));
-                             }}};
+  peer_listener listener{{keys_of("test"), "b", to_string(system.node()), std::make_shared<rejected_peers>(config),
+                          std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
+                          [this](peer_connection with) {
+                            ++accepted;
+                            remote_link::accept(system, std::move(with), caf::actor_cast<caf::strong_actor_ptr>(published));
+                          }}};
 };
 
-struct fixture : place {
+struct fixture : local_process {
   ~fixture() { self->send_exit(subject, caf::exit_reason::user_shutdown); }
 
   caf::expected<caf::strong_actor_ptr> connect(uint16_t port) {
@@ -80,27 +80,27 @@ struct fixture : place {
 
 TEST_CASE_FIXTURE(fixture, "a connector reuses an open link and reconnects after the link closes") {
   host other{7};
-  auto first = connect(other.at_listener.port());
+  auto first = connect(other.listener.port());
   REQUIRE(first);
   CHECK(number_of(*first) == 7);
-  CHECK(connect(other.at_listener.port()) == first);
-  CHECK(other.let_in == 1);
+  CHECK(connect(other.listener.port()) == first);
+  CHECK(other.accepted == 1);
   self->monitor(caf::actor_cast<caf::actor>(*first));
   remote_link::close_of(*first);
   self->receive([](const caf::down_msg&) {});
-  auto second = connect(other.at_listener.port());
+  auto second = connect(other.listener.port());
   REQUIRE(second);
   CHECK(*second != *first);
   CHECK(number_of(*second) == 7);
-  CHECK(other.let_in == 2);
+  CHECK(other.accepted == 2);
 }
 
 TEST_CASE_FIXTURE(fixture, "a connector closes its link when it is given another address") {
   host one{1}, other{2};
-  auto first = connect(one.at_listener.port());
+  auto first = connect(one.listener.port());
   REQUIRE(first);
   self->monitor(caf::actor_cast<caf::actor>(*first));
-  auto second = connect(other.at_listener.port());
+  auto second = connect(other.listener.port());
   REQUIRE(second);
   CHECK(number_of(*second) == 2);
   auto down = false;
@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "connecting to a closed port fails with cannot_connec
   uint16_t port;
   {
     host gone{1};
-    port = gone.at_listener.port();
+    port = gone.listener.port();
   }
   auto none = connect(port);
   REQUIRE(!none);

@@ -33,8 +33,8 @@ struct bare_peer {
     caf::scoped_execution_unit unit{&system};
     instance::write(&unit, bytes, frame, sizeof...(xs) > 0 ? &write : nullptr);
   }
-  void add_handshake(const caf::node_id& node, caf::actor_id shown) {
-    add({message_type::server_handshake, 0, 0, version, 0, 0}, node, std::vector<std::string>{"generic-caf-app"}, shown,
+  void add_handshake(const caf::node_id& node, caf::actor_id published) {
+    add({message_type::server_handshake, 0, 0, version, 0, 0}, node, std::vector<std::string>{"generic-caf-app"}, published,
         std::set<std::string>{});
   }
   /// Sends the added frames from another thread, because the process may stop reading.
@@ -94,9 +94,9 @@ message<schema::Hello> hello_with(size_t bytes) {
 }
 
 /// Returns why the connection ends.
-std::string end_after_sending(bare_peer& subject, const caf::actor& shown) {
+std::string end_after_sending(bare_peer& subject, const caf::actor& published) {
   caf::scoped_actor self{subject.process.system};
-  self->monitor(shown);
+  self->monitor(published);
   subject.send();
   return reason_of_end(self);
 }
@@ -107,10 +107,10 @@ TEST_CASE("connecting fails if the peer closes, publishes no actor or stays sile
   bare_peer silent;
   ::shutdown(silent.socket, SHUT_RDWR);
   CHECK(silent.connected->get_future().get() == nullptr);
-  bare_peer shows_nobody;
-  shows_nobody.add_handshake(shows_nobody.node, 0);
-  shows_nobody.send();
-  CHECK(shows_nobody.connected->get_future().get() == nullptr);
+  bare_peer publishes_nothing;
+  publishes_nothing.add_handshake(publishes_nothing.node, 0);
+  publishes_nothing.send();
+  CHECK(publishes_nothing.connected->get_future().get() == nullptr);
   bare_peer waits;
   CHECK(waits.connected->get_future().wait_for(10s) == std::future_status::ready);
 }
@@ -122,7 +122,7 @@ TEST_CASE("when two processes connect at the same time, the connection of the on
     host.fill(byte);
     host.back() = 1;
     subject.node = caf::make_node_id(1, host);
-    auto shown = subject.accept();
+    auto published = subject.accept();
     auto [accepted, crossing] = local_sockets();
     remote_link::accept(subject.process.system, {accepted}, nullptr);
     subject.add({message_type::client_handshake, header::select_connection_flag, 0, 0, 0, 0}, subject.node);
@@ -137,9 +137,9 @@ TEST_CASE("when two processes connect at the same time, the connection of the on
 TEST_CASE("malformed frames end the connection") {
   auto ends = [](auto add) {
     bare_peer subject;
-    auto shown = subject.accept();
+    auto published = subject.accept();
     add(subject);
-    CHECK(end_after_sending(subject, shown) == "the peer sent a malformed frame");
+    CHECK(end_after_sending(subject, published) == "the peer sent a malformed frame");
   };
   ends([](auto& x) { x.bytes.assign(header_size, '\xff'); });
   ends([](auto& x) { x.add({message_type::heartbeat, 0, 0, 1, 0, 0}); });
@@ -153,7 +153,7 @@ TEST_CASE("malformed frames end the connection") {
 
 TEST_CASE("a message with an excessive size or depth is dropped, and the link stays open") {
   bare_peer subject;
-  auto shown = subject.accept();
+  auto published = subject.accept();
   std::promise<uint64_t> received;
   auto receiver = subject.process.system.spawn(
     [&](caf::event_based_actor*) -> caf::behavior { return {[&](uint64_t x) { received.set_value(x); }}; });
@@ -174,40 +174,40 @@ TEST_CASE("a message with an excessive size or depth is dropped, and the link st
 
 TEST_CASE("a peer that sends too many actor handles is disconnected") {
   bare_peer subject;
-  auto shown = subject.accept();
+  auto published = subject.accept();
   for (caf::actor_id sender = 1; sender <= link_broker::max_proxies + 1; ++sender)
     subject.add(message_from(sender + 10), uint8_t{0});
-  CHECK(end_after_sending(subject, shown) == "the peer sent too many actor handles");
+  CHECK(end_after_sending(subject, published) == "the peer sent too many actor handles");
 }
 
 TEST_CASE("a peer that reads nothing is disconnected when the send buffer is full") {
   bare_peer subject;
-  auto shown = subject.accept();
+  auto published = subject.accept();
   caf::scoped_actor self{subject.process.system};
-  self->monitor(shown);
+  self->monitor(published);
   auto large = hello_with(16u << 20);
   for (size_t sent = 0; sent <= link_socket::max_unsent_bytes + (32u << 20); sent += large.size_bytes())
-    self->send(shown, large);
+    self->send(published, large);
   CHECK(reason_of_end(self) == "the peer reads too slowly, and the send buffer is full");
 }
 
 TEST_CASE("a host that acknowledges nothing is disconnected") {
   bare_peer subject{tcp_sockets()};
-  auto shown = subject.accept();
+  auto published = subject.accept();
   caf::scoped_actor self{subject.process.system};
-  self->monitor(shown);
-  self->send(shown, std::string(64u << 20, 'x')); // More than the socket buffers hold.
+  self->monitor(published);
+  self->send(published, std::string(64u << 20, 'x')); // More than the socket buffers hold.
   CHECK(reason_of_end(self) == "the peer's host acknowledged no bytes for 3 s");
 }
 
 TEST_CASE("a process that pauses receives everything, in order") {
   bare_peer subject;
-  auto shown = subject.accept();
+  auto published = subject.accept();
   caf::scoped_actor self{subject.process.system};
   constexpr uint64_t count = 200;
   auto large = hello_with(300u << 10);
   for (uint64_t i = 0; i < count; ++i)
-    self->send(shown, large, i);
+    self->send(published, large, i);
   for (uint64_t received = 0; received < count;)
     if (auto [frame, payload] = subject.receive(); payload.size() > large.size_bytes())
       CHECK(static_cast<uint8_t>(payload.back()) == received++);
@@ -215,14 +215,14 @@ TEST_CASE("a process that pauses receives everything, in order") {
 
 TEST_CASE("messages of users' roles are limited, and only other senders overtake them") {
   bare_peer subject;
-  auto shown = subject.accept();
+  auto published = subject.accept();
   caf::scoped_actor user{subject.process.system}, built_in{subject.process.system};
   for (int i = 0; i < 20; ++i)
-    user->send(shown, std::string(1u << 20, 'x'));
-  CHECK(text_of(ask<uint64_t>(user, shown, uint64_t{1}).second).starts_with("the link has 16 MiB of unsent messages"));
-  user->send(shown, hello_with(0));
-  built_in->send(shown, hello_with(0));
-  CHECK(ask<uint64_t>(user, shown, uint64_t{1}).second); // The loop has handled both.
+    user->send(published, std::string(1u << 20, 'x'));
+  CHECK(text_of(ask<uint64_t>(user, published, uint64_t{1}).second).starts_with("the link has 16 MiB of unsent messages"));
+  user->send(published, hello_with(0));
+  built_in->send(published, hello_with(0));
+  CHECK(ask<uint64_t>(user, published, uint64_t{1}).second); // The loop has handled both.
   size_t bytes_before = 0;
   for (auto next = subject.receive(); next.first.source_actor != built_in->id(); next = subject.receive()) {
     CHECK(next.first.source_actor != user->id());

@@ -13,11 +13,11 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class of_function : public caf::event_based_actor {
+class function_actor : public caf::event_based_actor {
 public:
   using function = std::function<caf::behavior(caf::event_based_actor*)>;
 
-  of_function(caf::actor_config& config, function make) : event_based_actor{config}, make_{std::move(make)} {}
+  function_actor(caf::actor_config& config, function make) : event_based_actor{config}, make_{std::move(make)} {}
   caf::behavior make_behavior() override { return make_(this); }
 
 private:
@@ -25,12 +25,12 @@ private:
 };
 
 struct fixture {
-  caf::actor spawn(of_function::function make) { return system.spawn<of_function>(std::move(make)); }
+  caf::actor spawn(function_actor::function make) { return system.spawn<function_actor>(std::move(make)); }
 
   std::thread::id loop_thread() {
-    std::promise<std::thread::id> told;
-    loop_scheduler::of(system).post(loop_task{[&] { told.set_value(std::this_thread::get_id()); }});
-    return told.get_future().get();
+    std::promise<std::thread::id> result;
+    loop_scheduler::of(system).post(loop_task{[&] { result.set_value(std::this_thread::get_id()); }});
+    return result.get_future().get();
   }
 
   system_config settings;
@@ -108,22 +108,22 @@ TEST_CASE_FIXTURE(fixture, "delayed messages from inside and outside the loop ar
   outside->receive([](int) {});
   CHECK(clock::now() - began >= 30ms);
 
-  std::promise<clock::time_point> told;
+  std::promise<clock::time_point> result;
   began = clock::now();
   spawn([&](caf::event_based_actor* self) -> caf::behavior {
     self->delayed_send(self, 1h, 1);
     self->delayed_send(self, 40ms, 2);
     self->delayed_send(self, 20ms, 3);
     auto order = std::make_shared<std::vector<int>>();
-    return {[=, &told](int which) {
+    return {[=, &result](int which) {
       order->push_back(which);
       if (*order == std::vector{3, 2}) {
-        told.set_value(clock::now());
+        result.set_value(clock::now());
         self->quit();
       }
     }};
   });
-  auto end = told.get_future();
+  auto end = result.get_future();
   REQUIRE(end.wait_for(30s) == std::future_status::ready);
   CHECK(end.get() - began >= 40ms);
 }

@@ -85,13 +85,13 @@ inline socket_pair tcp_sockets() {
   return {one, other};
 }
 
-/// Connects `from` to `to`, which publishes `shown`. Returns the proxy of that actor in `from`.
-inline caf::actor connect(test_process& from, test_process& to, const caf::actor& shown) {
+/// Connects `from` to `to`, which publishes `published`. Returns the proxy of that actor in `from`.
+inline caf::actor connect(test_process& from, test_process& to, const caf::actor& published) {
   auto [one, other] = local_sockets();
   auto connected = std::make_shared<std::promise<caf::strong_actor_ptr>>();
   auto found = connected->get_future();
   remote_link::connect(from.system, {one}, [connected](auto& x) { connected->set_value(x); });
-  remote_link::accept(to.system, {other}, caf::actor_cast<caf::strong_actor_ptr>(shown));
+  remote_link::accept(to.system, {other}, caf::actor_cast<caf::strong_actor_ptr>(published));
   REQUIRE(found.wait_for(30s) == std::future_status::ready);
   return caf::actor_cast<caf::actor>(found.get());
 }
@@ -105,9 +105,9 @@ inline std::string reason_of_end(caf::scoped_actor& self) {
 
 /// Sends a request. Returns the response, or the error in its place.
 template <class Result, class Handle, class... Ts>
-std::pair<Result, caf::error> ask(caf::scoped_actor& self, const Handle& whom, Ts&&... xs) {
+std::pair<Result, caf::error> ask(caf::scoped_actor& self, const Handle& target, Ts&&... xs) {
   std::pair<Result, caf::error> got;
-  self->request(whom, 30s, std::forward<Ts>(xs)...)
+  self->request(target, 30s, std::forward<Ts>(xs)...)
     .receive([&](Result& x) { got.first = std::move(x); }, [&](caf::error& why) { got.second = std::move(why); });
   return got;
 }

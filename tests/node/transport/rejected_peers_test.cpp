@@ -36,8 +36,8 @@ TEST_CASE_FIXTURE(fixture, "refusals are throttled, and the next line counts the
   CHECK(subject->refused("x", "", "no", now));
   for (int i = 0; i < 1000; ++i)
     CHECK(!subject->refused("x", "", "no", now + std::chrono::seconds{4}));
-  auto told = subject->refused("y", "", "never", now + log_throttle::interval);
-  CHECK(told == "a connection from y is refused: never (1000 similar messages were suppressed)");
+  auto line = subject->refused("y", "", "never", now + log_throttle::interval);
+  CHECK(line == "a connection from y is refused: never (1000 similar messages were suppressed)");
   CHECK(!subject->refused("y", "", "never", now + log_throttle::interval));
   CHECK(subject->refused("y", "b", "never", now + log_throttle::interval)); // Each node has its own throttle.
 }
@@ -45,7 +45,7 @@ TEST_CASE_FIXTURE(fixture, "refusals are throttled, and the next line counts the
 TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when its node is accepted, or when it expires") {
   subject->refused("x", "a", "no", now);
   subject->refused("x", "b", "no", now);
-  subject->let_in("a");
+  subject->forget("a");
   CHECK(subject->why("a", now).empty());
   CHECK(!subject->why("b", now + rejected_peers::remembered_for).empty());
   CHECK(subject->why("b", now + rejected_peers::remembered_for + std::chrono::milliseconds{1}).empty());

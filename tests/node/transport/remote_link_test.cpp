@@ -14,7 +14,7 @@ struct fixture {
 
   test_process left, right;
   caf::actor served = right.echo();
-  caf::actor found = connect(left, right, served);
+  caf::actor served_proxy = connect(left, right, served);
   caf::scoped_actor self{left.system};
 };
 
@@ -22,9 +22,9 @@ struct fixture {
 
 TEST_CASE_FIXTURE(fixture, "requests to another process are answered, many and large ones") {
   for (uint64_t i = 0; i < 1000; ++i)
-    REQUIRE(ask<uint64_t>(self, found, i).first == i);
+    REQUIRE(ask<uint64_t>(self, served_proxy, i).first == i);
   for (size_t size : {size_t{0}, size_t{70} << 10, size_t{1} << 20, size_t{9} << 20})
-    CHECK(ask<std::string>(self, found, std::string(size, 'x')).first.size() == size);
+    CHECK(ask<std::string>(self, served_proxy, std::string(size, 'x')).first.size() == size);
 }
 
 TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
@@ -35,7 +35,7 @@ TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
     auto right_so_far = std::make_shared<bool>(true);
     return {[=, this](caf::tick_atom) {
               for (uint64_t i = 0; i < count; ++i)
-                actor->send(found, i);
+                actor->send(served_proxy, i);
             },
             [=, &in_order](uint64_t x) {
               *right_so_far &= x == (*next)++;
@@ -51,13 +51,13 @@ TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
 }
 
 TEST_CASE_FIXTURE(fixture, "an actor that has ended is reported, and requests to it are refused") {
-  self->monitor(found);
+  self->monitor(served_proxy);
   for (uint64_t i : {1, 2}) // Then the other process knows of the monitor.
-    REQUIRE(ask<uint64_t>(self, found, i).first == i);
+    REQUIRE(ask<uint64_t>(self, served_proxy, i).first == i);
   end(served);
   CHECK(reason_of_end(self) == "user shutdown");
-  CHECK(ask<uint64_t>(self, found, uint64_t{1}).second == caf::sec::request_receiver_down);
-  CHECK(remote_link::is_gone(caf::actor_cast<caf::strong_actor_ptr>(found)));
+  CHECK(ask<uint64_t>(self, served_proxy, uint64_t{1}).second == caf::sec::request_receiver_down);
+  CHECK(remote_link::is_gone(caf::actor_cast<caf::strong_actor_ptr>(served_proxy)));
 }
 
 TEST_CASE_FIXTURE(fixture, "when a connection ends, its actors end with the reason and requests in flight are refused") {
@@ -90,13 +90,13 @@ TEST_CASE_FIXTURE(fixture, "when a connection ends, its actors end with the reas
 
 TEST_CASE_FIXTURE(fixture, "two processes have one connection, and connecting again replaces one that the other side has lost") {
   auto second = right.echo();
-  auto found_second = connect(left, right, second);
-  CHECK(ask<uint64_t>(self, found_second, uint64_t{2}).first == 2);
-  CHECK(ask<uint64_t>(self, found, uint64_t{1}).first == 1);
-  remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found)); // Both actors share this link.
-  self->monitor(found_second);
+  auto second_proxy = connect(left, right, second);
+  CHECK(ask<uint64_t>(self, second_proxy, uint64_t{2}).first == 2);
+  CHECK(ask<uint64_t>(self, served_proxy, uint64_t{1}).first == 1);
+  remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(served_proxy)); // Both actors share this link.
+  self->monitor(second_proxy);
   reason_of_end(self);
-  CHECK(remote_link::is_gone(caf::actor_cast<caf::strong_actor_ptr>(found)));
+  CHECK(remote_link::is_gone(caf::actor_cast<caf::strong_actor_ptr>(served_proxy)));
   CHECK(ask<uint64_t>(self, connect(left, right, second), uint64_t{3}).first == 3);
   end(second);
 }
@@ -142,28 +142,28 @@ TEST_CASE_FIXTURE(fixture, "a typed handle in a message can be used, and its act
 TEST_CASE_FIXTURE(fixture, "an actor of a third process is reachable through a relay until either link closes") {
   test_process third;
   auto of_third = third.echo();
-  auto found_third = connect(left, third, of_third);
+  auto third_proxy = connect(left, third, of_third);
   auto delegates = right.system.spawn([](caf::event_based_actor* actor) -> caf::behavior {
-    return {[=](const caf::actor& whom) {
-      actor->monitor(whom);
-      return actor->delegate(whom, std::string{"by way of the left one"});
+    return {[=](const caf::actor& target) {
+      actor->monitor(target);
+      return actor->delegate(target, std::string{"by way of the left one"});
     }};
   });
   std::promise<void> lost;
   auto watches = right.system.spawn([&](caf::event_based_actor* actor) -> caf::behavior {
     actor->set_down_handler([&](const caf::down_msg&) { lost.set_value(); });
-    return {[=](const caf::actor& whom) {
-      actor->monitor(whom);
+    return {[=](const caf::actor& target) {
+      actor->monitor(target);
       return std::string{"watched"};
     }};
   });
-  CHECK(ask<std::string>(self, connect(left, right, delegates), found_third).first == "by way of the left one");
-  CHECK(ask<std::string>(self, connect(left, right, watches), found_third).first == "watched");
+  CHECK(ask<std::string>(self, connect(left, right, delegates), third_proxy).first == "by way of the left one");
+  CHECK(ask<std::string>(self, connect(left, right, watches), third_proxy).first == "watched");
   SUBCASE("the first link closes") {
-    remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found));
+    remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(served_proxy));
   }
   SUBCASE("the second link closes") {
-    remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(found_third));
+    remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(third_proxy));
   }
   CHECK(lost.get_future().wait_for(30s) == std::future_status::ready);
   for (auto& each : {of_third, delegates, watches})
@@ -173,9 +173,9 @@ TEST_CASE_FIXTURE(fixture, "an actor of a third process is reachable through a r
 TEST_CASE_FIXTURE(fixture, "a message of an unknown type is refused, and the connection stays") {
   auto answers =
     right.system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](const std::string&) { return secret{1}; }}; });
-  CHECK(ask<uint64_t>(self, found, secret{1}).second == caf::sec::unknown_type);
+  CHECK(ask<uint64_t>(self, served_proxy, secret{1}).second == caf::sec::unknown_type);
   CHECK(ask<secret>(self, connect(left, right, answers), std::string{}).second == caf::sec::unknown_type);
-  CHECK(ask<uint64_t>(self, found, uint64_t{1}).first == 1);
+  CHECK(ask<uint64_t>(self, served_proxy, uint64_t{1}).first == 1);
   end(answers);
 }
 
@@ -184,7 +184,7 @@ TEST_CASE_FIXTURE(fixture, "the end of a blocking actor is reported to another p
     caf::scoped_actor blocking{right.system};
     self->monitor(connect(left, right, blocking));
     for (uint64_t i : {1, 2}) // Then the other process knows of the monitor.
-      REQUIRE(ask<uint64_t>(self, found, i).first == i);
+      REQUIRE(ask<uint64_t>(self, served_proxy, i).first == i);
   }
   CHECK(reason_of_end(self) != "no end");
 }

@@ -49,7 +49,7 @@ public:
   void on_close(uint64_t) override {}
   void on_turn_end() override {
     if (!std::exchange(ended_, true) && !order_.empty())
-      told_.set_value(order_);
+      result_.set_value(order_);
   }
 
   /// Records that an actor runs. The first actor requests the end of the turn.
@@ -60,12 +60,12 @@ public:
     }
     order_.push_back(which);
   }
-  auto told() { return told_.get_future(); }
+  auto result() { return result_.get_future(); }
 
 private:
   bool ended_ = true;
   std::vector<int> order_;
-  std::promise<std::vector<int>> told_;
+  std::promise<std::vector<int>> result_;
 };
 
 } // namespace
@@ -86,7 +86,7 @@ TEST_CASE("end_turn_soon ends the turn after all ready actors have run") {
     }};
   });
   caf::anon_send(first, 0);
-  auto order = seen.told();
+  auto order = seen.result();
   REQUIRE(order.wait_for(std::chrono::seconds{30}) == std::future_status::ready);
   CHECK(order.get() == std::vector{1, 2});
   for (auto& each : {first, last})
