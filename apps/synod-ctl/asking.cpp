@@ -14,55 +14,55 @@ namespace synod::ctl {
 namespace {
 
 /// Sends requests to several nodes in parallel, and keeps the connections between requests.
-class conversation {
+class node_group {
 public:
-  explicit conversation(const cluster& file) : file_{file} {}
-  ~conversation() {
-    for (auto& each : parties_)
+  explicit node_group(const cluster& file) : file_{file} {}
+  ~node_group() {
+    for (auto& each : targets_)
       self_->send_exit(each.connector, caf::exit_reason::user_shutdown);
   }
-  conversation(const conversation&) = delete;
-  conversation& operator=(const conversation&) = delete;
+  node_group(const node_group&) = delete;
+  node_group& operator=(const node_group&) = delete;
 
   /// Selects the nodes for the following requests. Connects to each node that was never selected before.
-  void turn_to(const std::vector<node_description>& nodes) {
-    auto ask = [this](const party& x) {
+  void select(const std::vector<node_description>& nodes) {
+    auto ask = [this](const target& x) {
       return self_->request(x.connector, answer_limit, caf::connect_atom::value, x.node.address.host, x.node.address.port);
     };
-    std::vector<std::pair<size_t, decltype(ask(parties_[0]))>> asked;
-    present_.clear();
+    std::vector<std::pair<size_t, decltype(ask(targets_[0]))>> asked;
+    selected_.clear();
     for (auto& each : nodes) {
-      present_.push_back(find(each));
-      if (present_.back() < parties_.size())
+      selected_.push_back(find(each));
+      if (selected_.back() < targets_.size())
         continue;
-      parties_.push_back({each, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}), {}, {}});
-      asked.emplace_back(parties_.size() - 1, ask(parties_.back()));
+      targets_.push_back({each, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}), {}, {}});
+      asked.emplace_back(targets_.size() - 1, ask(targets_.back()));
     }
     for (auto& [i, connecting] : asked)
-      connecting.receive([&to = parties_[i]](const caf::strong_actor_ptr& actor) { to.actor = actor; },
-                         [&to = parties_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
+      connecting.receive([&to = targets_[i]](const caf::strong_actor_ptr& actor) { to.actor = actor; },
+                         [&to = targets_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
   }
 
-  /// Sends a request to each selected node that is connected. Calls `take` for each response.
-  template <class Answer, class... Question>
-  void ask(const std::function<void(const node_description&, const Answer&)>& take, const Question&... xs) {
-    auto ask_one = [&](const party& x) { return self_->request(caf::actor_cast<node_actor>(x.actor), answer_limit, xs...); };
-    std::vector<std::pair<size_t, decltype(ask_one(parties_[0]))>> asked;
-    for (auto i : present_)
-      if (parties_[i].actor)
-        asked.emplace_back(i, ask_one(parties_[i]));
+  /// Sends a request to each selected node that is connected. Calls `on_response` for each response.
+  template <class Answer, class... Request>
+  void ask(const std::function<void(const node_description&, const Answer&)>& on_response, const Request&... xs) {
+    auto ask_one = [&](const target& x) { return self_->request(caf::actor_cast<node_actor>(x.actor), answer_limit, xs...); };
+    std::vector<std::pair<size_t, decltype(ask_one(targets_[0]))>> asked;
+    for (auto i : selected_)
+      if (targets_[i].actor)
+        asked.emplace_back(i, ask_one(targets_[i]));
     for (auto& [i, each] : asked)
-      each.receive([&to = parties_[i], &take](const Answer& found) { take(to.node, found); },
-                   [&to = parties_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
+      each.receive([&to = targets_[i], &on_response](const Answer& found) { on_response(to.node, found); },
+                   [&to = targets_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
   }
 
-  /// Returns the status of each selected node, or the reason why it is missing. `told` is indexed by node name.
-  std::vector<answer> answers(const std::map<std::string, message<schema::NodeStatus>>& told) const {
+  /// Returns the status of each selected node, or the reason why it is missing. `reported` is indexed by node name.
+  std::vector<answer> answers(const std::map<std::string, message<schema::NodeStatus>>& reported) const {
     std::vector<answer> all;
-    for (auto i : present_) {
-      auto& x = parties_[i];
-      auto found = told.find(x.node.name);
-      if (found == told.end())
+    for (auto i : selected_) {
+      auto& x = targets_[i];
+      auto found = reported.find(x.node.name);
+      if (found == reported.end())
         all.push_back({x.node, {}, x.problem});
       else if (std::string name = found->second->getNode().cStr(); name != x.node.name)
         all.push_back({x.node, {}, "its address is used by node " + name});
@@ -73,7 +73,7 @@ public:
   }
 
 private:
-  struct party {
+  struct target {
     node_description node;
     connector_actor connector;
     caf::strong_actor_ptr actor; // null if the connection failed
@@ -81,32 +81,32 @@ private:
   };
 
   size_t find(const node_description& x) const {
-    auto found = std::find_if(parties_.begin(), parties_.end(), [&](auto& each) {
+    auto found = std::find_if(targets_.begin(), targets_.end(), [&](auto& each) {
       return each.node.name == x.name && to_string(each.node.address) == to_string(x.address);
     });
-    return static_cast<size_t>(found - parties_.begin());
+    return static_cast<size_t>(found - targets_.begin());
   }
 
   const cluster& file_;
   system_config settings_;
   caf::actor_system system_{settings_};
   caf::scoped_actor self_{system_};
-  std::vector<party> parties_;
-  std::vector<size_t> present_; // indexes into `parties_`
+  std::vector<target> targets_;
+  std::vector<size_t> selected_; // indexes into `targets_`
 };
 
 /// Returns the members of the latest configuration that a node reports, or the nodes of the cluster file if no change was
 /// decided. Adds other running nodes of the file, which are about to join or leave. A non-empty `only` selects the node with that
 /// name.
-std::vector<node_description> nodes_to_ask(conversation& with, const cluster& file, const std::string& only) {
-  with.turn_to(file.nodes);
+std::vector<node_description> nodes_to_ask(node_group& group, const cluster& file, const std::string& only) {
+  group.select(file.nodes);
   membership latest;
   std::vector<node_description> others;
-  with.ask<message<schema::Hello>>(
-    [&](const node_description& from, const message<schema::Hello>& told) {
-      latest.learn(configurations_of(told->getConfigurations()));
+  group.ask<message<schema::Hello>>(
+    [&](const node_description& from, const message<schema::Hello>& reported) {
+      latest.learn(configurations_of(reported->getConfigurations()));
       others.push_back(from);
-      others.back().name = told->getNode().cStr(); // The file may be older than the node.
+      others.back().name = reported->getNode().cStr(); // The file may be older than the node.
     },
     caf::get_atom_v);
   auto nodes = latest.number() == 0 ? file.nodes : std::vector<node_description>{};
@@ -120,26 +120,26 @@ std::vector<node_description> nodes_to_ask(conversation& with, const cluster& fi
         nodes.push_back(each);
   }
   std::erase_if(nodes, [&](auto& x) { return !only.empty() && x.name != only; });
-  auto place = [&](const node_description& x) {
+  auto file_position = [&](const node_description& x) {
     return std::find_if(file.nodes.begin(), file.nodes.end(), [&](auto& each) { return each.name == x.name; })
            - file.nodes.begin();
   };
-  std::stable_sort(nodes.begin(), nodes.end(), [&](auto& x, auto& y) { return place(x) < place(y); });
+  std::stable_sort(nodes.begin(), nodes.end(), [&](auto& x, auto& y) { return file_position(x) < file_position(y); });
   return nodes;
 }
 
 } // namespace
 
 std::vector<answer> ask_nodes(const cluster& config, const std::string& only, std::optional<uint64_t> slot) {
-  conversation with{config};
-  with.turn_to(nodes_to_ask(with, config, only));
-  std::map<std::string, message<schema::NodeStatus>> told;
-  auto take = [&](const node_description& from, const message<schema::NodeStatus>& found) { told[from.name] = found; };
+  node_group group{config};
+  group.select(nodes_to_ask(group, config, only));
+  std::map<std::string, message<schema::NodeStatus>> reported;
+  auto on_response = [&](const node_description& from, const message<schema::NodeStatus>& found) { reported[from.name] = found; };
   if (slot)
-    with.ask<message<schema::NodeStatus>>(take, explain_atom_v, *slot);
+    group.ask<message<schema::NodeStatus>>(on_response, explain_atom_v, *slot);
   else
-    with.ask<message<schema::NodeStatus>>(take, status_atom_v);
-  return with.answers(told);
+    group.ask<message<schema::NodeStatus>>(on_response, status_atom_v);
+  return group.answers(reported);
 }
 
 bool all_reached(const std::vector<answer>& answers) {

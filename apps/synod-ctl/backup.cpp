@@ -27,28 +27,28 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using clock = std::chrono::steady_clock;
 
-constexpr seconds ask_again{2};
+constexpr seconds retry_interval{2};
 constexpr seconds read_limit{15};      // for a majority to answer
 constexpr seconds silence_limit{30};   // between two valid replies
 constexpr seconds snapshot_limit{600}; // until the first snapshot chunk arrives
 constexpr milliseconds poll_interval{200};
 
 /// The result of one attempt to fetch a snapshot.
-struct ending {
-  std::string problem;  ///< empty on success
-  bool is_here = false; ///< the failure is on this host, so trying another node does not help
+struct fetch_result {
+  std::string problem;   ///< empty on success
+  bool is_local = false; ///< the failure is on this host, so trying another node does not help
 };
 
 /// Fetches a snapshot from the replica of one node, with at most `bytes_per_second`. Blocks.
-class fetching {
+class snapshot_fetch {
 public:
-  fetching(caf::scoped_actor& self, node_connection& from, const node_description& node, unfinished_file& to,
-           terminal_progress& shown, uint64_t bytes_per_second)
+  snapshot_fetch(caf::scoped_actor& self, node_connection& from, const node_description& node, unfinished_file& to,
+                 terminal_progress& shown, uint64_t bytes_per_second)
     : self_{self}, from_{from}, node_{node}, to_{to}, shown_{shown}, bytes_per_second_{bytes_per_second} {}
 
-  ending run() {
+  fetch_result run() {
     shown_.show("node " + node_.name + ": reading the latest slot");
-    if (!reads_through())
+    if (!read_barrier())
       return {"no linearizable read succeeded, because the node cannot reach a majority or does not answer"};
     auto slot_out = number_of({{}, from_.status(), {}}, "replica", "slot_out");
     if (!slot_out)
@@ -62,14 +62,14 @@ private:
     self_->send(caf::actor_cast<node_actor>(from_.node()), x.finish());
   }
 
-  void pause(milliseconds so_long) {
-    self_->receive([] {}, caf::after(so_long) >> [] {});
+  void pause(milliseconds duration) {
+    self_->receive([] {}, caf::after(duration) >> [] {});
   }
 
   /// Runs an empty linearizable read. Returns true on success: the replica has then performed all writes acknowledged earlier.
-  bool reads_through() {
+  bool read_barrier() {
     auto number = random_number();
-    for (auto begun = clock::now(); clock::now() - begun < read_limit;) {
+    for (auto started = clock::now(); clock::now() - started < read_limit;) {
       builder<schema::Query> query;
       query->setNumber(number);
       operation_writer versions;
@@ -82,7 +82,7 @@ private:
           answered = x->getNumber() == number && !x->getRefused();
           refused = x->getRefused();
         },
-        caf::after(ask_again) >> [] {});
+        caf::after(retry_interval) >> [] {});
       if (answered)
         return true;
       if (refused)
@@ -91,35 +91,35 @@ private:
     return false;
   }
 
-  ending fetch(download x) {
-    auto begun = clock::now();
-    auto progressed = begun; // the last valid reply, with or without bytes
+  fetch_result fetch(download x) {
+    auto started = clock::now();
+    auto progressed = started; // the last valid reply, with or without bytes
     progress shown;
     while (!x.complete()) {
       if (clock::now() - progressed > silence_limit)
         return {fmt::format("no valid reply to a snapshot request for {} s", silence_limit.count())};
-      if (!x.begun() && clock::now() - begun > snapshot_limit)
+      if (!x.has_started() && clock::now() - started > snapshot_limit)
         return {fmt::format("the replica offered no snapshot of slot {} or later within {} min; check the node's log",
                             x.slot_out(), std::chrono::duration_cast<std::chrono::minutes>(snapshot_limit).count())};
       auto got = ask(x);
       if (!got)
         continue;
-      switch (x.take(*got)) {
-        case download::outcome::taken:
+      switch (x.on_chunk(*got)) {
+        case download::outcome::accepted:
           if (auto failure = append(got->getBytes()))
             return {synod::text_of(failure), true};
           progressed = clock::now();
           if (!shown)
             shown = shown_.of("copying from node " + node_.name);
           if (shown)
-            shown(x.bytes_there(), x.bytes());
+            shown(x.received_bytes(), x.bytes());
           break;
-        case download::outcome::nothing:
+        case download::outcome::not_ready:
           progressed = clock::now();
           shown_.show("node " + node_.name + ": waiting for a snapshot of slot " + std::to_string(x.slot_out()));
           pause(poll_interval);
           break;
-        case download::outcome::useless:
+        case download::outcome::ignored:
           pause(poll_interval);
           break;
         case download::outcome::failed:
@@ -130,13 +130,13 @@ private:
   }
 
   message<schema::SnapshotChunk> ask(const download& x) {
-    builder<schema::AskSnapshot> question;
-    x.write(*question);
-    send(question);
+    builder<schema::AskSnapshot> request;
+    x.write(*request);
+    send(request);
     message<schema::SnapshotChunk> got;
     self_->receive([&](const message<schema::SnapshotChunk>& chunk) { got = chunk; },
                    [](const message<schema::Answers>&) {}, // A late reply to a repeated query.
-                   caf::after(ask_again) >> [] {});
+                   caf::after(retry_interval) >> [] {});
     return got;
   }
 
@@ -183,8 +183,9 @@ int show(const std::filesystem::path& path, const snapshot_description& x, const
 }
 
 /// Verifies the downloaded temporary file and renames it to `to`.
-ending finish(disk& files, unfinished_file& there, const std::filesystem::path& to, terminal_progress& shown, bool json) {
-  auto path = there.flush();
+fetch_result finish(disk& files, unfinished_file& temporary, const std::filesystem::path& to, terminal_progress& shown,
+                    bool json) {
+  auto path = temporary.flush();
   if (!path)
     return {synod::text_of(path.error()), true};
   auto checked = check_backup(files, *path, shown);
@@ -193,7 +194,7 @@ ending finish(disk& files, unfinished_file& there, const std::filesystem::path& 
   std::error_code none;
   if (std::filesystem::exists(to, none))
     return {to.string() + ": was created by another process during the backup", true};
-  if (auto failure = there.finish())
+  if (auto failure = temporary.finish())
     return {synod::text_of(failure), true};
   show(to, *checked, "written", json);
   return {};
@@ -217,16 +218,16 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     return failure(only.empty() ? "no node with a replica is reachable; check the addresses in the cluster file"
                                 : "node " + only + " is unreachable or has no replica");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
-  auto mark = fmt::format(".{:08x}", random_number() >> 32); // Concurrent backups use different temporary files.
+  auto suffix = fmt::format(".{:08x}", random_number() >> 32); // Concurrent backups use different temporary files.
   std::string problems;
   for (auto& each : from) {
-    unfinished_file unfinished{files, std::filesystem::absolute(to), mark.c_str()};
+    unfinished_file unfinished{files, std::filesystem::absolute(to), suffix.c_str()};
     if (auto problem = unfinished.append({})) // Detects an unwritable file before a replica creates a snapshot.
       return failure(synod::text_of(problem));
     node_connection node{self, file, each.node.address};
-    ending end{node.problem()};
+    fetch_result end{node.problem()};
     if (end.problem.empty())
-      end = fetching{self, node, each.node, unfinished, shown, rate}.run();
+      end = snapshot_fetch{self, node, each.node, unfinished, shown, rate}.run();
     shown.clear();
     if (end.problem.empty())
       end = finish(files, unfinished, to, shown, json);
@@ -234,7 +235,7 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
       return exit_status::clean;
     unfinished.discard();
     problems += (problems.empty() ? "node " : "; node ") + each.node.name + ": " + end.problem;
-    if (end.is_here)
+    if (end.is_local)
       break;
   }
   return failure("backup failed: " + problems);

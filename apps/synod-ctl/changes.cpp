@@ -29,7 +29,7 @@ constexpr seconds change_silence_limit{30}; // between two replies of the node t
 constexpr milliseconds change_poll_interval{200};
 constexpr seconds leader_limit{15};
 
-int tell(schema::ChangeState::Outcome outcome, const std::string& text, bool json) {
+int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text, bool json) {
   auto done = outcome == schema::ChangeState::Outcome::DONE;
   if (json)
     std::cout << nlohmann::json{{"done", done}, {"text", text}}.dump(2) << std::endl;
@@ -42,8 +42,8 @@ int tell(schema::ChangeState::Outcome outcome, const std::string& text, bool jso
 
 /// Returns whether the node's leader is active and a majority answers it.
 bool leads(node_connection& node) {
-  answer told{{}, node.status(), {}};
-  return text_of(told, "leader", "state") == "active" && text_of(told, "leader", "majority") != "does not answer";
+  answer reported{{}, node.status(), {}};
+  return text_of(reported, "leader", "state") == "active" && text_of(reported, "leader", "majority") != "does not answer";
 }
 
 volatile std::sig_atomic_t interrupted = 0;
@@ -63,13 +63,14 @@ int stop_waiting(std::string why, uint64_t configuration, bool missed, bool json
            "; the change was proposed as configuration {}, and may still be decided; check synod-ctl status", configuration)
          : missed ? "; the change may have been proposed, and may still be decided; check synod-ctl status"
                   : "; nothing was proposed";
-  return tell(schema::ChangeState::Outcome::WAITS, why, json);
+  return print_outcome(schema::ChangeState::Outcome::WAITS, why, json);
 }
 
 /// Repeats the request until the change is done or refused. Returns the exit status.
-int follow(caf::scoped_actor& self, const cluster& file, const endpoint& where, builder<schema::Change>& change, bool json) {
+int await_change(caf::scoped_actor& self, const cluster& file, const endpoint& where, builder<schema::Change>& change,
+                 bool json) {
   std::string shown;
-  auto heard = clock::now();
+  auto last_reply = clock::now();
   note_interruption();
   auto missed = false;
   std::optional<node_connection> to{std::in_place, self, file, where};
@@ -78,17 +79,17 @@ int follow(caf::scoped_actor& self, const cluster& file, const endpoint& where, 
     what.setRoot(change->asReader());
     return to->ask(what.finish());
   };
-  while (clock::now() - heard < change_silence_limit) {
+  while (clock::now() - last_reply < change_silence_limit) {
     if (interrupted != 0)
       return stop_waiting("interrupted", change->getConfiguration(), missed, json);
     if (auto state = to->problem().empty() ? ask() : message<schema::ChangeState>{}) {
-      heard = clock::now();
+      last_reply = clock::now();
       change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));
-      std::string said = state->getText().cStr();
+      std::string reply_text = state->getText().cStr();
       if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED && change->getConfiguration() == 0)
-        said += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
+        reply_text += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
       if (state->getOutcome() != schema::ChangeState::Outcome::WAITS)
-        return tell(state->getOutcome(), said, json);
+        return print_outcome(state->getOutcome(), reply_text, json);
       if (std::string text = state->getText().cStr(); std::exchange(shown, text) != text)
         std::cerr << text << std::endl;
     } else {
@@ -100,8 +101,9 @@ int follow(caf::scoped_actor& self, const cluster& file, const endpoint& where, 
   return stop_waiting("node at " + to_string(where) + " does not answer", change->getConfiguration(), missed, json);
 }
 
-/// Returns the address of a reachable member with a replica, or `nullopt` if there is none. Prefers a node other than `goes`.
-std::optional<endpoint> who_can(caf::scoped_actor& self, const cluster& file, const std::string& only, const std::string& goes) {
+/// Returns the address of a reachable member with a replica, or `nullopt` if there is none. Prefers a node other than `leaving`.
+std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& file, const std::string& only,
+                                      const std::string& leaving) {
   std::optional<endpoint> last;
   for (auto& each : file.nodes) {
     if (!only.empty() && each.name != only)
@@ -117,7 +119,7 @@ std::optional<endpoint> who_can(caf::scoped_actor& self, const cluster& file, co
     if (!node || !node->has("replica"))
       continue;
     last = each.address;
-    if (node->name != goes)
+    if (node->name != leaving)
       return last;
   }
   return last;
@@ -130,17 +132,17 @@ int change_members(const cluster& file, const std::string& only, builder<schema:
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
   auto built = what->asReader();
-  std::string goes = built.isRemoveNode() ? built.getRemoveNode().cStr() : "";
+  std::string leaving = built.isRemoveNode() ? built.getRemoveNode().cStr() : "";
   if (built.isReplaceNode())
-    goes = built.getReplaceNode().getNode().cStr();
-  auto where = who_can(self, file, only, goes);
+    leaving = built.getReplaceNode().getNode().cStr();
+  auto where = find_proposer(self, file, only, leaving);
   if (!where)
-    return tell(schema::ChangeState::Outcome::REFUSED,
-                only.empty() ? "no member with a replica is reachable; check the addresses in the cluster file"
-                             : "node " + only + " is unreachable",
-                json);
+    return print_outcome(schema::ChangeState::Outcome::REFUSED,
+                         only.empty() ? "no member with a replica is reachable; check the addresses in the cluster file"
+                                      : "node " + only + " is unreachable",
+                         json);
   what->setToken(random_number());
-  return follow(self, file, *where, what, json);
+  return await_change(self, file, *where, what, json);
 }
 
 int move_leader(const cluster& file, const std::string& to, bool json) {
@@ -151,27 +153,27 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
   if (found.empty())
     return bad_arguments("unknown node '" + to + "'");
   if (!found.front().status)
-    return tell(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + found.front().problem, json);
+    return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + found.front().problem, json);
   node_connection node{self, file, found.front().node.address};
-  auto begun = clock::now();
+  auto started = clock::now();
   std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
   while (node.problem().empty() && !leads(node)) {
-    if (clock::now() - begun > leader_limit)
-      return tell(schema::ChangeState::Outcome::REFUSED, "the leader of node " + to + " did not become active: " + waits_for,
-                  json);
+    if (clock::now() - started > leader_limit)
+      return print_outcome(schema::ChangeState::Outcome::REFUSED,
+                           "the leader of node " + to + " did not become active: " + waits_for, json);
     builder<schema::Change> what;
     what->setToken(random_number());
     what->setMoveLeader();
     auto state = node.ask(what.finish());
     if (state && state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
-      return tell(state->getOutcome(), state->getText().cStr(), json);
+      return print_outcome(state->getOutcome(), state->getText().cStr(), json);
     if (state && state->getOutcome() == schema::ChangeState::Outcome::WAITS)
       waits_for = state->getText().cStr();
     self->receive([] {}, caf::after(change_poll_interval) >> [] {});
   }
   if (!node.problem().empty())
-    return tell(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + node.problem(), json);
-  return tell(schema::ChangeState::Outcome::DONE, "node " + to + " leads", json);
+    return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + node.problem(), json);
+  return print_outcome(schema::ChangeState::Outcome::DONE, "node " + to + " leads", json);
 }
 
 } // namespace synod::ctl

@@ -4,29 +4,29 @@
 
 namespace synod::ctl {
 
-void download::write(schema::AskSnapshot::Builder question) const {
-  question.setAbove(slot_out_ - 1);
-  question.setToken(token_);
-  question.setOffset(offset_);
+void download::write(schema::AskSnapshot::Builder request) const {
+  request.setAbove(slot_out_ - 1);
+  request.setToken(token_);
+  request.setOffset(offset_);
 }
 
-download::outcome download::take(schema::SnapshotChunk::Reader chunk) {
+download::outcome download::on_chunk(schema::SnapshotChunk::Reader chunk) {
   if (chunk.getNode() != from_) // A late reply from a node that was tried earlier.
-    return outcome::useless;
+    return outcome::ignored;
   if (chunk.getToken() == 0)
-    return begun() ? outcome::failed : outcome::nothing;
-  if (begun() && chunk.getToken() != token_)
+    return has_started() ? outcome::failed : outcome::not_ready;
+  if (has_started() && chunk.getToken() != token_)
     return outcome::failed;
   auto bytes = chunk.getBytes();
   auto fits = chunk.getSlotOut() >= slot_out_ && chunk.getOffset() == offset_ && bytes.size() > 0
               && bytes.size() <= chunk.getFileBytes() - offset_;
   if (!fits || chunk.getChecksum() != chunk_checksum(bytes, chunk.getToken(), offset_))
-    return outcome::useless;
+    return outcome::ignored;
   token_ = chunk.getToken();
   slot_out_ = chunk.getSlotOut();
   bytes_ = chunk.getFileBytes();
   offset_ += bytes.size();
-  return outcome::taken;
+  return outcome::accepted;
 }
 
 } // namespace synod::ctl

@@ -12,25 +12,25 @@ namespace synod::ctl {
 /// sends the requests, stores the bytes and applies timeouts.
 class download {
 public:
-  /// Accepts only a snapshot whose slot_out is `at_least` or higher.
-  download(node_id from, uint64_t at_least) : from_{from}, slot_out_{at_least} {}
+  /// Accepts only a snapshot whose slot_out is `min_slot_out` or higher.
+  download(node_id from, uint64_t min_slot_out) : from_{from}, slot_out_{min_slot_out} {}
 
   /// Fills in the request for the next chunk.
-  void write(schema::AskSnapshot::Builder question) const;
+  void write(schema::AskSnapshot::Builder request) const;
 
   enum class outcome {
-    taken,   ///< the caller appends the bytes of the chunk
-    nothing, ///< the replica is creating a snapshot or serving other downloads; ask again later
-    useless, ///< the chunk is unexpected or damaged; repeat the request
-    failed,  ///< the replica no longer offers the partly downloaded snapshot
+    accepted,  ///< the caller appends the bytes of the chunk
+    not_ready, ///< the replica is creating a snapshot or serving other downloads; ask again later
+    ignored,   ///< the chunk is unexpected or damaged; repeat the request
+    failed,    ///< the replica no longer offers the partly downloaded snapshot
   };
-  outcome take(schema::SnapshotChunk::Reader chunk);
+  outcome on_chunk(schema::SnapshotChunk::Reader chunk);
 
-  bool begun() const { return token_ != 0; }
-  bool complete() const { return begun() && offset_ == bytes_; }
-  uint64_t bytes_there() const { return offset_; }
+  bool has_started() const { return token_ != 0; }
+  bool complete() const { return has_started() && offset_ == bytes_; }
+  uint64_t received_bytes() const { return offset_; }
   uint64_t bytes() const { return bytes_; }
-  /// Returns the slot_out of the snapshot, or `at_least` before the first chunk.
+  /// Returns the slot_out of the snapshot, or `min_slot_out` before the first chunk.
   uint64_t slot_out() const { return slot_out_; }
 
 private:

@@ -57,14 +57,14 @@ int show_directory(const std::string& directory, bool json) {
   synod::local_disk files;
   auto all = nlohmann::json::array();
   synod::terminal_progress progress;
-  auto tell = [&](const synod::finding& x) {
+  auto print_finding = [&](const synod::finding& x) {
     progress.clear();
     if (json)
       all.push_back({{"part", x.part}, {"text", x.text}, {"problem", x.is_problem}});
     else
       std::cout << (x.is_problem ? "PROBLEM: " : "") << x.part << ": " << x.text << std::endl;
   };
-  auto good = synod::verify_data_directory(synod::built_in(), files, directory, tell,
+  auto good = synod::verify_data_directory(synod::built_in(), files, directory, print_finding,
                                            [&](const std::string& what) { return progress.of("reading " + what); });
   progress.clear();
   if (json)

@@ -51,7 +51,7 @@ caf::error check_state(disk& files, const fs::path& backup, const cluster& confi
 }
 
 /// Returns an error if the directory exists and is not empty.
-caf::error look_at_directory(disk& files, const fs::path& directory) {
+caf::error check_target_directory(disk& files, const fs::path& directory) {
   return fs::exists(directory) ? check_empty(files, directory) : caf::error{};
 }
 
@@ -89,7 +89,7 @@ int restore_backup(const cluster& file, const std::string& only, const fs::path&
     if (only.empty() || node.name == only)
       nodes.emplace_back(&node, only.empty() ? directory / node.name : directory);
   for (auto& [node, path] : nodes)
-    if (auto problem = look_at_directory(files, path))
+    if (auto problem = check_target_directory(files, path))
       return failure(synod::text_of(problem));
   if (auto problem = check_state(files, from, config, shown))
     return failure(synod::text_of(problem));
@@ -215,7 +215,7 @@ bool is_within(const fs::path& path, const fs::path& parent) {
 }
 
 /// Returns the new cluster. Its configuration is decided, so other nodes of a cluster file are not members.
-cluster alone(const cluster& file, const std::string& name, const std::vector<std::string>& from) {
+cluster single_node_cluster(const cluster& file, const std::string& name, const std::vector<std::string>& from) {
   auto x = file;
   std::erase_if(x.nodes, [&](auto& each) { return each.name != name; });
   auto members = x.members().latest().nodes();
@@ -231,7 +231,7 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
                       bool json) {
   terminal_progress shown;
   local_disk files;
-  if (auto problem = look_at_directory(files, directory))
+  if (auto problem = check_target_directory(files, directory))
     return failure(synod::text_of(problem));
   for (auto& each : options.directories)
     if (is_within(directory, each))
@@ -239,7 +239,7 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
   surviving_cluster found{files};
   if (auto wrong = found.read(options.directories, file, shown); !wrong.empty())
     return failure(wrong);
-  auto config = alone(file, node, found.names);
+  auto config = single_node_cluster(file, node, found.names);
   found.state.machine = config.state_machine;
   found.find_snapshot(options.directories, config, shown);
   auto& slots = found.slots;

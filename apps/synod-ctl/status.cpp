@@ -50,14 +50,14 @@ using answers_ref = const std::vector<answer>&;
 
 /// Returns the highest value of an entry on any node, or `nullopt` if no node reports it.
 std::optional<int64_t> highest(answers_ref answers, const std::string& role, const std::string& entry) {
-  std::optional<int64_t> most;
+  std::optional<int64_t> max_value;
   for (auto& each : answers)
-    most = std::max(most, number_of(each, role, entry));
-  return most;
+    max_value = std::max(max_value, number_of(each, role, entry));
+  return max_value;
 }
 
-std::optional<int64_t> behind(std::optional<int64_t> most, std::optional<int64_t> own) {
-  return most && own ? std::optional{*most - *own} : std::nullopt;
+std::optional<int64_t> lag_of(std::optional<int64_t> max_value, std::optional<int64_t> own) {
+  return max_value && own ? std::optional{*max_value - *own} : std::nullopt;
 }
 
 bool leads(const answer& x) {
@@ -97,11 +97,11 @@ std::string leaders_table(answers_ref answers) {
 
 std::string replicas_table(answers_ref answers) {
   table x{{{"replica", false}, {"slot_out"}, {"lag"}, {"durable below"}, {"snapshots MiB"}, {"commands"}, {"sessions"}}};
-  auto most = highest(answers, "replica", "slot_out");
+  auto max_value = highest(answers, "replica", "slot_out");
   for (auto& each : answers)
     if (role_of(each, "replica")) {
       auto slot_out = number_of(each, "replica", "slot_out");
-      x.add({each.node.name, cell(slot_out), cell(behind(most, slot_out)), cell(number_of(each, "replica", "durable below")),
+      x.add({each.node.name, cell(slot_out), cell(lag_of(max_value, slot_out)), cell(number_of(each, "replica", "durable below")),
              mib(number_of(each, "replica", "snapshot bytes")), cell(number_of(each, "replica", "commands performed")),
              cell(number_of(each, "replica", "sessions"))});
     }
@@ -111,11 +111,11 @@ std::string replicas_table(answers_ref answers) {
 std::string acceptors_table(answers_ref answers) {
   table x{
     {{"acceptor", false}, {"ballot", false}, {"highest slot"}, {"lag"}, {"decided below"}, {"first kept slot"}, {"log MiB"}}};
-  auto most = highest(answers, "acceptor", "highest slot");
+  auto max_value = highest(answers, "acceptor", "highest slot");
   for (auto& each : answers)
     if (role_of(each, "acceptor")) {
       auto slot = number_of(each, "acceptor", "highest slot");
-      x.add({each.node.name, cell(text_of(each, "acceptor", "ballot")), cell(slot), cell(behind(most, slot)),
+      x.add({each.node.name, cell(text_of(each, "acceptor", "ballot")), cell(slot), cell(lag_of(max_value, slot)),
              cell(number_of(each, "acceptor", "decided below")), cell(number_of(each, "acceptor", "first kept slot")),
              mib(number_of(each, "acceptor", "log bytes"))});
     }
@@ -159,7 +159,7 @@ constexpr const char* legend =
   "durable below: all lower slots are in two snapshots of the replica; first kept slot: all lower slots were truncated;\n"
   "memory: resident size of the node's process.\n";
 
-std::string who_leads(answers_ref answers) {
+std::string active_leaders_text(answers_ref answers) {
   std::string all;
   for (auto& each : answers)
     if (leads(each)) {
@@ -174,81 +174,83 @@ constexpr uint64_t connected_after_ms = 5000; // of uptime: until then nodes may
 
 } // namespace
 
-std::vector<problem> problems_of(answers_ref answers, uint64_t window, bool whole) {
+std::vector<problem> problems_of(answers_ref answers, uint64_t window, bool asked_all_nodes) {
   std::vector<problem> all;
   auto has_just_started = [](const answer& x) { return x.status && x.status->getUptimeMs() < connected_after_ms; };
   auto may_lack_connection = [&](const std::string& node) { // An unreachable node is reported separately.
     return std::any_of(answers.begin(), answers.end(),
                        [&](auto& x) { return x.node.name == node && (!x.status || has_just_started(x)); });
   };
-  auto most = highest(answers, "replica", "slot_out");
+  auto max_value = highest(answers, "replica", "slot_out");
   for (auto& each : answers) {
     auto& name = each.node.name;
-    auto say = [&](const char* code, std::string text) { all.push_back({code, name, std::move(text)}); };
+    auto report = [&](const char* code, std::string text) { all.push_back({code, name, std::move(text)}); };
     if (!each.status) {
-      say("not-reached", fmt::format("node {} at {} is unreachable: {}; check the node's process, its address and the network",
-                                     name, to_string(each.node.address), each.problem));
+      report("not-reached", fmt::format("node {} at {} is unreachable: {}; check the node's process, its address and the network",
+                                        name, to_string(each.node.address), each.problem));
       continue;
     }
     for (auto& role : silent_roles(each))
-      say("role-silent", fmt::format("role {} of node {} is not running or does not answer; check the node's log", role, name));
+      report("role-silent",
+             fmt::format("role {} of node {} is not running or does not answer; check the node's log", role, name));
     for (auto link : each.status->getConnections())
       if (link.getProblem().size() > 0)
-        say("node-refused", fmt::format("node {} rejects node {}: {}; check the logs of both nodes", name, link.getNode().cStr(),
-                                        link.getProblem().cStr()));
+        report("node-refused", fmt::format("node {} rejects node {}: {}; check the logs of both nodes", name,
+                                           link.getNode().cStr(), link.getProblem().cStr()));
       else if (!link.getUp() && !has_just_started(each) && !may_lack_connection(link.getNode().cStr()))
-        say("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
-                                         name, link.getNode().cStr()));
+        report("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
+                                            name, link.getNode().cStr()));
     if (text_of(each, "leader", "majority") == "does not answer")
-      say("no-majority", fmt::format("no majority of acceptors answers the leader of node {}, so it cannot decide commands; "
-                                     "start or reconnect the missing acceptors",
-                                     name));
+      report("no-majority", fmt::format("no majority of acceptors answers the leader of node {}, so it cannot decide commands; "
+                                        "start or reconnect the missing acceptors",
+                                        name));
     if (auto decided = number_of(each, "leader", "decided below");
-        whole && leads(each) && most && decided && *decided - *most >= static_cast<int64_t>(window))
-      say("not-performed",
-          fmt::format("slots below {} are decided, but no replica has performed slot {}; check the logs of the replicas",
-                      *decided, *most));
-    if (auto lag = behind(most, number_of(each, "replica", "slot_out")); lag && *lag >= static_cast<int64_t>(window))
-      say("replica-behind",
-          fmt::format(
-            "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",
-            name, *lag));
+        asked_all_nodes && leads(each) && max_value && decided && *decided - *max_value >= static_cast<int64_t>(window))
+      report("not-performed",
+             fmt::format("slots below {} are decided, but no replica has performed slot {}; check the logs of the replicas",
+                         *decided, *max_value));
+    if (auto lag = lag_of(max_value, number_of(each, "replica", "slot_out")); lag && *lag >= static_cast<int64_t>(window))
+      report("replica-behind",
+             fmt::format(
+               "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",
+               name, *lag));
     if (auto count = number_of(each, "replica", "snapshots fetched without catching up"); count && *count >= 3)
-      say("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots without catching up; raise "
-                                           "snapshot-rate of [replica], or spare-limit of [acceptor]",
-                                           name, *count));
+      report("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots without catching up; raise "
+                                              "snapshot-rate of [replica], or spare-limit of [acceptor]",
+                                              name, *count));
     if (auto waits = number_of(each, "acceptor", "pending write ms"); waits && *waits >= silent_disk_ms)
-      say("disk-silent", fmt::format("the acceptor of node {} has waited {} for a disk write; check the disk's health and load",
-                                     name, duration_text(static_cast<uint64_t>(*waits))));
+      report("disk-silent",
+             fmt::format("the acceptor of node {} has waited {} for a disk write; check the disk's health and load", name,
+                         duration_text(static_cast<uint64_t>(*waits))));
     if (text_of(each, "acceptor", "full") == "yes")
-      say("disk-full",
-          fmt::format("the disk of node {} is full, so its acceptor refuses new values; free disk space or enlarge the disk",
-                      name));
+      report("disk-full",
+             fmt::format("the disk of node {} is full, so its acceptor refuses new values; free disk space or enlarge the disk",
+                         name));
   }
   auto has_leader = std::any_of(answers.begin(), answers.end(), [](auto& x) { return role_of(x, "leader").has_value(); });
-  if (whole && has_leader && std::none_of(answers.begin(), answers.end(), leads))
+  if (asked_all_nodes && has_leader && std::none_of(answers.begin(), answers.end(), leads))
     all.push_back(
       {"no-leader", "", "no reachable leader is active; check that a majority of acceptors is running and connected"});
   return all;
 }
 
-nlohmann::json status_json(answers_ref answers, uint64_t window, bool whole) {
+nlohmann::json status_json(answers_ref answers, uint64_t window, bool asked_all_nodes) {
   auto all = nlohmann::json::array();
-  auto problems = problems_of(answers, window, whole);
+  auto problems = problems_of(answers, window, asked_all_nodes);
   for (auto& each : answers) {
     all.push_back(json_of(each));
-    auto& told = all.back()["problems"] = nlohmann::json::array();
+    auto& listed = all.back()["problems"] = nlohmann::json::array();
     for (auto& x : problems)
       if (x.node.empty() || x.node == each.node.name)
-        told.push_back({{"code", x.code}, {"text", x.text}});
+        listed.push_back({{"code", x.code}, {"text", x.text}});
   }
   return all;
 }
 
-std::string status_text(answers_ref answers, uint64_t window, bool whole) {
-  auto text = who_leads(answers) + nodes_table(answers) + leaders_table(answers) + replicas_table(answers)
+std::string status_text(answers_ref answers, uint64_t window, bool asked_all_nodes) {
+  auto text = active_leaders_text(answers) + nodes_table(answers) + leaders_table(answers) + replicas_table(answers)
               + acceptors_table(answers) + gateways_table(answers) + other_roles(answers) + legend;
-  auto problems = problems_of(answers, window, whole);
+  auto problems = problems_of(answers, window, asked_all_nodes);
   text += problems.empty() ? "" : "\n";
   for (auto& each : problems)
     text += "PROBLEM: " + each.text + "\n";

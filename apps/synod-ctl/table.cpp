@@ -27,8 +27,8 @@ std::string table::text() const {
     std::string line;
     for (size_t i = 0; i < columns_.size(); ++i)
       line += (i > 0 ? "  " : "")
-              + (columns_[i].to_the_right ? fmt::format("{:>{}}", cell_of(i), widths[i])
-                                          : fmt::format("{:<{}}", cell_of(i), widths[i]));
+              + (columns_[i].right_aligned ? fmt::format("{:>{}}", cell_of(i), widths[i])
+                                           : fmt::format("{:<{}}", cell_of(i), widths[i]));
     line.erase(line.find_last_not_of(' ') + 1);
     all += line + "\n";
   };

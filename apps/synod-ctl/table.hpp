@@ -13,7 +13,7 @@ class table {
 public:
   struct column {
     std::string title;
-    bool to_the_right = true;
+    bool right_aligned = true;
   };
 
   explicit table(std::vector<column> columns) : columns_{std::move(columns)} {}

@@ -9,9 +9,9 @@
 
 namespace synod::test {
 
-using role_told = std::pair<std::string, std::vector<status_entry>>;
+using role_report = std::pair<std::string, std::vector<status_entry>>;
 
-inline ctl::answer reached(const std::string& name, node_id id, const std::vector<role_told>& roles,
+inline ctl::answer reached(const std::string& name, node_id id, const std::vector<role_report>& roles,
                            const std::vector<std::pair<std::string, std::string>>& connections = {}) {
   ctl::answer x;
   x.node = {name, id, {"127.0.0.1", 7301}, {}, {}};

@@ -13,7 +13,7 @@ using outcome = ctl::download::outcome;
 
 namespace {
 
-struct piece {
+struct chunk_fields {
   node_id node = 2;
   log_token token = 99;
   slot_number slot_out = 12;
@@ -23,7 +23,7 @@ struct piece {
   bool damaged = false;
 };
 
-message<schema::SnapshotChunk> chunk(const piece& x) {
+message<schema::SnapshotChunk> chunk(const chunk_fields& x) {
   builder<schema::SnapshotChunk> built;
   built->setNode(x.node);
   built->setToken(x.token);
@@ -36,8 +36,8 @@ message<schema::SnapshotChunk> chunk(const piece& x) {
 }
 
 struct fixture {
-  outcome take(const piece& x) { return subject.take(*chunk(x)); }
-  outcome take_nothing() { return take({.token = 0, .bytes = ""}); }
+  outcome on_chunk(const chunk_fields& x) { return subject.on_chunk(*chunk(x)); }
+  outcome on_empty_chunk() { return on_chunk({.token = 0, .bytes = ""}); }
 
   message<schema::AskSnapshot> asked() {
     builder<schema::AskSnapshot> x;
@@ -53,30 +53,30 @@ struct fixture {
 TEST_CASE_FIXTURE(fixture, "a download accepts each chunk of a recent snapshot exactly once") {
   CHECK(asked()->getAbove() == 9);
   CHECK(asked()->getToken() == 0);
-  CHECK(take_nothing() == outcome::nothing);
-  CHECK_FALSE(subject.begun());
-  CHECK(take({}) == outcome::taken);
+  CHECK(on_empty_chunk() == outcome::not_ready);
+  CHECK_FALSE(subject.has_started());
+  CHECK(on_chunk({}) == outcome::accepted);
   CHECK(subject.slot_out() == 12);
   CHECK(asked()->getToken() == 99);
   CHECK(asked()->getOffset() == 4);
-  CHECK(take({}) == outcome::useless); // A duplicate.
+  CHECK(on_chunk({}) == outcome::ignored); // A duplicate.
   CHECK_FALSE(subject.complete());
-  CHECK(take({.offset = 4, .bytes = "ef"}) == outcome::taken);
+  CHECK(on_chunk({.offset = 4, .bytes = "ef"}) == outcome::accepted);
   CHECK(subject.complete());
 }
 
 TEST_CASE_FIXTURE(fixture, "a download ignores unexpected and damaged chunks") {
-  for (auto& each : {piece{.node = 3}, piece{.slot_out = 9}, piece{.file_bytes = 3}, piece{.offset = 8}, piece{.bytes = ""},
-                     piece{.damaged = true}}) {
-    CHECK(take(each) == outcome::useless);
-    CHECK_FALSE(subject.begun());
+  for (auto& each : {chunk_fields{.node = 3}, chunk_fields{.slot_out = 9}, chunk_fields{.file_bytes = 3},
+                     chunk_fields{.offset = 8}, chunk_fields{.bytes = ""}, chunk_fields{.damaged = true}}) {
+    CHECK(on_chunk(each) == outcome::ignored);
+    CHECK_FALSE(subject.has_started());
   }
 }
 
 TEST_CASE_FIXTURE(fixture, "a download fails if its snapshot becomes unavailable") {
-  REQUIRE(take({}) == outcome::taken);
-  CHECK(take({.token = 7, .offset = 4, .bytes = "ef"}) == outcome::failed);
-  CHECK(take_nothing() == outcome::failed);
+  REQUIRE(on_chunk({}) == outcome::accepted);
+  CHECK(on_chunk({.token = 7, .offset = 4, .bytes = "ef"}) == outcome::failed);
+  CHECK(on_empty_chunk() == outcome::failed);
 }
 
 } // namespace synod::download_test

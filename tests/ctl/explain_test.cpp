@@ -13,7 +13,7 @@ namespace {
 
 constexpr int64_t noon = 1'764'158'400'000; // 2025-11-26 12:00:00
 
-role_told acceptor(const char* ballot, const char* commands = "SET 2") {
+role_report acceptor(const char* ballot, const char* commands = "SET 2") {
   return {"acceptor",
           {{"last ballot", std::string{ballot}},
            {"accepted at ms", noon + 1},
@@ -27,7 +27,7 @@ role_told acceptor(const char* ballot, const char* commands = "SET 2") {
            {"commands", std::string{commands}}}};
 }
 
-role_told replica(bool performed = true) {
+role_report replica(bool performed = true) {
   if (!performed)
     return {"replica", {{"slot_out", int64_t{42}}}};
   return {"replica",
@@ -40,7 +40,7 @@ role_told replica(bool performed = true) {
            {"slot_out", int64_t{50}}}};
 }
 
-role_told leader() {
+role_report leader() {
   return {"leader",
           {{"ballot", std::string{"<3,1.1>"}}, {"proposer", int64_t{2}}, {"proposed at ms", noon}, {"decided at ms", noon + 3}}};
 }
@@ -69,11 +69,11 @@ TEST_CASE("explain shows the value of the ballot that decided the slot") {
 }
 
 TEST_CASE("explain gives the reason for missing information") {
-  role_told collected{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
-  role_told from_log{"acceptor",
-                     {{"first kept slot", int64_t{1}}, {"state", std::string{"accepted"}}, {"ballot", std::string{"<3,1.1>"}}}};
-  role_told by_snapshot{"replica", {{"slot_out", int64_t{1000}}}};
-  auto text = ctl::explain_text(42, {reached("a", 1, {collected, by_snapshot}), reached("b", 2, {from_log, replica(false)}),
+  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
+  role_report from_log{"acceptor",
+                       {{"first kept slot", int64_t{1}}, {"state", std::string{"accepted"}}, {"ballot", std::string{"<3,1.1>"}}}};
+  role_report by_snapshot{"replica", {{"slot_out", int64_t{1000}}}};
+  auto text = ctl::explain_text(42, {reached("a", 1, {truncated, by_snapshot}), reached("b", 2, {from_log, replica(false)}),
                                      not_reached("c", 3, "it is gone")});
   CHECK(text.starts_with("Slot 42: no queried node has a record of a decision.\n"));
   CHECK(has(text, "The acceptor of node a has truncated the slot (its first kept slot is 900)"));
@@ -83,14 +83,14 @@ TEST_CASE("explain gives the reason for missing information") {
   CHECK(has(text, "The replica of node b has not performed the slot: its slot_out is 42.\n"));
   CHECK(has(text, "Node c at 127.0.0.1:7303 is unreachable: it is gone.\n"));
   CHECK(has(text, "No leader has a record of the slot"));
-  auto json = ctl::explain_json(42, {reached("a", 1, {collected, by_snapshot})});
+  auto json = ctl::explain_json(42, {reached("a", 1, {truncated, by_snapshot})});
   CHECK(json["chosen"].is_null());
   CHECK(json["not known"].size() == 3);
 }
 
 TEST_CASE("explain reports that the commands of a truncated slot are unknown") {
-  role_told collected{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
-  auto text = ctl::explain_text(42, {reached("a", 1, {collected, leader(), replica()})});
+  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
+  auto text = ctl::explain_text(42, {reached("a", 1, {truncated, leader(), replica()})});
   CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node id 2.\n1 request, 200 bytes\n"));
   CHECK(has(text, "The commands are unknown, because no acceptor reported the decided value.\n"));
 }

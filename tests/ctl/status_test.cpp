@@ -12,7 +12,7 @@ using namespace synod::test;
 
 namespace {
 
-role_told leader(const char* state, int64_t decided_below) {
+role_report leader(const char* state, int64_t decided_below) {
   return {"leader",
           {{"state", std::string{state}},
            {"ballot", std::string{"<3,1.1>"}},
@@ -21,7 +21,7 @@ role_told leader(const char* state, int64_t decided_below) {
            {"proposals", int64_t{0}}}};
 }
 
-role_told replica(int64_t slot_out) {
+role_report replica(int64_t slot_out) {
   return {"replica",
           {{"slot_out", slot_out},
            {"durable below", int64_t{100}},
@@ -69,8 +69,8 @@ TEST_CASE("a cluster's status is a table for each role, and a line for each node
 
 TEST_CASE("status shows whether the active leader holds its lease, if leases are on") {
   auto with = [](const char* lease) {
-    role_told active{"leader",
-                     {{"state", std::string{"active"}}, {"ballot", std::string{"<3,1.1>"}}, {"lease", std::string{lease}}}};
+    role_report active{"leader",
+                       {{"state", std::string{"active"}}, {"ballot", std::string{"<3,1.1>"}}, {"lease", std::string{lease}}}};
     return ctl::status_text({reached("a", 1, {active})}, 256);
   };
   CHECK(with("held").starts_with("Node a leads: state active, ballot <3,1.1>, lease held.\n"));
@@ -79,7 +79,7 @@ TEST_CASE("status shows whether the active leader holds its lease, if leases are
 }
 
 TEST_CASE("a node that has just started may still be connecting") {
-  auto told = [](uint64_t uptime_ms) {
+  auto problem_count = [](uint64_t uptime_ms) {
     auto a = reached("a", 1, {leader("active", 1)}, {{"b", "down"}});
     builder<schema::NodeStatus> status;
     status.setRoot(*a.status);
@@ -87,8 +87,8 @@ TEST_CASE("a node that has just started may still be connecting") {
     a.status = status.finish();
     return ctl::problems_of({a}, 256).size();
   };
-  CHECK(told(4999) == 0);
-  CHECK(told(5000) == 1);
+  CHECK(problem_count(4999) == 0);
+  CHECK(problem_count(5000) == 1);
 }
 
 TEST_CASE("status states each problem and what to do") {
