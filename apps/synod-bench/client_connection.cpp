@@ -19,13 +19,13 @@ std::string text_of(const caf::error& why) {
 
 // -- passing responses between threads ----------------------------------------------
 
-struct asking::inbox {
+struct actor_bridge::inbox {
   std::mutex mutex;
   std::vector<std::pair<uint64_t, caf::message>> come;
   uv_async_t* wake = nullptr; // null after `close`
 };
 
-class asking::user : public caf::monitorable_actor {
+class actor_bridge::user : public caf::monitorable_actor {
 public:
   user(caf::actor_config& config, std::shared_ptr<inbox> into, stages* watch)
     : caf::monitorable_actor{config}, into_{std::move(into)}, watch_{watch} {}
@@ -46,23 +46,23 @@ private:
   stages* watch_;
 };
 
-asking::asking(uv_loop_t& loop, caf::actor_system& system, stages* watch) : inbox_{std::make_shared<inbox>()} {
-  uv_async_init(&loop, &wake_, [](uv_async_t* handle) { static_cast<asking*>(handle->data)->on_wake(); });
+actor_bridge::actor_bridge(uv_loop_t& loop, caf::actor_system& system, stages* watch) : inbox_{std::make_shared<inbox>()} {
+  uv_async_init(&loop, &wake_, [](uv_async_t* handle) { static_cast<actor_bridge*>(handle->data)->on_wake(); });
   wake_.data = this;
   inbox_->wake = &wake_;
   caf::actor_config config;
   user_ = caf::make_actor<user, caf::actor>(system.next_actor_id(), system.node(), &system, config, inbox_, watch);
 }
 
-asking::~asking() = default;
+actor_bridge::~actor_bridge() = default;
 
-void asking::close() {
+void actor_bridge::close() {
   std::lock_guard guard{inbox_->mutex};
   if (std::exchange(inbox_->wake, nullptr))
     uv_close(reinterpret_cast<uv_handle_t*>(&wake_), nullptr);
 }
 
-uint64_t asking::ask(client_connection& by, const session_actor& to, bool read, const operation_writer& operations) {
+uint64_t actor_bridge::ask(client_connection& by, const session_actor& to, bool read, const operation_writer& operations) {
   last_ += 2;
   auto number = last_ | (read ? 1 : 0);
   asked_.emplace(number, &by);
@@ -73,7 +73,7 @@ uint64_t asking::ask(client_connection& by, const session_actor& to, bool read, 
   return number;
 }
 
-void asking::on_wake() {
+void actor_bridge::on_wake() {
   std::vector<std::pair<uint64_t, caf::message>> come;
   {
     std::lock_guard guard{inbox_->mutex};
@@ -114,7 +114,7 @@ void client_connection::flush() {
 void client_connection::send(bool read, batch& what) {
   if (what.due.empty())
     return;
-  auto number = asking_.ask(*this, to_, read, what.operations);
+  auto number = bridge_.ask(*this, to_, read, what.operations);
   asked_.emplace(number, asked{read, std::exchange(what.due, {})});
   what.operations.clear();
 }

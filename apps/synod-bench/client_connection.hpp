@@ -18,13 +18,13 @@ namespace synod::bench {
 class client_connection;
 
 /// Sends requests from the load's libuv loop to client actors, and passes their responses back to the thread of that loop.
-class asking {
+class actor_bridge {
 public:
   /// `watch` records the responses to writes. May be null.
-  asking(uv_loop_t& loop, caf::actor_system& system, stages* watch);
-  ~asking();
-  asking(const asking&) = delete;
-  asking& operator=(const asking&) = delete;
+  actor_bridge(uv_loop_t& loop, caf::actor_system& system, stages* watch);
+  ~actor_bridge();
+  actor_bridge(const actor_bridge&) = delete;
+  actor_bridge& operator=(const actor_bridge&) = delete;
 
   /// Sends a request. Returns its number, which `client_connection::on_answer` receives with the response.
   uint64_t ask(client_connection& by, const session_actor& to, bool read, const operation_writer& operations);
@@ -47,7 +47,7 @@ private:
 /// Sends commands to a client actor. Each `flush` sends the writes as one request and the reads as one query.
 class client_connection : public connection {
 public:
-  client_connection(owner& of, asking& by, session_actor to) : owner_{of}, asking_{by}, to_{std::move(to)} {}
+  client_connection(owner& of, actor_bridge& by, session_actor to) : owner_{of}, bridge_{by}, to_{std::move(to)} {}
 
   void connect() override;
   bool connected() const override { return connected_; }
@@ -73,7 +73,7 @@ private:
   void send(bool read, batch& what);
 
   owner& owner_;
-  asking& asking_;
+  actor_bridge& bridge_;
   session_actor to_;
   bool connected_ = false;
   batch reads_, writes_; // to be sent

@@ -187,15 +187,15 @@ int run_own(options asked, const output& how) {
   } else if (!status) {
     auto at = cluster.gateway_at();
     asked.targets = {{at.host, std::to_string(at.port)}};
-    std::unique_ptr<synod::bench::asking> asking;
+    std::unique_ptr<synod::bench::actor_bridge> bridge;
     synod::bench::load::transport through;
     if (by_clients) {
       through.make = [&](synod::bench::connection::owner& of, uv_loop_t& loop, uint32_t number) {
-        if (!asking)
-          asking = std::make_unique<synod::bench::asking>(loop, cluster.system(), cluster.watch());
-        return std::make_unique<synod::bench::client_connection>(of, *asking, cluster.clients()[number]);
+        if (!bridge)
+          bridge = std::make_unique<synod::bench::actor_bridge>(loop, cluster.system(), cluster.watch());
+        return std::make_unique<synod::bench::client_connection>(of, *bridge, cluster.clients()[number]);
       };
-      through.ends = [&] { asking->close(); };
+      through.ends = [&] { bridge->close(); };
     }
     if (auto* watch = cluster.watch())
       through.on_measuring = [watch](bool on) { on ? watch->begin() : watch->end(); };
