@@ -51,7 +51,7 @@ private:
 /// Wraps the sockets of a gateway, and reports each receive and send to `stages`.
 class watched_sockets : public sockets, private socket_events {
 public:
-  watched_sockets(std::shared_ptr<sockets> real, stages& of) : real_{std::move(real)}, of_{of} {}
+  watched_sockets(std::shared_ptr<sockets> real, stages& watch) : real_{std::move(real)}, stages_{watch} {}
 
   uint16_t port() const override { return real_->port(); }
   void events(socket_events* events) override {
@@ -62,7 +62,7 @@ public:
   void stop() override { real_->stop(); }
   void send(uint64_t id, std::string& bytes) override {
     real_->send(id, bytes);
-    of_.gateway_answers();
+    stages_.gateway_answers();
   }
   size_t unsent_bytes(uint64_t id) const override { return real_->unsent_bytes(id); }
   void read(uint64_t id, bool on) override { real_->read(id, on); }
@@ -75,7 +75,7 @@ private:
   }
   void on_bytes(uint64_t id, std::string_view bytes) override {
     has_bytes_ = true;
-    of_.to_gateways_sockets();
+    stages_.to_gateways_sockets();
     events_->on_bytes(id, bytes);
   }
   void on_end(uint64_t id) override { events_->on_end(id); }
@@ -84,67 +84,67 @@ private:
   void on_turn_end() override {
     events_->on_turn_end();
     if (std::exchange(has_bytes_, false)) // Other nodes' gateways have turns, too.
-      of_.gateways_turn_ends();
+      stages_.gateways_turn_ends();
   }
 
   std::shared_ptr<sockets> real_;
-  stages& of_;
+  stages& stages_;
   socket_events* events_ = nullptr;
   bool has_bytes_ = false; // in this turn
 };
 
 /// Spawns `Role` with an observer for its messages. Returns the handle in the form that a `role_definition` needs.
-template <class Role, class Tell, class... Ts>
-caf::expected<caf::actor> spawn_told(const role_context& context, stages& of, Tell tell, Ts&&... xs) {
+template <class Role, class Observer, class... Ts>
+caf::expected<caf::actor> spawn_observed(const role_context& context, stages& watch, Observer observe, Ts&&... xs) {
   return caf::actor_cast<caf::actor>(
-    context.environment->system().spawn<told_of<Role, Tell>>(of, std::move(tell), std::forward<Ts>(xs)...));
+    context.environment->system().spawn<observed_role<Role, Observer>>(watch, std::move(observe), std::forward<Ts>(xs)...));
 }
 
 } // namespace
 
 /// Replaces the built-in roles by versions that report their incoming messages to `stages`.
 void own_cluster::watch_roles(registry& known) {
-  auto& of = *watch_;
+  auto& watch = *watch_;
   auto change = [&](const std::string& name, auto spawn) {
     auto role = *known.role(name);
     role.spawn = spawn;
     known.add(std::move(role));
   };
-  change("replica", [&of](const role_context& context) -> caf::expected<caf::actor> {
+  change("replica", [&watch](const role_context& context) -> caf::expected<caf::actor> {
     auto options = replica_options(context);
     auto before = restored_state(context, options);
     if (!before)
       return before.error();
-    auto tell = [node = context.self.node](stages& x, const caf::message& what, caf::actor_id, caf::actor_id from) {
+    auto observe = [node = context.self.node](stages& x, const caf::message& what, caf::actor_id, caf::actor_id from) {
       x.to_replica(node, what, from);
     };
-    return spawn_told<replica>(context, of, tell, context.environment,
-                               replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
-                               options);
+    return spawn_observed<replica>(
+      context, watch, observe, context.environment,
+      replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options);
   });
-  change("leader", [&of](const role_context& context) {
-    auto tell = [](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) { x.to_leader(what); };
-    return spawn_told<leader>(context, of, tell, context.environment, leader_options(context));
+  change("leader", [&watch](const role_context& context) {
+    auto observe = [](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) { x.to_leader(what); };
+    return spawn_observed<leader>(context, watch, observe, context.environment, leader_options(context));
   });
-  change("acceptor", [&of](const role_context& context) -> caf::expected<caf::actor> {
+  change("acceptor", [&watch](const role_context& context) -> caf::expected<caf::actor> {
     auto before = acceptor_memory(context);
     if (!before)
       return before.error();
-    auto tell = [node = context.self.node](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) {
+    auto observe = [node = context.self.node](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) {
       x.to_acceptor(node, what);
     };
-    return spawn_told<acceptor>(context, of, tell, std::move(*before), acceptor_options(context), context.environment);
+    return spawn_observed<acceptor>(context, watch, observe, std::move(*before), acceptor_options(context), context.environment);
   });
   if (options_.clients > 0)
     return;
-  change("gateway", [&of](const role_context& context) -> caf::expected<caf::actor> {
+  change("gateway", [&watch](const role_context& context) -> caf::expected<caf::actor> {
     auto clients = context.environment->listen(*context.self.self().resp);
     if (!clients)
       return clients.error();
-    auto watched = std::make_shared<watched_sockets>(*clients, of);
-    auto tell = [](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) { x.to_gateway(what); };
-    auto spawned =
-      spawn_told<synod::gateway>(context, of, tell, context.environment, watched, gateway_options(context, watched->port()));
+    auto watched = std::make_shared<watched_sockets>(*clients, watch);
+    auto observe = [](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) { x.to_gateway(what); };
+    auto spawned = spawn_observed<synod::gateway>(context, watch, observe, context.environment, watched,
+                                                  gateway_options(context, watched->port()));
     watched->start();
     return spawned;
   });
@@ -164,10 +164,12 @@ role_definition own_cluster::clients_role() {
             options.session.lifetime = context.self.config->options_of("replica").duration("session-lifetime");
             options.session.max_in_flight = max_operations;
             for (size_t i = 0; context.self.node == config_->nodes.front().id && i < options_.clients; ++i) {
-              auto tell = [](stages& x, const caf::message& what, caf::actor_id self, caf::actor_id) { x.to_client(self, what); };
-              clients.push_back(
-                watch_ ? session_actor{system.spawn<told_of<client, decltype(tell)>>(*watch_, tell, context.environment, options)}
-                       : session_actor{system.spawn<client>(context.environment, options)});
+              auto observe = [](stages& x, const caf::message& what, caf::actor_id self, caf::actor_id) {
+                x.to_client(self, what);
+              };
+              clients.push_back(watch_ ? session_actor{system.spawn<observed_role<client, decltype(observe)>>(
+                                  *watch_, observe, context.environment, options)}
+                                       : session_actor{system.spawn<client>(context.environment, options)});
             }
             clients_.insert(clients_.end(), clients.begin(), clients.end());
             return spawn_role<client_keeper>(context, std::move(clients));

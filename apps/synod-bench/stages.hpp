@@ -97,24 +97,25 @@ private:
   clock::time_point gateways_responses_{};                       // arrival of the last responses; reset by any other input
 };
 
-/// Wraps a role. For each incoming message, calls `Tell` with the stages, the message, and the ids of the role and the sender.
-template <class Role, class Tell>
-class told_of : public Role {
+/// Wraps a role. For each incoming message, calls `Observer` with the stages, the message, and the ids of the role and the
+/// sender.
+template <class Role, class Observer>
+class observed_role : public Role {
 public:
   template <class... Ts>
-  told_of(caf::actor_config& config, stages& of, Tell tell, Ts&&... xs)
-    : Role{config, std::forward<Ts>(xs)...}, of_{of}, tell_{std::move(tell)} {}
+  observed_role(caf::actor_config& config, stages& watch, Observer observe, Ts&&... xs)
+    : Role{config, std::forward<Ts>(xs)...}, stages_{watch}, observe_{std::move(observe)} {}
 
   using Role::enqueue;
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit* on) override {
     auto content = what->move_content_to_message();
-    tell_(of_, content, this->id(), what->sender ? what->sender->id() : 0);
+    observe_(stages_, content, this->id(), what->sender ? what->sender->id() : 0);
     Role::enqueue(caf::make_mailbox_element(what->sender, what->mid, std::move(what->stages), std::move(content)), on);
   }
 
 private:
-  stages& of_;
-  Tell tell_;
+  stages& stages_;
+  Observer observe_;
 };
 
 } // namespace synod::bench
