@@ -4,9 +4,9 @@
 namespace {
 
 #if MI_MALLOC_VERSION < 210
-constexpr auto given_back_after = mi_option_decommit_delay;
+constexpr auto purge_delay_option = mi_option_decommit_delay;
 #else
-constexpr auto given_back_after = mi_option_purge_delay;
+constexpr auto purge_delay_option = mi_option_purge_delay;
 #endif
 
 [[maybe_unused]] const auto settings = [] {
@@ -14,7 +14,7 @@ constexpr auto given_back_after = mi_option_purge_delay;
   // faster after a start.
   mi_option_enable(mi_option_large_os_pages);
   // Keep freed pages for 5,000 ms. The next batch needs them again, and returning them to the kernel in between is expensive.
-  mi_option_set(given_back_after, 5000);
+  mi_option_set(purge_delay_option, 5000);
   return true;
 }();
 

@@ -21,13 +21,13 @@ std::string text_of(const caf::error& why) {
 
 struct actor_bridge::inbox {
   std::mutex mutex;
-  std::vector<std::pair<uint64_t, caf::message>> come;
+  std::vector<std::pair<uint64_t, caf::message>> responses;
   uv_async_t* wake = nullptr; // null after `close`
 };
 
-class actor_bridge::user : public caf::monitorable_actor {
+class actor_bridge::requester : public caf::monitorable_actor {
 public:
-  user(caf::actor_config& config, std::shared_ptr<inbox> into, stages* watch)
+  requester(caf::actor_config& config, std::shared_ptr<inbox> into, stages* watch)
     : caf::monitorable_actor{config}, into_{std::move(into)}, watch_{watch} {}
 
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override {
@@ -36,7 +36,7 @@ public:
     if (watch_ && (number & 1) == 0 && content.match_elements<message<schema::Replies>>())
       watch_->answered(what->sender ? what->sender->id() : 0, content.get_as<message<schema::Replies>>(0)->getReplies().size());
     std::lock_guard guard{into_->mutex};
-    into_->come.emplace_back(number, std::move(content));
+    into_->responses.emplace_back(number, std::move(content));
     if (into_->wake)
       uv_async_send(into_->wake);
   }
@@ -51,7 +51,7 @@ actor_bridge::actor_bridge(uv_loop_t& loop, caf::actor_system& system, stages* w
   wake_.data = this;
   inbox_->wake = &wake_;
   caf::actor_config config;
-  user_ = caf::make_actor<user, caf::actor>(system.next_actor_id(), system.node(), &system, config, inbox_, watch);
+  requester_ = caf::make_actor<requester, caf::actor>(system.next_actor_id(), system.node(), &system, config, inbox_, watch);
 }
 
 actor_bridge::~actor_bridge() = default;
@@ -65,29 +65,29 @@ void actor_bridge::close() {
 uint64_t actor_bridge::ask(client_connection& by, const session_actor& to, bool read, const operation_writer& operations) {
   last_ += 2;
   auto number = last_ | (read ? 1 : 0);
-  asked_.emplace(number, &by);
+  pending_.emplace(number, &by);
   auto what = packed(operations);
   caf::actor_cast<caf::abstract_actor*>(to)->enqueue(
-    caf::actor_cast<caf::strong_actor_ptr>(user_), caf::make_message_id(number),
+    caf::actor_cast<caf::strong_actor_ptr>(requester_), caf::make_message_id(number),
     read ? caf::make_message(query_atom_v, what) : caf::make_message(perform_atom_v, what), nullptr);
   return number;
 }
 
 void actor_bridge::on_wake() {
-  std::vector<std::pair<uint64_t, caf::message>> come;
+  std::vector<std::pair<uint64_t, caf::message>> responses;
   {
     std::lock_guard guard{inbox_->mutex};
-    come.swap(inbox_->come);
+    responses.swap(inbox_->responses);
   }
   std::vector<client_connection*> free;
-  for (auto& [number, content] : come)
-    if (auto found = asked_.extract(number)) {
+  for (auto& [number, content] : responses)
+    if (auto found = pending_.extract(number)) {
       found.mapped()->on_answer(number, content);
       if (std::find(free.begin(), free.end(), found.mapped()) == free.end())
         free.push_back(found.mapped());
     }
   for (auto* each : free)
-    each->on_free();
+    each->on_capacity();
 }
 
 // -- a connection -------------------------------------------------------------------
@@ -103,7 +103,7 @@ void client_connection::append(const command& x, clock::time_point due) {
   else
     writes_.operations.command({"SET", x.key, x.value});
   (x.read ? reads_ : writes_).due.push_back(due);
-  ++under_way_;
+  ++in_flight_;
 }
 
 void client_connection::flush() {
@@ -115,30 +115,30 @@ void client_connection::send(bool read, batch& what) {
   if (what.due.empty())
     return;
   auto number = bridge_.ask(*this, to_, read, what.operations);
-  asked_.emplace(number, asked{read, std::exchange(what.due, {})});
+  pending_.emplace(number, pending_request{read, std::exchange(what.due, {})});
   what.operations.clear();
 }
 
 std::deque<connection::sent> client_connection::unanswered() const {
   std::deque<sent> all;
-  for (auto& [number, each] : asked_)
+  for (auto& [number, each] : pending_)
     for (auto due : each.due)
       all.push_back({each.read, due});
   return all;
 }
 
 void client_connection::on_answer(uint64_t number, const caf::message& content) {
-  auto found = asked_.extract(number);
+  auto found = pending_.extract(number);
   if (!found)
     return;
   auto& [read, due] = found.mapped();
-  under_way_ -= due.size();
-  auto* told = content.match_elements<message<schema::Replies>>() ? &content.get_as<message<schema::Replies>>(0) : nullptr;
-  auto failure = told ? std::optional<std::string>{} : text_of(content.get_as<caf::error>(0));
+  in_flight_ -= due.size();
+  auto* replies = content.match_elements<message<schema::Replies>>() ? &content.get_as<message<schema::Replies>>(0) : nullptr;
+  auto failure = replies ? std::optional<std::string>{} : text_of(content.get_as<caf::error>(0));
   for (unsigned i = 0; i < due.size(); ++i) {
     auto error = failure;
-    if (told && (*told)->getReplies()[i].isError())
-      error = (*told)->getReplies()[i].getError().cStr();
+    if (replies && (*replies)->getReplies()[i].isError())
+      error = (*replies)->getReplies()[i].getError().cStr();
     owner_.on_answered(read, due[i], error);
   }
 }

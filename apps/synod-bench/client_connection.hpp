@@ -32,15 +32,15 @@ public:
   void close();
 
 private:
-  class user;
+  class requester;
   struct inbox;
 
   void on_wake();
 
   uv_async_t wake_{};
   std::shared_ptr<inbox> inbox_;
-  caf::actor user_; // the sender of all requests
-  std::unordered_map<uint64_t, client_connection*> asked_;
+  caf::actor requester_; // the sender of all requests
+  std::unordered_map<uint64_t, client_connection*> pending_;
   uint64_t last_ = 0;
 };
 
@@ -53,19 +53,19 @@ public:
   bool connected() const override { return connected_; }
   void append(const command& x, clock::time_point due) override;
   void flush() override;
-  size_t under_way() const override { return under_way_; }
+  size_t in_flight() const override { return in_flight_; }
   std::deque<sent> unanswered() const override;
   void close() override { connected_ = false; }
 
   void on_answer(uint64_t number, const caf::message& content);
-  void on_free() { owner_.on_free(*this); }
+  void on_capacity() { owner_.on_capacity(*this); }
 
 private:
   struct batch {
     operation_writer operations{};
     std::vector<clock::time_point> due{};
   };
-  struct asked {
+  struct pending_request {
     bool read;
     std::vector<clock::time_point> due; // one per command
   };
@@ -77,8 +77,8 @@ private:
   session_actor to_;
   bool connected_ = false;
   batch reads_, writes_; // to be sent
-  std::map<uint64_t, asked> asked_;
-  size_t under_way_ = 0;
+  std::map<uint64_t, pending_request> pending_;
+  size_t in_flight_ = 0;
 };
 
 } // namespace synod::bench

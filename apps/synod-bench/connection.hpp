@@ -28,7 +28,7 @@ public:
     /// Called for each reply. `error` is the text of an error reply.
     virtual void on_answered(bool read, clock::time_point due, const std::optional<std::string>& error) = 0;
     /// Called after all received replies were reported. The pipeline may have capacity for more commands.
-    virtual void on_free(connection& x) = 0;
+    virtual void on_capacity(connection& x) = 0;
     /// An established connection was lost. The connection reconnects after a pause.
     virtual void on_lost(const std::string& why, const std::deque<sent>& unanswered) = 0;
     /// Connecting failed. The connection retries after a pause.
@@ -44,7 +44,7 @@ public:
   /// Queues a command for the next `flush`. Its latency is measured from `due`.
   virtual void append(const command& x, clock::time_point due) = 0;
   virtual void flush() = 0;
-  virtual size_t under_way() const = 0;
+  virtual size_t in_flight() const = 0;
   /// Returns the commands in flight.
   virtual std::deque<sent> unanswered() const = 0;
   /// Closes the connection without reconnecting.

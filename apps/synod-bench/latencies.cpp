@@ -13,14 +13,14 @@ constexpr double precision = 1.01;
 } // namespace
 
 latencies::latencies()
-  : steps_{std::make_tuple(
+  : buckets_{std::make_tuple(
     axis{static_cast<unsigned>(std::ceil(std::log(longest / shortest) / std::log(precision))), shortest, longest})} {}
 
 void latencies::add(double microseconds, uint64_t times) {
-  steps_(boost::histogram::weight(times), std::clamp(microseconds, shortest, longest * 0.999));
+  buckets_(boost::histogram::weight(times), std::clamp(microseconds, shortest, longest * 0.999));
   count_ += times;
   sum_ += microseconds * static_cast<double>(times);
-  most_ = std::max(most_, microseconds);
+  max_ = std::max(max_, microseconds);
 }
 
 double latencies::quantile(double share) const {
@@ -36,9 +36,9 @@ double latencies::quantile(double share) const {
 
 void latencies::each(const std::function<void(double microseconds, uint64_t up_to)>& use) const {
   uint64_t up_to = 0;
-  for (auto&& step : boost::histogram::indexed(steps_))
+  for (auto&& step : boost::histogram::indexed(buckets_))
     if (*step > 0)
-      use(std::min(step.bin().upper(), most_), up_to += *step);
+      use(std::min(step.bin().upper(), max_), up_to += *step);
 }
 
 } // namespace synod::bench

@@ -21,7 +21,7 @@ using std::chrono::duration;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr milliseconds look_interval{200};
+constexpr milliseconds tick_interval{200};
 constexpr std::chrono::microseconds due_together{100};
 constexpr seconds connect_limit{5}; // since the last successful connect
 constexpr seconds stall_limit{30};  // since the last reply
@@ -36,8 +36,8 @@ double microseconds(load::clock::duration x) {
 
 /// Returns the first word of an error, with unprintable bytes replaced.
 std::string kind_of(std::string_view error) {
-  constexpr size_t most = 32;
-  std::string kind{error.substr(0, std::min(error.find(' '), most))};
+  constexpr size_t limit = 32;
+  std::string kind{error.substr(0, std::min(error.find(' '), limit))};
   std::replace_if(
     kind.begin(), kind.end(), [](char c) { return c < '!' || c > '~'; }, '?');
   return kind.empty() ? "(no text)" : kind;
@@ -47,10 +47,10 @@ std::string kind_of(std::string_view error) {
 
 // -- setup and phases -------------------------------------------------------------
 
-load::load(const options& x, progress tell) : load{x, std::move(tell), {}} {}
+load::load(const options& x, progress on_progress) : load{x, std::move(on_progress), {}} {}
 
-load::load(const options& x, progress tell, transport through)
-  : options_{x}, tell_{std::move(tell)}, transport_{std::move(through)}, commands_{x}, buffer_(read_bytes) {
+load::load(const options& x, progress on_progress, transport through)
+  : options_{x}, on_progress_{std::move(on_progress)}, transport_{std::move(through)}, commands_{x}, buffer_(read_bytes) {
   uv_loop_init(&loop_);
   if (!transport_.make)
     transport_.make = to_targets();
@@ -100,7 +100,7 @@ std::string load::run() {
       &each, [](uv_signal_t* signal, int) { static_cast<load*>(signal->data)->stop(); }, number);
   }
   uv_timer_start(
-    &timer_, [](uv_timer_t* timer) { static_cast<load*>(timer->data)->look(); }, look_interval.count(), look_interval.count());
+    &timer_, [](uv_timer_t* timer) { static_cast<load*>(timer->data)->on_tick(); }, tick_interval.count(), tick_interval.count());
   uv_poll_start(&due_poll_, UV_READABLE, [](uv_poll_t* poll, int, int) {
     auto* self = static_cast<load*>(poll->data);
     uint64_t passed = 0;
@@ -108,14 +108,14 @@ std::string load::run() {
     self->waits_for_due_ = false;
     self->send_due();
   });
-  phase_began_ = last_look_ = progress_ = clock::now();
+  phase_start_ = last_tick_ = last_progress_ = clock::now();
   for (uint32_t i = 0; i < options_.clients; ++i) {
     connections_.push_back(transport_.make(*this, loop_, i));
     connections_.back()->connect();
   }
   uv_run(&loop_, UV_RUN_DEFAULT);
   end_measurement();
-  transport_.ends();
+  transport_.on_finished();
   for (auto& each : connections_) {
     for (auto [read, due] : each->unanswered())
       note_lost(read, due, "(not answered)");
@@ -142,14 +142,14 @@ void load::fail(const std::string& why) {
 /// Handles SIGINT and SIGTERM. The first signal during the measurement waits for commands in flight; any other stops at once.
 void load::stop() {
   results_.interrupted |= phase_ != phase::ending;
-  measures() ? begin(phase::ending) : uv_stop(&loop_);
+  is_measuring() ? begin(phase::ending) : uv_stop(&loop_);
 }
 
 void load::end_measurement() {
-  if (!measures())
+  if (!is_measuring())
     return;
   transport_.on_measuring(false);
-  results_.seconds = duration<double>(clock::now() - phase_began_).count();
+  results_.seconds = duration<double>(clock::now() - phase_start_).count();
   if (has_rate() && !options_.requests) {
     send_due(); // Commands that only waited for the timer must not count as unsent.
     note_not_sent();
@@ -171,10 +171,10 @@ void load::note_not_sent() {
 void load::begin(phase next) {
   end_measurement();
   phase_ = next;
-  phase_began_ = progress_ = clock::now();
+  phase_start_ = last_progress_ = clock::now();
   sent_ = 0;
-  if (measures()) {
-    measured_from_ = phase_began_;
+  if (is_measuring()) {
+    measured_from_ = phase_start_;
     transport_.on_measuring(true);
   }
   if (next == phase::ending)
@@ -182,16 +182,16 @@ void load::begin(phase next) {
   if (has_rate())
     return send_due();
   for (auto& each : connections_)
-    on_free(*each);
+    on_capacity(*each);
 }
 
 void load::on_connected(connection& x) {
-  progress_ = clock::now();
+  last_progress_ = clock::now();
   if (phase_ == phase::connecting
       && std::all_of(connections_.begin(), connections_.end(), [](auto& each) { return each->connected(); })
       && connections_.size() == options_.clients)
-    return begin(options_.fill ? phase::filling : filled());
-  on_free(x);
+    return begin(options_.fill ? phase::filling : phase_after_fill());
+  on_capacity(x);
 }
 
 // -- sending ----------------------------------------------------------------------
@@ -214,13 +214,13 @@ bool load::append_next(connection& on, clock::time_point due) {
     default:
       return false;
   }
-  ++under_way_;
+  ++in_flight_;
   ++sent_;
   return true;
 }
 
 /// Without a rate, a connection sends a full pipeline after all its earlier commands were answered.
-void load::on_free(connection& x) {
+void load::on_capacity(connection& x) {
   if (!x.connected())
     return;
   auto now = clock::now();
@@ -230,18 +230,18 @@ void load::on_free(connection& x) {
       wait_for_due(now);
     return;
   }
-  if (x.under_way() > 0)
+  if (x.in_flight() > 0)
     return;
   auto fill_pipeline = std::clamp<size_t>(fill_bytes / (options_.max_value_bytes + 1), 1, max_fill_pipeline);
-  auto most = phase_ == phase::filling ? static_cast<uint32_t>(fill_pipeline) : options_.pipeline;
-  for (uint32_t i = 0; i < most && append_next(x, now); ++i)
+  auto limit = phase_ == phase::filling ? static_cast<uint32_t>(fill_pipeline) : options_.pipeline;
+  for (uint32_t i = 0; i < limit && append_next(x, now); ++i)
     ;
   x.flush();
 }
 
 /// With a rate: returns when the command with this number is due.
 load::clock::time_point load::due_at(uint64_t number) const {
-  return phase_began_
+  return phase_start_
          + std::chrono::duration_cast<clock::duration>(duration<double>(static_cast<double>(number) / options_.rate));
 }
 
@@ -262,7 +262,7 @@ void load::send_due() {
 }
 
 void load::send_due(connection& on, clock::time_point now) {
-  while (on.under_way() < options_.pipeline && due_at(sent_) <= now && append_next(on, due_at(sent_)))
+  while (on.in_flight() < options_.pipeline && due_at(sent_) <= now && append_next(on, due_at(sent_)))
     ;
   on.flush();
 }
@@ -281,16 +281,16 @@ void load::wait_for_due(clock::time_point now) {
 // -- recording results --------------------------------------------------------------
 
 void load::on_answered(bool read, clock::time_point due, const std::optional<std::string>& error) {
-  --under_way_;
+  --in_flight_;
   ++answered_;
-  progress_ = clock::now();
+  last_progress_ = clock::now();
   if (phase_ == phase::filling && error)
     return fail("a key was not written: " + *error);
   if (is_measured(due)) {
-    results_.in_time += measures() && !error;
+    results_.in_time += is_measuring() && !error;
     if (error)
       results_.add_error(kind_of(*error));
-    (error ? results_.failed : read ? results_.reads : results_.writes).add(microseconds(progress_ - due));
+    (error ? results_.failed : read ? results_.reads : results_.writes).add(microseconds(last_progress_ - due));
   }
   end_if_done();
 }
@@ -315,7 +315,7 @@ void load::on_unreachable(const std::string& why) {
 
 void load::on_lost(const std::string& why, const std::deque<sent>& unanswered) {
   on_unreachable(why); // The load starts only with all connections.
-  under_way_ -= unanswered.size();
+  in_flight_ -= unanswered.size();
   if (phase_ == phase::filling && !unanswered.empty())
     return fail("--fill failed: a connection was lost with writes in flight");
   results_.lost_connections += measured_from_.has_value();
@@ -325,17 +325,17 @@ void load::on_lost(const std::string& why, const std::deque<sent>& unanswered) {
 }
 
 void load::end_if_done() {
-  auto all_sent = measures() && options_.requests && sent_ == *options_.requests;
-  if (phase_ == phase::filling && filled_ == options_.keys && under_way_ == 0)
-    begin(filled());
-  else if (all_sent && under_way_ == 0)
+  auto all_sent = is_measuring() && options_.requests && sent_ == *options_.requests;
+  if (phase_ == phase::filling && filled_ == options_.keys && in_flight_ == 0)
+    begin(phase_after_fill());
+  else if (all_sent && in_flight_ == 0)
     begin(phase::ending);
-  else if (phase_ == phase::ending && under_way_ == 0)
+  else if (phase_ == phase::ending && in_flight_ == 0)
     uv_stop(&loop_);
 }
 
 double load::share_done() const {
-  auto passed = duration<double>(clock::now() - phase_began_);
+  auto passed = duration<double>(clock::now() - phase_start_);
   switch (phase_) {
     case phase::filling:
       return static_cast<double>(filled_) / static_cast<double>(options_.keys);
@@ -349,20 +349,20 @@ double load::share_done() const {
   }
 }
 
-void load::look() {
+void load::on_tick() {
   auto now = clock::now();
-  auto passed = duration<double>(now - std::exchange(last_look_, now)).count();
-  auto rate = static_cast<double>(answered_ - std::exchange(answered_at_last_look_, answered_)) / passed;
+  auto passed = duration<double>(now - std::exchange(last_tick_, now)).count();
+  auto rate = static_cast<double>(answered_ - std::exchange(answered_at_last_tick_, answered_)) / passed;
   static constexpr const char* names[] = {"connecting", "filling", "warming up", "measuring", "ending"};
-  tell_(names[static_cast<size_t>(phase_)], std::min(share_done(), 1.0), rate);
-  auto in_phase = now - phase_began_;
-  if (phase_ == phase::connecting && now - progress_ > connect_limit) {
+  on_progress_(names[static_cast<size_t>(phase_)], std::min(share_done(), 1.0), rate);
+  auto in_phase = now - phase_start_;
+  if (phase_ == phase::connecting && now - last_progress_ > connect_limit) {
     fail("connecting timed out after " + std::to_string(connect_limit.count()) + " s");
-  } else if (phase_ != phase::ending && now - progress_ > stall_limit && (under_way_ > 0 || !has_rate())) {
+  } else if (phase_ != phase::ending && now - last_progress_ > stall_limit && (in_flight_ > 0 || !has_rate())) {
     fail("no reply was received for " + std::to_string(stall_limit.count()) + " s");
   } else if (phase_ == phase::warming_up && share_done() >= 1) {
     begin(phase::measuring);
-  } else if (measures() && !options_.requests && share_done() >= 1) {
+  } else if (is_measuring() && !options_.requests && share_done() >= 1) {
     begin(phase::ending);
   } else if (phase_ == phase::ending && in_phase > end_limit) {
     uv_stop(&loop_);

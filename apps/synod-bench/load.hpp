@@ -37,16 +37,16 @@ public:
   struct transport {
     maker make{};                                         ///< empty: RESP connections to the targets
     std::function<void(bool)> on_measuring = [](bool) {}; ///< called when the measurement starts (true) and stops (false)
-    std::function<void()> ends = [] {};                   ///< closes the transport's own libuv handles after the run
+    std::function<void()> on_finished = [] {};            ///< closes the transport's own libuv handles after the run
   };
 
-  load(const options& x, progress tell);
-  load(const options& x, progress tell, transport through);
+  load(const options& x, progress on_progress);
+  load(const options& x, progress on_progress, transport through);
   ~load();
 
   /// Runs all phases. Returns an error text, or an empty string. A failed run may still have results.
   std::string run();
-  const results& found() const { return results_; }
+  const results& measured() const { return results_; }
 
 private:
   using sent = connection::sent;
@@ -55,14 +55,14 @@ private:
 
   std::string resolve();
   void begin(phase next);
-  void look();
+  void on_tick();
   void send_due();
   void send_due(connection& on, clock::time_point now);
   bool append_next(connection& on, clock::time_point due);
   // connection::owner
   void on_connected(connection& x) override;
   void on_answered(bool read, clock::time_point due, const std::optional<std::string>& error) override;
-  void on_free(connection& x) override;
+  void on_capacity(connection& x) override;
   void on_lost(const std::string& why, const std::deque<sent>& unanswered) override;
   void on_unreachable(const std::string& why) override;
   void fail(const std::string& why) override;
@@ -76,14 +76,14 @@ private:
   void stop();
   double share_done() const;
   /// Returns the phase that follows `filling`.
-  phase filled() const { return options_.warm_up.count() > 0 ? phase::warming_up : phase::measuring; }
-  bool measures() const { return phase_ == phase::measuring; }
+  phase phase_after_fill() const { return options_.warm_up.count() > 0 ? phase::warming_up : phase::measuring; }
+  bool is_measuring() const { return phase_ == phase::measuring; }
   bool has_rate() const { return options_.rate > 0 && (phase_ == phase::warming_up || phase_ == phase::measuring); }
   void end_if_done();
   void end_measurement();
 
   const options& options_;
-  progress tell_;
+  progress on_progress_;
   transport transport_;
   command_source commands_;
   std::vector<char> buffer_; // the receive buffer of all connections
@@ -97,15 +97,15 @@ private:
   std::vector<sockaddr_storage> addresses_;
   std::vector<std::unique_ptr<connection>> connections_;
   phase phase_ = phase::connecting;
-  clock::time_point phase_began_;
-  clock::time_point progress_; // the last connect, reply or phase change
+  clock::time_point phase_start_;
+  clock::time_point last_progress_; // the last connect, reply or phase change
   std::optional<clock::time_point> measured_from_;
   uint64_t filled_ = 0;    // keys that were sent
-  uint64_t under_way_ = 0; // on all connections
+  uint64_t in_flight_ = 0; // on all connections
   uint64_t sent_ = 0;      // in this phase
   uint64_t answered_ = 0;  // in all phases
-  uint64_t answered_at_last_look_ = 0;
-  clock::time_point last_look_;
+  uint64_t answered_at_last_tick_ = 0;
+  clock::time_point last_tick_;
   size_t next_free_ = 0; // with a rate: the connection to try first
   std::string problem_;
 };

@@ -43,13 +43,13 @@ bool parse_target(const std::string& text, options::endpoint& into) {
 
 /// Parses BYTES or MIN-MAX. Returns false if the text is invalid.
 bool parse_value_bytes(const std::string& text, options& into) {
-  unsigned long long least = 0, most = 0;
+  unsigned long long min_bytes = 0, most = 0;
   int end = 0;
-  if (std::sscanf(text.c_str(), "%llu-%llu%n", &least, &most, &end) == 2 && text[static_cast<size_t>(end)] == '\0') {
-    into.min_value_bytes = least;
+  if (std::sscanf(text.c_str(), "%llu-%llu%n", &min_bytes, &most, &end) == 2 && text[static_cast<size_t>(end)] == '\0') {
+    into.min_value_bytes = min_bytes;
     into.max_value_bytes = most;
-  } else if (std::sscanf(text.c_str(), "%llu%n", &least, &end) == 1 && text[static_cast<size_t>(end)] == '\0') {
-    into.min_value_bytes = into.max_value_bytes = least;
+  } else if (std::sscanf(text.c_str(), "%llu%n", &min_bytes, &end) == 1 && text[static_cast<size_t>(end)] == '\0') {
+    into.min_value_bytes = into.max_value_bytes = min_bytes;
   } else {
     return false;
   }
@@ -80,8 +80,8 @@ struct credential_files {
   std::string password, authorities, certificate, key;
 };
 
-void add_credential_options(CLI::App& app, options& asked, credential_files& files) {
-  app.add_option("--user", asked.user, "Logs in as this user, if there is a password")->capture_default_str();
+void add_credential_options(CLI::App& app, options& settings, credential_files& files) {
+  app.add_option("--user", settings.user, "Logs in as this user, if there is a password")->capture_default_str();
   app.add_option("--password-file", files.password, "File with the password in its first line (default: $SYNOD_PASSWORD)");
   auto* tls =
     app.add_flag("--tls", files.tls, "Connects with TLS and verifies the server's certificate")->excludes("--in-process");
@@ -135,58 +135,59 @@ struct output {
   bool quiet;
 };
 
-volatile std::sig_atomic_t told_to_end = 0;
+volatile std::sig_atomic_t interrupted = 0;
 
 using stages = std::vector<synod::bench::stages::stage>;
 
-int tell(const options& asked, const output& how, const std::string& problem, const synod::bench::results& found,
-         const stages& way) {
+int print_results(const options& settings, const output& how, const std::string& problem, const synod::bench::results& outcome,
+                  const stages& write_stages) {
   if (!problem.empty())
     std::cerr << "error: " << problem << std::endl;
-  if (!problem.empty() && found.seconds == 0)
+  if (!problem.empty() && outcome.seconds == 0)
     return synod::exit_status::failed;
   if (how.json)
-    std::cout << report_json(asked, found, way).dump(2) << std::endl;
+    std::cout << report_json(settings, outcome, write_stages).dump(2) << std::endl;
   else
-    std::cout << report_text(asked, found, way) << std::flush;
+    std::cout << report_text(settings, outcome, write_stages) << std::flush;
   auto& file = how.histogram;
   auto written =
-    file.empty() || (write_histogram(file + ".writes.hgrm", found.writes) && write_histogram(file + ".reads.hgrm", found.reads));
-  if (found.in_time == 0)
+    file.empty()
+    || (write_histogram(file + ".writes.hgrm", outcome.writes) && write_histogram(file + ".reads.hgrm", outcome.reads));
+  if (outcome.in_time == 0)
     std::cerr << "error: no command succeeded during the measurement" << std::endl;
-  return problem.empty() && written && std::cout && found.in_time > 0 ? synod::exit_status::clean : synod::exit_status::failed;
+  return problem.empty() && written && std::cout && outcome.in_time > 0 ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
-synod::bench::load::progress shows(synod::terminal_progress& on, bool quiet) {
+synod::bench::load::progress progress_printer(synod::terminal_progress& on, bool quiet) {
   return [&on, quiet](const char* phase, double share, double rate) {
     if (!quiet)
       on.show(fmt::format("{}: {:.0f} %, {:.0f} commands a second", phase, 100 * share, rate));
   };
 }
 
-int run(const options& asked, const output& how) {
+int run(const options& settings, const output& how) {
   synod::terminal_progress progress;
-  synod::bench::load load{asked, shows(progress, how.quiet)};
+  synod::bench::load load{settings, progress_printer(progress, how.quiet)};
   auto problem = load.run();
   progress.clear();
-  return tell(asked, how, problem, load.found(), {});
+  return print_results(settings, how, problem, load.measured(), {});
 }
 
 /// Runs the load against a cluster in this process, and exits.
-int run_own(options asked, const output& how) {
+int run_own(options settings, const output& how) {
   for (auto each : {SIGINT, SIGTERM}) // The default action would leave the temporary directory on disk.
-    std::signal(each, [](int) { told_to_end = 1; });
-  auto by_clients = asked.through == options::own::client;
+    std::signal(each, [](int) { interrupted = 1; });
+  auto by_clients = settings.through == options::own::client;
   auto& cluster =
-    *new synod::bench::own_cluster{{asked.nodes, asked.data_directory, by_clients ? asked.clients : 0, asked.staged}};
+    *new synod::bench::own_cluster{{settings.nodes, settings.data_directory, by_clients ? settings.clients : 0, settings.staged}};
   auto status = cluster.start();
-  if (!status && told_to_end) {
+  if (!status && interrupted) {
     std::cerr << "error: interrupted before the load started" << std::endl;
     cluster.end();
     status = synod::exit_status::failed;
   } else if (!status) {
     auto at = cluster.gateway_at();
-    asked.targets = {{at.host, std::to_string(at.port)}};
+    settings.targets = {{at.host, std::to_string(at.port)}};
     std::unique_ptr<synod::bench::actor_bridge> bridge;
     synod::bench::load::transport through;
     if (by_clients) {
@@ -195,17 +196,17 @@ int run_own(options asked, const output& how) {
           bridge = std::make_unique<synod::bench::actor_bridge>(loop, cluster.system(), cluster.watch());
         return std::make_unique<synod::bench::client_connection>(of, *bridge, cluster.clients()[number]);
       };
-      through.ends = [&] { bridge->close(); };
+      through.on_finished = [&] { bridge->close(); };
     }
     if (auto* watch = cluster.watch())
       through.on_measuring = [watch](bool on) { on ? watch->begin() : watch->end(); };
     synod::terminal_progress progress;
-    synod::bench::load load{asked, shows(progress, how.quiet), through};
+    synod::bench::load load{settings, progress_printer(progress, how.quiet), through};
     auto problem = load.run();
     progress.clear();
     for (auto each : {SIGINT, SIGTERM})
       std::signal(each, SIG_IGN);
-    status = tell(asked, how, problem, load.found(), cluster.watch() ? cluster.watch()->found() : stages{});
+    status = print_results(settings, how, problem, load.measured(), cluster.watch() ? cluster.watch()->measured() : stages{});
     cluster.end();
   }
   std::_Exit(*status); // CAF's shutdown would wait for memory that messages in flight still hold.
@@ -214,14 +215,14 @@ int run_own(options asked, const output& how) {
 } // namespace
 
 int main(int argc, char** argv) {
-  options asked;
+  options settings;
   std::vector<std::string> targets;
   std::string distribution = "uniform", value_bytes = "64", histogram, in_process;
   double seconds = 10, warm_up = 1;
   bool json = false, quiet = false;
-  constexpr double longest = 86'400;
+  constexpr double max_seconds = 86'400;
   constexpr uint32_t max_client_actors = 1000;
-  constexpr uint64_t max_taken = 12u << 20;
+  constexpr uint64_t max_replica_bytes = 12u << 20;
   CLI::App app{"Measures the throughput and latency of servers that speak the Redis protocol.", "synod-bench"};
   app.add_option("--target", targets,
                  "HOST:PORT of a server; repeat it to spread the connections evenly (default: synod-dev at 127.0.0.1:7101)");
@@ -229,86 +230,90 @@ int main(int argc, char** argv) {
     .add_option("--in-process", in_process,
                 "Starts a cluster in this process, and sends the load through client actors or through its gateway")
     ->check(CLI::IsMember({"client", "gateway"}));
-  app.add_option("--nodes", asked.nodes, "With --in-process: number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
-  app.add_option("--data-dir", asked.data_directory,
+  app.add_option("--nodes", settings.nodes, "With --in-process: number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
+  app.add_option("--data-dir", settings.data_directory,
                  "With --in-process: directory for the nodes' data (default: a temporary directory, deleted at the end)");
   app.add_flag(
-    "--stages", asked.staged,
+    "--stages", settings.staged,
     "With --in-process: splits the latency of writes into stages. The stages propose, durable and decide are measured per slot, "
     "the others per command");
-  app.add_option("--clients", asked.clients, "Number of connections")
+  app.add_option("--clients", settings.clients, "Number of connections")
     ->check(CLI::Range(1u, options::max_clients))
     ->capture_default_str();
-  app.add_option("--pipeline", asked.pipeline, "Maximum number of commands in flight on each connection")
+  app.add_option("--pipeline", settings.pipeline, "Maximum number of commands in flight on each connection")
     ->check(CLI::Range(1u, options::max_pipeline))
     ->capture_default_str();
   app
-    .add_option("--rate", asked.rate,
+    .add_option("--rate", settings.rate,
                 "Total commands per second; latency counts from the time when a command was due (default: unlimited)")
     ->check(CLI::Range(0.001, 1e8));
-  auto* by_time =
-    app.add_option("--seconds", seconds, "Duration of the measurement")->check(CLI::Range(0.1, longest))->capture_default_str();
-  app.add_option("--requests", asked.requests, "Number of commands to measure, instead of --seconds")
+  auto* by_time = app.add_option("--seconds", seconds, "Duration of the measurement")
+                    ->check(CLI::Range(0.1, max_seconds))
+                    ->capture_default_str();
+  app.add_option("--requests", settings.requests, "Number of commands to measure, instead of --seconds")
     ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
     ->excludes(by_time);
   app.add_option("--warm-up", warm_up, "Seconds of load before anything is measured")
-    ->check(CLI::Range(0.0, longest))
+    ->check(CLI::Range(0.0, max_seconds))
     ->capture_default_str();
-  app.add_option("--reads", asked.reads_percent, "Percent of the commands that are GET, the others are SET")
+  app.add_option("--reads", settings.reads_percent, "Percent of the commands that are GET, the others are SET")
     ->check(CLI::Range(0, 100))
     ->capture_default_str();
-  app.add_option("--keys", asked.keys, "Number of different keys")
+  app.add_option("--keys", settings.keys, "Number of different keys")
     ->check(CLI::Range(uint64_t{1}, options::max_keys))
     ->capture_default_str();
   app.add_option("--distribution", distribution, "Key distribution: uniform, zipfian or zipfian:THETA with 0 < THETA < 1")
     ->capture_default_str();
   app.add_option("--value-bytes", value_bytes, "Size of each value, or a range MIN-MAX")->capture_default_str();
-  app.add_flag("--fill", asked.fill, "Writes each key once before anything is measured");
-  app.add_option("--seed", asked.seed, "Random seed; the same seed gives the same commands")->capture_default_str();
+  app.add_flag("--fill", settings.fill, "Writes each key once before anything is measured");
+  app.add_option("--seed", settings.seed, "Random seed; the same seed gives the same commands")->capture_default_str();
   app.add_option("--histogram", histogram, "Writes FILE.writes.hgrm and FILE.reads.hgrm, for HdrHistogram's plotters")
     ->type_name("FILE");
   credential_files credentials;
-  add_credential_options(app, asked, credentials);
+  add_credential_options(app, settings, credentials);
   app.add_flag("--json", json, "Prints the results as JSON");
   app.add_flag("--quiet", quiet, "Shows no progress");
   app.set_version_flag("--version", std::string{SYNOD_VERSION});
   if (auto ended = synod::parse_command_line(app, argc, argv))
     return *ended;
-  if (auto problem = load_credentials(credentials, asked))
+  if (auto problem = load_credentials(credentials, settings))
     return synod::bad_arguments(synod::text_of(problem));
   if (!in_process.empty() && !targets.empty())
     return synod::bad_arguments("--in-process cannot be combined with --target");
-  if (in_process.empty() && (asked.staged || !asked.data_directory.empty() || app.count("--nodes") > 0))
+  if (in_process.empty() && (settings.staged || !settings.data_directory.empty() || app.count("--nodes") > 0))
     return synod::bad_arguments("--stages, --nodes and --data-dir need --in-process");
-  asked.through = in_process.empty() ? options::own::none : in_process == "client" ? options::own::client : options::own::gateway;
+  settings.through = in_process.empty()       ? options::own::none
+                     : in_process == "client" ? options::own::client
+                                              : options::own::gateway;
   if (targets.empty() && in_process.empty())
     targets.push_back("127.0.0.1:7101");
   for (auto& each : targets)
-    if (!parse_target(each, asked.targets.emplace_back()))
+    if (!parse_target(each, settings.targets.emplace_back()))
       return synod::bad_arguments("--target=" + each + " is not HOST:PORT");
-  if (!parse_value_bytes(value_bytes, asked))
+  if (!parse_value_bytes(value_bytes, settings))
     return synod::bad_arguments(
       fmt::format("--value-bytes={} is invalid: expected a number or MIN-MAX, at most {}", value_bytes, options::max_value));
-  if (!parse_distribution(distribution, asked))
+  if (!parse_distribution(distribution, settings))
     return synod::bad_arguments("--distribution=" + distribution
                                 + " is invalid: expected uniform, zipfian or zipfian:THETA with 0 < THETA < 1");
-  asked.duration = std::chrono::duration<double>{seconds};
-  asked.warm_up = std::chrono::duration<double>{warm_up};
-  if (!std::isfinite(seconds) || !std::isfinite(warm_up) || !std::isfinite(asked.rate))
+  settings.duration = std::chrono::duration<double>{seconds};
+  settings.warm_up = std::chrono::duration<double>{warm_up};
+  if (!std::isfinite(seconds) || !std::isfinite(warm_up) || !std::isfinite(settings.rate))
     return synod::bad_arguments("--seconds, --warm-up and --rate must be finite numbers");
-  if (in_process == "client" && asked.clients > max_client_actors)
+  if (in_process == "client" && settings.clients > max_client_actors)
     return synod::bad_arguments(fmt::format("--in-process=client: a replica serves {} clients at most", max_client_actors));
-  if (in_process == "client" && uint64_t{asked.clients} * asked.pipeline * (asked.max_value_bytes + 64) > max_taken)
-    return synod::bad_arguments(
-      fmt::format("a replica accepts at most {} bytes in flight; lower --clients, --pipeline or --value-bytes", max_taken));
-  if (uint64_t{asked.clients} * asked.pipeline * asked.max_value_bytes > options::max_bytes)
+  if (in_process == "client"
+      && uint64_t{settings.clients} * settings.pipeline * (settings.max_value_bytes + 64) > max_replica_bytes)
+    return synod::bad_arguments(fmt::format(
+      "a replica accepts at most {} bytes in flight; lower --clients, --pipeline or --value-bytes", max_replica_bytes));
+  if (uint64_t{settings.clients} * settings.pipeline * settings.max_value_bytes > options::max_bytes)
     return synod::bad_arguments(
       fmt::format("at most {} bytes may be in flight; lower --clients, --pipeline or --value-bytes", options::max_bytes));
-  auto place = std::filesystem::path{histogram}.parent_path();
-  if (!place.empty() && !std::filesystem::is_directory(place))
-    return synod::bad_arguments("--histogram=" + histogram + ": " + place.string() + " is not a directory");
+  auto directory = std::filesystem::path{histogram}.parent_path();
+  if (!directory.empty() && !std::filesystem::is_directory(directory))
+    return synod::bad_arguments("--histogram=" + histogram + ": " + directory.string() + " is not a directory");
   raise_descriptor_limit();
   std::signal(SIGPIPE, SIG_IGN); // A write to a lost connection then returns an error.
 
-  return in_process.empty() ? run(asked, {histogram, json, quiet}) : run_own(asked, {histogram, json, quiet});
+  return in_process.empty() ? run(settings, {histogram, json, quiet}) : run_own(settings, {histogram, json, quiet});
 }

@@ -12,10 +12,11 @@
 namespace synod::bench {
 
 /// Returns the throughput, a table of latencies and the errors as text. Includes the stages of writes if they were measured.
-std::string report_text(const options& asked, const results& found, const std::vector<stages::stage>& way = {});
+std::string report_text(const options& settings, const results& outcome, const std::vector<stages::stage>& write_stages = {});
 
 /// Returns the same report as JSON. Latencies are in milliseconds.
-nlohmann::ordered_json report_json(const options& asked, const results& found, const std::vector<stages::stage>& way = {});
+nlohmann::ordered_json report_json(const options& settings, const results& outcome,
+                                   const std::vector<stages::stage>& write_stages = {});
 
 /// Returns the distribution in HdrHistogram's format: value (ms), percentile, count, 1/(1-percentile).
 std::string percentiles_text(const latencies& x);

@@ -8,7 +8,7 @@ namespace synod::bench {
 
 namespace {
 
-constexpr std::chrono::milliseconds connect_again{100};
+constexpr std::chrono::milliseconds reconnect_pause{100};
 
 // These callbacks build no reply objects and keep only the text of an error. hiredis requires a result that is not null.
 void* of_string(const redisReadTask* task, char* text, size_t size) {
@@ -46,9 +46,9 @@ void append_text(std::string& out, std::string_view text) {
 
 } // namespace
 
-resp_connection::resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& asked,
+resp_connection::resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& settings,
                                  const options::endpoint& target, const sockaddr_storage& to)
-  : owner_{of}, loop_{loop}, buffer_{buffer}, asked_{asked}, target_{target}, name_{target.name()}, to_{to} {}
+  : owner_{of}, loop_{loop}, buffer_{buffer}, settings_{settings}, target_{target}, name_{target.name()}, to_{to} {}
 
 resp_connection::~resp_connection() {
   redisReaderFree(reader_);
@@ -89,9 +89,9 @@ void resp_connection::on_connected(int status) {
       else
         self->on_bytes(buffer->base, static_cast<size_t>(size));
     });
-  if (!asked_.tls)
+  if (!settings_.tls)
     return log_in();
-  tls_.emplace(asked_.tls, tls_side::connects).expect_host(target_.host);
+  tls_.emplace(settings_.tls, tls_side::connects).expect_host(target_.host);
   decrypt({}); // Starts the handshake.
 }
 
@@ -107,12 +107,12 @@ void resp_connection::decrypt(std::string_view bytes) {
 }
 
 void resp_connection::log_in() {
-  logs_in_ = !asked_.password.empty();
+  logs_in_ = !settings_.password.empty();
   if (!logs_in_)
     return become_ready();
   next_out_ += "*3\r\n$4\r\nAUTH\r\n";
-  append_text(next_out_, asked_.user);
-  append_text(next_out_, asked_.password);
+  append_text(next_out_, settings_.user);
+  append_text(next_out_, settings_.password);
   flush();
 }
 
@@ -126,7 +126,7 @@ void resp_connection::append(const command& x, clock::time_point due) {
   append_text(next_out_, x.key);
   if (!x.read)
     append_text(next_out_, x.value);
-  under_way_.push_back({x.read, due});
+  in_flight_.push_back({x.read, due});
 }
 
 void resp_connection::flush() {
@@ -169,14 +169,14 @@ void resp_connection::on_bytes(const char* bytes, size_t size) {
       break;
     if (std::exchange(logs_in_, false) && !error_)
       return become_ready();
-    if (under_way_.empty())
+    if (in_flight_.empty())
       return owner_.fail(name_ + ": " + error_.value_or("received a reply without a request"));
-    auto [read, due] = under_way_.front();
-    under_way_.pop_front();
+    auto [read, due] = in_flight_.front();
+    in_flight_.pop_front();
     owner_.on_answered(read, due, error_);
   }
   if (connected_)
-    owner_.on_free(*this);
+    owner_.on_capacity(*this);
 }
 
 /// Closes, and connects again after a pause.
@@ -185,7 +185,7 @@ void resp_connection::lose(const std::string& why) {
     return;
   auto is_lost = std::exchange(connected_, false);
   logs_in_ = false;
-  auto lost = std::exchange(under_way_, {});
+  auto lost = std::exchange(in_flight_, {});
   next_out_.clear();
   uv_close(handle(), [](uv_handle_t* handle) {
     auto* self = static_cast<resp_connection*>(handle->data);
@@ -197,27 +197,27 @@ void resp_connection::lose(const std::string& why) {
 }
 
 void resp_connection::connect_later() {
-  uv_timer_init(&loop_, &again_);
-  again_.data = this;
+  uv_timer_init(&loop_, &reconnect_timer_);
+  reconnect_timer_.data = this;
   uv_timer_start(
-    &again_,
+    &reconnect_timer_,
     [](uv_timer_t* timer) {
       uv_close(reinterpret_cast<uv_handle_t*>(timer), [](uv_handle_t* ended) {
         auto* self = static_cast<resp_connection*>(ended->data);
-        self->again_ = {};
+        self->reconnect_timer_ = {};
         if (!self->closed_)
           self->connect();
       });
     },
-    connect_again.count(), 0);
+    reconnect_pause.count(), 0);
 }
 
 void resp_connection::close() {
   closed_ = true;
   if (socket_.loop && !uv_is_closing(handle()))
     uv_close(handle(), nullptr);
-  if (again_.loop && !uv_is_closing(reinterpret_cast<uv_handle_t*>(&again_)))
-    uv_close(reinterpret_cast<uv_handle_t*>(&again_), nullptr);
+  if (reconnect_timer_.loop && !uv_is_closing(reinterpret_cast<uv_handle_t*>(&reconnect_timer_)))
+    uv_close(reinterpret_cast<uv_handle_t*>(&reconnect_timer_), nullptr);
 }
 
 } // namespace synod::bench

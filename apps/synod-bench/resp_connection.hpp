@@ -15,8 +15,8 @@ namespace synod::bench {
 /// A TCP or TLS connection in a libuv loop. Reconnects after a pause whenever the connection is lost, until `close` is called.
 class resp_connection : public connection {
 public:
-  /// All connections read into `buffer`. It must outlive the connection, like `asked` and `target`.
-  resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& asked, const options::endpoint& target,
+  /// All connections read into `buffer`. It must outlive the connection, like `settings` and `target`.
+  resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& settings, const options::endpoint& target,
                   const sockaddr_storage& to);
   ~resp_connection() override;
   resp_connection(const resp_connection&) = delete;
@@ -26,8 +26,8 @@ public:
   bool connected() const override { return connected_; }
   void append(const command& x, clock::time_point due) override;
   void flush() override;
-  size_t under_way() const override { return under_way_.size(); }
-  std::deque<sent> unanswered() const override { return under_way_; }
+  size_t in_flight() const override { return in_flight_.size(); }
+  std::deque<sent> unanswered() const override { return in_flight_; }
   void close() override;
 
 private:
@@ -44,7 +44,7 @@ private:
   owner& owner_;
   uv_loop_t& loop_;
   std::vector<char>& buffer_;
-  const options& asked_;
+  const options& settings_;
   const options::endpoint& target_;
   std::string name_;
   std::optional<tls_stream> tls_;
@@ -52,10 +52,10 @@ private:
   uv_tcp_t socket_{};
   uv_connect_t connecting_{};
   uv_write_t write_{};
-  uv_timer_t again_{};
+  uv_timer_t reconnect_timer_{};
   redisReader* reader_ = nullptr;
   std::optional<std::string> error_; // of the reply that is being read
-  std::deque<sent> under_way_;       // in the order of their replies
+  std::deque<sent> in_flight_;       // in the order of their replies
   std::string next_out_;             // to be sent
   std::string out_;                  // being written
   bool writing_ = false;

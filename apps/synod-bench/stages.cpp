@@ -22,9 +22,9 @@ const T* part(const caf::message& content, size_t index = 0) {
 
 } // namespace
 
-stages::stages(const std::string& asks, std::vector<node_id> nodes, size_t accepts, node_id here)
-  : nodes_{std::move(nodes)}, accepts_{accepts}, here_{here} {
-  stages_ = {{asks}, {"batch wait"}, {"propose"}};
+stages::stages(const std::string& entry_stage, std::vector<node_id> nodes, size_t quorum_size, node_id entry_node)
+  : nodes_{std::move(nodes)}, quorum_size_{quorum_size}, entry_node_{entry_node} {
+  stages_ = {{entry_stage}, {"batch wait"}, {"propose"}};
   for (auto each : nodes_)
     stages_.push_back({fmt::format("durable at node {}", each)});
   stages_.push_back({"decide"});
@@ -34,16 +34,16 @@ stages::stages(const std::string& asks, std::vector<node_id> nodes, size_t accep
 
 void stages::begin() {
   std::lock_guard guard{mutex_};
-  counts_ = true;
+  is_recording_ = true;
 }
 
 void stages::end() {
   std::lock_guard guard{mutex_};
-  counts_ = false;
+  is_recording_ = false;
 }
 
 void stages::note(size_t which, clock::time_point from, clock::time_point to, uint64_t times) {
-  if (!counts_ || from == clock::time_point{} || to < from)
+  if (!is_recording_ || from == clock::time_point{} || to < from)
     return;
   for (; times > 0; --times)
     stages_[which].times.add(stage_microseconds(to - from));
@@ -55,10 +55,10 @@ void stages::to_client(caf::actor_id client, const caf::message& what) {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
   if (what.size() == 2 && what.match_element<perform_atom>(0))
-    asked_[client].push_back(now);
-  if (auto* told = part<message<schema::Responses>>(what)) {
+    pending_writes_[client].push_back(now);
+  if (auto* responses = part<message<schema::Responses>>(what)) {
     responses_[client] = now;
-    note_answers(*told, now);
+    note_answers(*responses, now);
   }
 }
 
@@ -70,10 +70,10 @@ void stages::answered(caf::actor_id client, size_t count) {
 void stages::to_gateway(const caf::message& what) {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
-  auto* told = part<message<schema::Responses>>(what);
-  gateways_responses_ = told ? now : clock::time_point{};
-  if (told)
-    note_answers(*told, now);
+  auto* responses = part<message<schema::Responses>>(what);
+  gateways_responses_ = responses ? now : clock::time_point{};
+  if (responses)
+    note_answers(*responses, now);
 }
 
 void stages::to_gateways_sockets() {
@@ -93,8 +93,8 @@ void stages::gateway_answers() {
   note(reply(), gateways_responses_, clock::now());
 }
 
-void stages::note_answers(const message<schema::Responses>& told, clock::time_point now) {
-  auto session = told->getSession(), first = told->getFirstCid(), end = first + told->getAnswered();
+void stages::note_answers(const message<schema::Responses>& responses, clock::time_point now) {
+  auto session = responses->getSession(), first = responses->getFirstCid(), end = first + responses->getAnswered();
   for (auto i = requests_.lower_bound({session, 0});
        i != requests_.end() && i->first.first == session && i->first.second < end;) {
     auto& x = i->second;
@@ -111,22 +111,22 @@ void stages::note_answers(const message<schema::Responses>& told, clock::time_po
 void stages::to_replica(node_id node, const caf::message& what, caf::actor_id from) {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
-  if (auto* asked = part<message<schema::Request>>(what); asked && node == here_ && (*asked)->isCommands()) {
+  if (auto* asked = part<message<schema::Request>>(what); asked && node == entry_node_ && (*asked)->isCommands()) {
     auto commands = (*asked)->getCommands();
     auto count = commands.getOperations().getCount();
     auto first = commands.getFirstCid();
     auto fresh = requests_.size() < max_slots
                  && requests_.try_emplace({commands.getSession(), first}, request{now, first, first + count}).second;
-    if (auto waits = asked_.find(from); !fresh) {
+    if (auto waits = pending_writes_.find(from); !fresh) {
       return; // A retransmission, or too many requests are tracked.
-    } else if (waits == asked_.end()) {
+    } else if (waits == pending_writes_.end()) {
       note(way_in, turn_, now, count);
     } else if (!waits->second.empty()) {
       note(way_in, waits->second.front(), now, count);
       waits->second.pop_front();
     }
   }
-  if (auto* decided = part<message<schema::Pvalue>>(what, 1); decided && node == here_) {
+  if (auto* decided = part<message<schema::Pvalue>>(what, 1); decided && node == entry_node_) {
     auto found = slots_.find((*decided)->getSlot());
     if (found == slots_.end() || found->second.at_replica != clock::time_point{})
       return;
@@ -141,10 +141,10 @@ void stages::to_leader(const caf::message& what) {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
   if (auto* proposed = part<message<schema::Pvalue>>(what, 1)) {
-    auto [place, fresh] = slots_.try_emplace((*proposed)->getSlot());
+    auto [position, fresh] = slots_.try_emplace((*proposed)->getSlot());
     if (!fresh)
       return;
-    place->second.at_leader = now;
+    position->second.at_leader = now;
     for (auto each : (*proposed)->getValue().getRequests()) {
       if (!each.isCommands())
         continue;
@@ -162,10 +162,10 @@ void stages::to_leader(const caf::message& what) {
       if (found == slots_.end())
         continue;
       auto& x = found->second;
-      auto place = std::find(nodes_.begin(), nodes_.end(), (*accepted)->getAcceptor());
-      if (place != nodes_.end())
-        note(durable + static_cast<size_t>(place - nodes_.begin()), x.at_acceptor[*place], now);
-      if (x.votes.insert((*accepted)->getAcceptor()).second && x.votes.size() == accepts_)
+      auto position = std::find(nodes_.begin(), nodes_.end(), (*accepted)->getAcceptor());
+      if (position != nodes_.end())
+        note(durable + static_cast<size_t>(position - nodes_.begin()), x.at_acceptor[*position], now);
+      if (x.votes.insert((*accepted)->getAcceptor()).second && x.votes.size() == quorum_size_)
         x.chosen = now;
     }
 }
@@ -184,7 +184,7 @@ void stages::to_acceptor(node_id node, const caf::message& what) {
   found->second.at_acceptor.try_emplace(node, now);
 }
 
-std::vector<stages::stage> stages::found() const {
+std::vector<stages::stage> stages::measured() const {
   std::lock_guard guard{mutex_};
   std::vector<stage> all;
   for (auto& each : stages_)

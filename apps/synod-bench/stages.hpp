@@ -34,8 +34,8 @@ public:
     latencies times{};
   };
 
-  /// `asks` is "client" or "gateway". `accepts` p2b messages decide a slot. The node `here` receives the load.
-  stages(const std::string& asks, std::vector<node_id> nodes, size_t accepts, node_id here);
+  /// `entry_stage` is "client" or "gateway". `quorum_size` p2b messages decide a slot. The node `entry_node` receives the load.
+  stages(const std::string& entry_stage, std::vector<node_id> nodes, size_t quorum_size, node_id entry_node);
 
   /// Durations are recorded only between `begin` and `end`.
   void begin();
@@ -56,7 +56,7 @@ public:
   void gateway_answers();
 
   /// Returns the stages that have samples, in the order in which a write passes them.
-  std::vector<stage> found() const;
+  std::vector<stage> measured() const;
 
 private:
   static constexpr size_t max_slots = 100'000;
@@ -80,21 +80,22 @@ private:
   size_t apply() const { return decide() + 1; }
   size_t reply() const { return decide() + 2; }
 
-  void note_answers(const message<schema::Responses>& told, clock::time_point now);
+  void note_answers(const message<schema::Responses>& responses, clock::time_point now);
   void note(size_t which, clock::time_point from, clock::time_point to, uint64_t times = 1);
 
   std::vector<node_id> nodes_;
-  size_t accepts_;
-  node_id here_;
+  size_t quorum_size_;
+  node_id entry_node_;
   mutable std::mutex mutex_;
-  bool counts_ = false;
+  bool is_recording_ = false;
   std::vector<stage> stages_;
   std::map<std::pair<uint64_t, uint64_t>, request> requests_; // by session and first cid
   std::map<slot_number, slot> slots_;
-  std::map<caf::actor_id, std::deque<clock::time_point>> asked_; // by client: arrivals of writes that no replica has received
-  std::map<caf::actor_id, clock::time_point> responses_;         // by client: arrival of the last responses
-  clock::time_point turn_{};                                     // when the gateway received the first bytes of this turn
-  clock::time_point gateways_responses_{};                       // arrival of the last responses; reset by any other input
+  std::map<caf::actor_id, std::deque<clock::time_point>>
+    pending_writes_;                                     // by client: arrivals of writes that no replica has received
+  std::map<caf::actor_id, clock::time_point> responses_; // by client: arrival of the last responses
+  clock::time_point turn_{};                             // when the gateway received the first bytes of this turn
+  clock::time_point gateways_responses_{};               // arrival of the last responses; reset by any other input
 };
 
 /// Wraps a role. For each incoming message, calls `Observer` with the stages, the message, and the ids of the role and the

@@ -12,7 +12,7 @@ TEST_CASE("quantiles have a precision of one percent") {
     subject.add(i);
   CHECK(subject.count() == 10'000);
   CHECK(subject.mean() == doctest::Approx(5000.5));
-  CHECK(subject.most() == 10'000);
+  CHECK(subject.max() == 10'000);
   for (auto share : {0.01, 0.5, 0.9, 0.99, 0.999}) {
     CHECK(subject.quantile(share) >= share * 10'000);
     CHECK(subject.quantile(share) <= share * 10'000 * 1.011);
@@ -27,7 +27,7 @@ TEST_CASE("durations outside the range of the histogram count in its first or la
   subject.add(1e12);
   CHECK(subject.count() == 3);
   CHECK(subject.quantile(0.5) <= 1.01);
-  CHECK(subject.most() == 1e12);
+  CHECK(subject.max() == 1e12);
   uint64_t last = 0;
   subject.each([&](double, uint64_t up_to) { last = up_to; });
   CHECK(last == 3);

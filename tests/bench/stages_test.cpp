@@ -17,7 +17,7 @@ struct fixture {
 
   std::map<std::string, uint64_t> counts() const {
     std::map<std::string, uint64_t> all;
-    for (auto& each : subject.found())
+    for (auto& each : subject.measured())
       all[each.name] = each.times.count();
     return all;
   }

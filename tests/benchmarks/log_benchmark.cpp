@@ -40,7 +40,7 @@ double percentile(std::vector<double> times, double share) {
 }
 
 /// Submits an append to the disk thread and waits for its completion.
-class wakeable {
+class blocking_appender {
 public:
   caf::error wait_for(disk& files, const disk::records& x) {
     done_ = false;
@@ -75,7 +75,7 @@ int main(int argc, char** argv) {
   if (!opened)
     fail("cannot open the log");
   auto& log = **opened;
-  wakeable caller;
+  blocking_appender caller;
   auto append = [&](const block_ptr& content) {
     log.append(record_kind::pvalue, content);
     for (auto write = log.next_write(); write; write = log.next_write()) {
