@@ -43,11 +43,11 @@ bool parse_target(const std::string& text, options::endpoint& into) {
 
 /// Parses BYTES or MIN-MAX. Returns false if the text is invalid.
 bool parse_value_bytes(const std::string& text, options& into) {
-  unsigned long long min_bytes = 0, most = 0;
+  unsigned long long min_bytes = 0, max_bytes = 0;
   int end = 0;
-  if (std::sscanf(text.c_str(), "%llu-%llu%n", &min_bytes, &most, &end) == 2 && text[static_cast<size_t>(end)] == '\0') {
+  if (std::sscanf(text.c_str(), "%llu-%llu%n", &min_bytes, &max_bytes, &end) == 2 && text[static_cast<size_t>(end)] == '\0') {
     into.min_value_bytes = min_bytes;
-    into.max_value_bytes = most;
+    into.max_value_bytes = max_bytes;
   } else if (std::sscanf(text.c_str(), "%llu%n", &min_bytes, &end) == 1 && text[static_cast<size_t>(end)] == '\0') {
     into.min_value_bytes = into.max_value_bytes = min_bytes;
   } else {

@@ -41,7 +41,7 @@ int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text,
 }
 
 /// Returns whether the node's leader is active and a majority answers it.
-bool leads(node_connection& node) {
+bool leads_with_majority(node_connection& node) {
   answer reported{{}, node.status(), {}};
   return text_of(reported, "leader", "state") == "active" && text_of(reported, "leader", "majority") != "does not answer";
 }
@@ -157,7 +157,7 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
   node_connection node{self, file, found.front().node.address};
   auto started = clock::now();
   std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
-  while (node.problem().empty() && !leads(node)) {
+  while (node.problem().empty() && !leads_with_majority(node)) {
     if (clock::now() - started > leader_limit)
       return print_outcome(schema::ChangeState::Outcome::REFUSED,
                            "the leader of node " + to + " did not become active: " + waits_for, json);
