@@ -45,6 +45,7 @@ add_library(synod STATIC
   replica/read_rounds.cpp
   replica/replica_reads.cpp
   replica/replica.cpp
+  replica/replica_catch_up.cpp
   replica/replica_role.cpp
   replica/request_table.cpp
   replica/replica_requests.cpp

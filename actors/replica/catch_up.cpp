@@ -8,8 +8,8 @@ namespace {
 
 constexpr std::chrono::milliseconds first_learn_pause{100};
 constexpr std::chrono::milliseconds last_learn_pause{1000};
-constexpr uint32_t max_in_vain = 8; // attempts
-constexpr slot_number many = 256;   // to lack, whatever WINDOW is
+constexpr uint32_t max_in_vain = 8;
+constexpr slot_number many = 256; // slots; a larger gap counts as lagging, even with a larger WINDOW
 
 } // namespace
 
@@ -30,7 +30,7 @@ slot_number catch_up::target(const pvalue_map& decisions, slot_number waited_for
   return std::max({decided_below_, seen_below_, behind, waited_for});
 }
 
-/// A quorum of the first phase knows of every slot that is decided.
+/// A phase 1 quorum includes, for every decided slot, an acceptor that accepted its value.
 bool catch_up::is_enough(const node_set& reached, slot_number slot_out) const {
   return !reached.empty() && members_.promised(slot_out, slot_out + 1, reached);
 }
@@ -40,7 +40,7 @@ catch_up::questions catch_up::look(slot_number slot_out, slot_number target, con
     far_behind_since_.reset();
   else if (!far_behind_since_)
     far_behind_since_ = now;
-  if (slot_out != slot_out_) { // Decisions come.
+  if (slot_out != slot_out_) { // The replica has made progress since the last tick.
     slot_out_ = slot_out;
     in_vain_ = stranded_ = 0;
     again_ = backoff{first_learn_pause, last_learn_pause};
@@ -50,7 +50,7 @@ catch_up::questions catch_up::look(slot_number slot_out, slot_number target, con
     return {};
   again_.tried(now);
   stranded_ = is_enough(reached, slot_out) ? 0 : stranded_ + 1;
-  if (in_vain_ >= max_in_vain) // Who accepted it may have left, and nobody knows any more who was to be asked.
+  if (in_vain_ >= max_in_vain) // The acceptors that chose the value may have left the cluster.
     stranded_ = max_stranded;
   ++source_;
   learner_.forget();
@@ -68,7 +68,7 @@ catch_up::questions catch_up::go_on_with_leader(slot_number slot_out, slot_numbe
 
 catch_up::questions catch_up::on_acceptor(node_id acceptor, slot_number slot_out, const node_set& reached) {
   acks_.erase(acceptor);
-  in_vain_ = stranded_ = 0; // Earlier attempts could not ask this one.
+  in_vain_ = stranded_ = 0; // Earlier attempts could not ask this acceptor.
   return informed_ ? questions{} : ask(slot_out, reached);
 }
 
@@ -77,7 +77,7 @@ catch_up::questions catch_up::ask(slot_number slot_out, const node_set& reached)
     return {};
   learner_.begin(slot_out);
   slot_out_ = slot_out;
-  // Values from the acceptor beside it; from another one when that did not help, and then from that one on and on.
+  // Start with the local acceptor as the source of values. Each retry moves on to the next acceptor.
   std::vector<node_id> order{reached.begin(), reached.end()};
   auto beside = std::find(order.begin(), order.end(), here_);
   auto first = beside == order.end() ? 0u : static_cast<uint32_t>(beside - order.begin());
@@ -115,8 +115,8 @@ catch_up::questions catch_up::on_progress(slot_number slot_out, slot_number targ
   return ask(slot_out, reached);
 }
 
-/// Where leaders came and went quickly, acceptors have accepted the decided value under different ballots. Otherwise a further
-/// look asks again.
+/// After rapid leader changes, acceptors may hold the decided value under different ballots, and only a leader can resolve that.
+/// In all other cases `on_tick` retries.
 catch_up::questions catch_up::on_no_progress(slot_number slot_out, slot_number target, const node_set& reached) {
   if (slot_out >= target || in_vain_at_ == slot_out || !is_enough(reached, slot_out) || !learner_.is_in_vain(reached))
     return {};

@@ -1,4 +1,4 @@
-// How a replica comes to know what was decided without it.
+// Decides how a replica obtains the decisions that it missed.
 #pragma once
 
 #include "synod/actors/replica/learner.hpp"
@@ -10,69 +10,73 @@
 
 namespace synod {
 
-/// Knows up to where slots are decided, and when to ask whom about those that did not come: the acceptors, in growing pauses
-/// while nothing comes, each time another one of them for values and the others for ballots; the leader, to decide them again,
-/// when what they told shows that they cannot help, or as many attempts as there are acceptors did not. Where the leader did, it
-/// is asked for the next ones, too, as long as many are missing: it decides some at a time.
+/// Tracks which slots are known to be decided, and plans the messages that fetch the missing ones. There are three steps:
+///
+/// 1. Learn: one acceptor sends values and the others send ballots (learner.hpp). Retries back off and rotate the source.
+/// 2. DecideAgain: the leader decides the slots again, one range at a time, while many slots are missing. This step starts
+///    when the replies show no quorum under one ballot, or after one failed attempt for each acceptor.
+/// 3. Snapshot: if `needs_snapshot` returns true, the replica fetches one (snapshot_copy.hpp).
+///
+/// In all functions, `connected` is the set of connected acceptors and `target` is the result of `target()`.
 class catch_up {
 public:
   using time_point = backoff::time_point;
 
-  /// What is to be asked now.
+  /// The messages that the replica should send now.
   struct questions {
-    bool leader = false; ///< to decide again what lies below the target
+    bool leader = false; ///< send DecideAgain for the slots from slot_out up to the target
     struct question {
       node_id acceptor;
-      bool with_values;    ///< false: ballots alone are enough
-      uint64_t ack_offset; ///< of the last piece that came from it
+      bool with_values;    ///< false: request ballots only
+      uint64_t ack_offset; ///< of this acceptor's last reply
     };
     std::vector<question> acceptors;
   };
 
   catch_up(configurations members, uint64_t window, node_id here);
 
-  /// One more was decided.
+  /// Call when a new configuration was decided.
   void reconfigure(const configurations& members);
 
-  // -- what is known to be decided
+  // -- slots that are known to be decided
 
-  /// Somebody knows that every slot below this one is decided.
+  /// Records a peer's report that every slot below `slot` is decided.
   void told_decided_below(slot_number slot) { decided_below_ = std::max(decided_below_, slot); }
   slot_number decided_below() const { return decided_below_; }
-  /// A decision for this slot was seen, and is not kept.
+  /// Records that a decision for `slot` arrived but could not be stored.
   void saw(slot_number slot) { seen_below_ = std::max(seen_below_, slot + 1); }
-  /// Slots that this replica lacks were collected, or were chosen by acceptors of which it does not know, or that are gone: only
-  /// a snapshot leads beyond them.
+  /// Returns true if the missing slots were truncated, their configuration is unknown, or the replica is stranded.
   bool needs_snapshot(slot_number slot_out) const {
     return first_kept_ > slot_out || members_.first_slot() > slot_out || is_stranded();
   }
+  /// Returns true if repeated attempts found no connected quorum or made no progress.
   bool is_stranded() const { return stranded_ >= max_stranded; }
-  /// More slots have been missing for some time than are usually in flight.
+  /// Returns true if, for `min_lag_duration`, more slots have been missing than are normally in flight.
   bool is_long_behind(time_point now) const { return far_behind_since_ && now - *far_behind_since_ >= long_behind; }
-  /// Slots below this one are decided, or somebody waits for them.
+  /// Returns the slot_out to reach: all lower slots are decided, precede a decided slot, or are awaited by a read.
   slot_number target(const pvalue_map& decisions, slot_number waited_for) const;
 
   // -- learning
 
-  /// A look at how far it is, every now and then. `target` is as above; `reached` are the acceptors.
+  /// Call periodically. Starts a new attempt if slots are missing, slot_out has not advanced and the backoff has expired.
   questions look(slot_number slot_out, slot_number target, const node_set& reached, time_point now);
-  /// An acceptor is reached (again): nothing is owed to it. Asks, when for the first time enough of them are.
+  /// Call when an acceptor connects or disconnects. Resets its ack offset. After a start, asks as soon as a quorum is connected.
   questions on_acceptor(node_id acceptor, slot_number slot_out, const node_set& reached);
-  /// A piece: gives the pvalues that are now known to be chosen, in slot order.
+  /// Records an acceptor's reply. Returns the pvalues that are now known to be chosen, in slot order.
   std::vector<message<schema::Pvalue>> on_learned(const message<schema::Learned>& answer);
-  /// Those were performed: the next that the same pieces tell.
+  /// Returns further chosen pvalues from the same replies, after slot_out has advanced.
   std::vector<message<schema::Pvalue>> next_chosen(slot_number slot_out);
-  /// What was learned moved slot_out on: asks for the next piece.
+  /// Call if a reply advanced slot_out. Requests the next slots.
   questions on_progress(slot_number slot_out, slot_number target, const node_set& reached, time_point now);
-  /// Decisions did.
+  /// Returns true if the replica has performed the range that the leader decides for one DecideAgain.
   bool is_through_with_leader(slot_number slot_out) const { return asked_leader_ && slot_out >= leader_asked_below_; }
-  /// All that the leader was asked for, and could be: it is asked for the next ones.
+  /// Requests the next range if the leader was asked before and many slots are still missing.
   questions go_on_with_leader(slot_number slot_out, slot_number target);
-  /// It did not.
+  /// Call if a reply did not advance slot_out. Asks the leader, once per slot, if the acceptors cannot prove a value chosen.
   questions on_no_progress(slot_number slot_out, slot_number target, const node_set& reached);
 
 private:
-  static constexpr uint32_t max_stranded = 5; // looks
+  static constexpr uint32_t max_stranded = 5; // attempts
   static constexpr std::chrono::seconds long_behind{2};
 
   bool is_enough(const node_set& reached, slot_number slot_out) const;
@@ -81,20 +85,20 @@ private:
   configurations members_;
   node_id here_;
   learner learner_;
-  slot_number in_flight_; // so many that are missing may just be on their way
+  slot_number in_flight_; // a gap of up to this many slots may just be in flight
   slot_number decided_below_ = 1;
   slot_number seen_below_ = 1;
-  slot_number first_kept_ = 1; // that an acceptor has told
-  bool informed_ = false;      // some acceptor has told what it accepted, since the start
-  slot_number slot_out_ = 0;   // at the last look, or question
+  slot_number first_kept_ = 1; // the highest truncation point that an acceptor has reported
+  bool informed_ = false;      // an acceptor has replied since the start
+  slot_number slot_out_ = 0;   // at the last tick or Learn
   std::optional<time_point> far_behind_since_;
   backoff again_;
-  uint32_t stranded_ = 0; // looks in a row that found too few acceptors reached
-  uint32_t in_vain_ = 0;  // attempts since the last progress
+  uint32_t stranded_ = 0; // consecutive attempts without a connected quorum
+  uint32_t in_vain_ = 0;  // since the last progress
   bool asked_leader_ = false;
-  slot_number leader_asked_below_ = 0; // so far it can decide at a time
-  slot_number in_vain_at_ = 0;         // slot_out when the acceptors turned out to be of no help
-  uint32_t source_ = 0;                // who is asked for values: so many behind the acceptor beside this replica
+  slot_number leader_asked_below_ = 0; // end of the range that the leader decides for one request
+  slot_number in_vain_at_ = 0;         // slot_out when `on_no_progress` last asked the leader
+  uint32_t source_ = 0;                // the source of values, as an offset from the local acceptor
   std::map<node_id, uint64_t> acks_;
 };
 

@@ -1,4 +1,4 @@
-// What a replica owes its clients.
+// Flow control from a replica to its clients.
 #pragma once
 
 #include "synod/actors/role/flow_control.hpp"
@@ -13,16 +13,18 @@
 
 namespace synod {
 
-/// Flow control towards clients: counts the bytes of replies that each was sent and has not returned the mark of.
+/// Counts each client's unacknowledged reply bytes, so that a slow client cannot exhaust the replica's memory.
 ///
-/// Bounds: a client that is owed `limit_bytes` is not sent answers to its reads until it returns marks, but for a message a
-/// second, so that one whose marks were lost is found to be well. While one that is owed as much returns marks, no further slot
-/// is performed, for `max_pause` at most: its replies would have no room, and it is about to have. One that is owed eight times
-/// as much is refused what it asks for newly, and told of performed commands only that they were performed; one that is owed ten
-/// times as much is told nothing more. `most` clients at a time; of further ones nothing is taken.
+/// Bounds, by the unacknowledged bytes of a client:
+/// - From `limit_bytes`, answers to its reads wait. One message per second is still sent, in case acks were lost. While the
+///   client keeps acknowledging, the replica also stops performing slots, for at most `max_pause`.
+/// - From 8 times the limit, new requests are refused. Results are replaced by an error that says that the command was performed.
+/// - From 10 times the limit, even refusals are not sent.
+///
+/// At most `max_clients` are tracked. Requests from further clients are not accepted.
 class clients {
 public:
-  using client = caf::strong_actor_ptr; ///< only kept
+  using client = caf::strong_actor_ptr; ///< used as a key; this class sends nothing
   using time_point = caf::actor_clock::time_point;
 
   static constexpr size_t most = 4096;
@@ -35,8 +37,8 @@ public:
     auto known = all_.find(whom);
     return known != all_.end() && now - known->second.last >= probe_interval;
   }
-  /// The same for a message of so many bytes to one that wants no more than `window_bytes` on its way; these may be half of what
-  /// a client may be owed, and so hold up nothing.
+  /// Returns whether `bytes` fit into a follower's window, or a probe is due. The window is capped at half of `limit_bytes`, so
+  /// that following does not delay replies or slots.
   bool has_room_for(const client& whom, uint64_t bytes, uint64_t window_bytes, time_point now) const {
     auto known = all_.find(whom);
     if (known == all_.end())
@@ -47,7 +49,7 @@ public:
   bool has_room_for_responses(const client& whom) const { return is_owed_below(whom, 8 * limit_bytes_); }
   bool has_room_for_refusals(const client& whom) const { return is_owed_below(whom, 10 * limit_bytes_); }
 
-  /// One that is owed much takes it in right now, and has not been waited for too long.
+  /// Returns true if the replica should pause for a client that is over the limit but is acknowledging.
   bool catches_up(time_point now) const {
     return std::any_of(all_.begin(), all_.end(), [&](auto& x) {
       return x.second.owed() >= limit_bytes_ && now - x.second.taking < taking_interval && now - x.second.much_since < max_pause;
@@ -57,16 +59,16 @@ public:
 
   struct sending {
     uint64_t ack_offset;
-    bool fresh; ///< the client is new here: `forget` is to be called when it ends
+    bool fresh; ///< the client is new: call `forget` when it terminates
   };
-  /// Bytes are sent to it, with that mark.
+  /// Counts a message of `bytes`. Returns the ack offset to put into it.
   sending sent(const client& whom, uint64_t bytes, time_point now) {
     auto known = all_.find(whom);
     auto fresh = known == all_.end() && all_.size() < most;
     if (fresh)
       known = all_.emplace(whom, entry{}).first;
     if (known == all_.end())
-      return {0, false}; // A refusal to one more than there may be.
+      return {0, false}; // The table is full, so this message is not counted.
     known->second.used = true;
     known->second.last = now;
     if (known->second.owed() == 0)
@@ -76,7 +78,7 @@ public:
     return {known->second.sent += bytes, fresh};
   }
 
-  /// It has everything up to `ack_offset`.
+  /// Records that the client has received everything up to `ack_offset`. Ignores old and impossible offsets.
   void received(const client& whom, uint64_t ack_offset, time_point now) {
     auto known = all_.find(whom);
     if (known == all_.end() || ack_offset > known->second.sent || ack_offset <= known->second.received)
@@ -89,7 +91,7 @@ public:
     std::erase_if(all_, [&](auto& each) { return each.first->address() == ended; });
   }
 
-  /// Gives those that are owed nothing and were sent nothing since the last call, and forgets them.
+  /// Removes and returns the clients that have acknowledged everything and were sent nothing since the last call.
   std::vector<client> forget_idle() {
     std::vector<client> idle;
     for (auto each = all_.begin(); each != all_.end();) {
@@ -113,7 +115,7 @@ public:
 
 private:
   static constexpr std::chrono::seconds probe_interval{1};
-  static constexpr std::chrono::milliseconds taking_interval{250}; // a few ticks, with which marks come at the latest
+  static constexpr std::chrono::milliseconds taking_interval{250}; // a few ticks; a healthy client acknowledges on each tick
 
   bool is_owed_below(const client& whom, uint64_t bytes) const {
     auto known = all_.find(whom);
@@ -123,10 +125,10 @@ private:
   struct entry {
     uint64_t sent = 0;
     uint64_t received = 0;
-    time_point last{};       // when something was sent
-    time_point taking{};     // when it returned a mark, or began to owe
-    time_point much_since{}; // when what it is owed last grew from below the limit
-    bool used = false;       // since idle ones were looked for
+    time_point last{};
+    time_point taking{};     // the last ack, or the first send after everything was acknowledged
+    time_point much_since{}; // the last send that started below the limit
+    bool used = false;       // since the last `forget_idle`
     uint64_t owed() const { return sent - received; }
   };
   uint64_t limit_bytes_;

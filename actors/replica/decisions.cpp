@@ -8,11 +8,11 @@ namespace synod {
 bool decisions::take(const message<schema::Pvalue>& pvalue, slot_number slot_out) {
   auto slot = pvalue->getSlot();
   if (slot < slot_out)
-    return true; // It was performed.
+    return true; // The slot was already performed.
   if (auto known = all_.find(slot); known != all_.end()) {
     if (known->second.content() != pvalue.content())
       check_invariant(same_value(known->second->getValue(), pvalue->getValue()), "R1",
-                      "slot {} is decided under {}, and differently under {}", slot,
+                      "slot {} has different decided values under ballots {} and {}", slot,
                       to_string(ballot_of(known->second->getBallot())), to_string(ballot_of(pvalue->getBallot())));
     return true;
   }
@@ -39,7 +39,8 @@ void decisions::skip_to(slot_number slot_out) {
 }
 
 void decisions::left(const message<schema::Pvalue>& x) {
-  check_invariant(bytes_ >= x.size_bytes(), "bytes of decisions", "{} are counted, and one of {} leaves", bytes_, x.size_bytes());
+  check_invariant(bytes_ >= x.size_bytes(), "bytes of decisions", "byte count underflow: counted={} removed={}", bytes_,
+                  x.size_bytes());
   bytes_ -= x.size_bytes();
 }
 

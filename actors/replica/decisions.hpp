@@ -1,4 +1,4 @@
-// What is decided and not performed yet.
+// Decisions that wait to be performed.
 #pragma once
 
 #include "synod/messages/roles.hpp"
@@ -7,10 +7,10 @@
 
 namespace synod {
 
-/// `decisions` of the paper's figure 1, as far as slots were not performed: from slot_out on. (What was performed is the state.)
+/// `decisions` of the paper's figure 1, from slot_out on. A decision is removed when it is performed.
 ///
-/// Bounds: `slots` from slot_out on, and `bytes`, but for the decision of slot_out itself: what is beyond is not taken, and
-/// learned when its turn comes.
+/// Bounds: `slots` slots from slot_out on, and `bytes`. The decision for slot_out is always stored. Decisions beyond the bounds
+/// are dropped, and the replica learns them again later (catch_up.hpp).
 class decisions {
 public:
   struct limits {
@@ -20,7 +20,8 @@ public:
 
   explicit decisions(limits most) : limits_{most} {}
 
-  /// A decision; one for a slot that is known already is compared with that (R1). False: it is not kept, there is no room.
+  /// Stores a decision unless its slot was performed. A duplicate must have the same value (R1). Returns false if the decision is
+  /// dropped because of the bounds.
   bool take(const message<schema::Pvalue>& pvalue, slot_number slot_out);
 
   bool has_room_for(const message<schema::Pvalue>& pvalue, slot_number slot_out) const {
@@ -28,10 +29,10 @@ public:
     return slot == slot_out || (slot < slot_out + limits_.slots && bytes_ + pvalue.size_bytes() <= limits_.bytes);
   }
   bool has(slot_number slot) const { return all_.contains(slot); }
-  /// Takes out the decision of slot_out, which is known.
+  /// Removes and returns the decision for `slot_out`. Requires `has(slot_out)`.
   message<schema::Pvalue> next(slot_number slot_out);
 
-  /// Those below are performed, by way of a snapshot.
+  /// Drops the decisions below `slot_out`, after a snapshot was installed.
   void skip_to(slot_number slot_out);
 
   const pvalue_map& all() const { return all_; }

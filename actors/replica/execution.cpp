@@ -14,12 +14,13 @@ namespace synod {
 
 namespace {
 
-constexpr size_t many_texts = 4096; // of an operation: it is the last one that is read ahead, and its room is given back
+// Reading ahead stops at this number of arguments. An operation with as many frees its buffer after use.
+constexpr size_t many_texts = 4096;
 
 constexpr const char* ends_everywhere =
-  " (if that ends every replica: synod-ctl restore --fail-slot makes a cluster in which the command has failed)";
+  " (if this stops every replica, use synod-ctl restore --fail-slot to create a cluster in which the command has failed)";
 
-/// Of what a command had written before it failed.
+/// Copies a reply, which drops the unreachable bytes that a command wrote before it failed.
 message<schema::Reply> without_remains(schema::Reply::Reader x) {
   builder<schema::Reply> clean;
   reply{*clean}.copy(x);
@@ -35,7 +36,7 @@ execution::execution(replicated_state initial) : state_{std::move(initial)} {
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
   auto& [machine, sessions, log_time, slot_out, members, window, commands_failed] = state_;
-  check_invariant(decided->getSlot() == slot_out, "R2", "slot {} is to be performed, and slot_out is {}", decided->getSlot(),
+  check_invariant(decided->getSlot() == slot_out, "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
                   slot_out);
   auto batch = decided->getValue();
   check_invariant(batch.getRules() <= rules_versions.newest, "rules",
@@ -66,7 +67,8 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   return outcomes;
 }
 
-/// It rules from slot + WINDOW on, unless the one before it does not rule yet, or another one came first (section 2.1).
+/// The configuration applies from slot + WINDOW on (section 2.1). It is skipped if the previous configuration does not apply yet,
+/// or if it is not a valid successor.
 void execution::perform_configuration(schema::Configuration::Reader x) {
   auto& members = state_.members;
   auto next = configuration_of(x);
@@ -74,7 +76,7 @@ void execution::perform_configuration(schema::Configuration::Reader x) {
     members.add(std::move(next), state_.slot_out + state_.window);
 }
 
-/// The one that it replaces ends first, so that nothing of that is performed behind anything of this.
+/// Closes the replaced session first, so that none of its commands is performed after a command of the new session.
 void execution::open(schema::Open::Reader x, uint64_t id, std::vector<outcome>& outcomes) {
   auto& sessions = state_.sessions;
   if (auto before = x.getReplaces(); sessions.known(before)) {
@@ -85,7 +87,7 @@ void execution::open(schema::Open::Reader x, uint64_t id, std::vector<outcome>& 
   outcomes.push_back({outcome::kind::opened, opened.value_or(0), x.getNumber()});
 }
 
-/// A session's next commands are performed; those before were performed in an earlier slot, those behind come too early.
+/// Performs commands from the session's next cid on. Skips duplicates, and commands whose predecessors are missing.
 void execution::perform_commands(schema::Commands::Reader x, replies& to, std::vector<outcome>& outcomes) {
   using turn = session_table::turn;
   auto& sessions = state_.sessions;
@@ -119,11 +121,12 @@ void execution::perform_commands(schema::Commands::Reader x, replies& to, std::v
     answers.finish();
   }
   outcomes.push_back({outcome::kind::performed, session, first + count});
-  if (!sessions.known(session)) // A command has closed it.
+  if (!sessions.known(session)) // A command has closed the session.
     outcomes.push_back({outcome::kind::ended, session});
 }
 
-/// Reads some ahead, so that the state machine can foresee them. Begins with the one at `first`; ends when `use` says false.
+/// Calls `use` for each operation from index `first` on, until it returns false. Reads ahead, so that the state machine can
+/// prefetch.
 template <class Use>
 void execution::for_each(schema::Operations::Reader all, unsigned first, Use use) {
   operation_reader from{all};
@@ -150,12 +153,13 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
 }
 
 void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& x, reply answer) {
-  if (!state_.sessions.advance(session, state_.log_time)) // It was closed by a command of the same request.
+  if (!state_.sessions.advance(session, state_.log_time)) // An earlier command of this request closed the session.
     return answer.error("ERR the session has ended");
   ++performed_;
   if (!keep_result)
     return apply_operation(session, x, answer);
-  // What is too large to be kept is built only where somebody waits for it, and counted everywhere.
+  // A result that is too large to keep is built only if a client waits here. All replicas measure it, so they keep the same
+  // results.
   reply_budget room{answer.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
   builder<schema::Reply> built;
   auto failed_before = state_.commands_failed;
@@ -190,7 +194,7 @@ void execution::tell_versions(arguments keys, reply answer) const {
     answer.element(i).integer(static_cast<int64_t>(state_.machine->version(keys[i])));
 }
 
-/// All of it or nothing: it is one command, and only if no watched key changed.
+/// Applies all commands of the transaction, or none if a watched key has changed.
 void execution::apply_transaction(const operation& x, reply answer) {
   for (auto& [key, version] : x.watched())
     if (state_.machine->version(key) != version)
@@ -200,7 +204,8 @@ void execution::apply_transaction(const operation& x, reply answer) {
     apply_command(x.command(i), answer.element(i));
 }
 
-/// Empty: the state machine has such a command. Gateways look, too; other clients may not.
+/// Returns the error for an unknown command or a wrong arity, or an empty string. Gateways check this too, but other clients may
+/// not.
 std::string execution::refusal_of(arguments command) const {
   auto found = command.empty() ? commands_.end() : commands_.find(folded_name{command[0]}.text());
   if (found == commands_.end())
@@ -221,7 +226,7 @@ void execution::apply_command(arguments command, reply answer) {
     ++state_.commands_failed;
 }
 
-/// False: the command has failed, and its answer says so.
+/// Runs `perform`. Returns false, and replaces the reply by an error, if the command throws.
 template <class Perform>
 bool execution::succeeds(arguments command, reply answer, Perform perform) const {
   auto taken = answer.taken();
@@ -240,7 +245,7 @@ bool execution::succeeds(arguments command, reply answer, Perform perform) const
     if (on_failed)
       on_failed(describe(why.what()));
   } catch (...) {
-    throw std::runtime_error{describe("something that is no std::exception") + ends_everywhere};
+    throw std::runtime_error{describe("an exception that is not a std::exception") + ends_everywhere};
   }
   return false;
 }
@@ -248,7 +253,7 @@ bool execution::succeeds(arguments command, reply answer, Perform perform) const
 unsigned execution::answer(schema::Query::Reader asked, unsigned first, reply_sink<query_format>& sink) {
   auto count = asked.getOperations().getCount();
   auto whole = false;
-  auto& each = ahead_.front(); // Its room is there already.
+  auto& each = ahead_.front(); // Reuse its buffer.
   for (operation_reader all{asked.getOperations()}; all.next(each);)
     whole |= each.what() == operation::kind::versions;
   response_writer<query_format> answers{{asked.getNumber()}, first, count - first, sink};

@@ -1,4 +1,4 @@
-// The replicated state, and how decided batches move it on.
+// The replicated state, and the code that applies decided batches to it.
 #pragma once
 
 #include "synod/actors/replica/response_writer.hpp"
@@ -19,42 +19,42 @@
 
 namespace synod {
 
-/// `state` and `slot_out` of the paper's figure 1: what the decided values below slot_out lead to, the same at every replica
-/// that has performed as many. Exactly this is the unit of a snapshot.
+/// `state` and `slot_out` of the paper's figure 1. Replicas with the same slot_out have the same state (R3). A snapshot stores
+/// this state.
 struct replicated_state {
   std::unique_ptr<state_machine> machine;
   session_table sessions;
-  int64_t log_time = 0; ///< milliseconds since 1970: the highest time that a performed batch carries
+  int64_t log_time = 0; ///< milliseconds since 1970; the highest time of any performed batch
   slot_number slot_out = 1;
-  configurations members = {}; ///< those that were decided; empty: what this replica begins with is not known yet
-  uint64_t window = 1;         ///< WINDOW: one that is decided at slot s rules from s + WINDOW on
+  configurations members = {}; ///< the decided configurations; empty in a joining replica until it installs a snapshot
+  uint64_t window = 1;         ///< WINDOW: a configuration that is decided in slot s applies from s + WINDOW on
   uint64_t commands_failed = 0;
 };
 
-/// Performs decided batches, each in its slot's turn: openings, commands whose turn it is, transactions. A session that a batch
-/// opens has the id slot * max_requests + its place in the batch, so no id is ever used twice.
+/// Applies decided batches to the replicated state in slot order, and answers reads from that state. A new session gets the id
+/// slot * max_requests + the index of its request in the batch, so ids are never reused.
 ///
-/// Every command goes to the state machine; only where a client waits is its reply built.
+/// Every replica applies every command, but builds the reply only if a client waits for it or the session keeps results.
 ///
-/// A command whose `apply` throws has failed: every replica gives this result, and earlier changes of the command stay. Where
-/// memory or the system was at fault, or nobody knows what, the exception is passed on: it may be this host's alone.
+/// A command whose `apply` throws has failed: every replica returns the same error, and the command's earlier changes remain.
+/// `std::bad_alloc`, `std::system_error` and non-standard exceptions propagate instead, because they may occur on one host only.
 class execution {
 public:
-  /// Takes the replies to commands.
+  /// Receives the replies to commands.
   class replies : public reply_sink<commands_format> {
   public:
-    /// Whether a client waits here for this session's replies. The messages that follow are for this client.
+    /// Returns whether a client waits here for this session's replies. The following calls of `send` are for that client.
     virtual bool wanted(uint64_t session) = 0;
   };
 
-  /// The result of a request, for those who keep requests and sessions.
+  /// The effect of a request. The replica uses it to update its request table.
   struct outcome {
     enum class kind {
-      opened,     ///< a session for the client's `number`; session 0: there are as many as there may be
+      opened,     ///< `session` was opened for the client's `number`; session 0 means that the session table is full
       configured, ///< a configuration was decided
-      performed,  ///< the session's commands below `number`, a cid
+      performed,  ///< the session's commands below cid `number` are performed
       too_early,  ///< the session's commands from `number` on were skipped, because earlier ones are missing
-      ended,      ///< the session
+      ended,      ///< the session was closed or does not exist
     };
     kind what;
     uint64_t session = 0;
@@ -66,19 +66,17 @@ public:
   explicit execution(replicated_state initial);
   virtual ~execution() = default;
 
-  /// Performs the batch that is decided for slot_out (R2, R3), and moves slot_out on. Returns what became of its requests, in
-  /// their order.
+  /// Performs the batch that is decided for slot_out (R2, R3) and increments slot_out. Returns the outcomes in request order.
   virtual std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
 
-  /// Answers a query's operations from the one at `first` on, from the present state, as far as the client has room. Gives the
-  /// operation to go on with, which may be answered from a later state; only versions are told together with what they are the
-  /// versions of.
+  /// Answers a query's operations from index `first` on, while flow control allows. Returns the index of the first unanswered
+  /// operation. A query that reads key versions is answered completely, so that versions and values come from the same state.
   unsigned answer(schema::Query::Reader asked, unsigned first, reply_sink<query_format>& sink);
 
   /// Returns the version of the rules of the last batch, or 0 if none was performed since the start.
   uint16_t rules() const { return rules_; }
 
-  /// Goes on from another state, of a snapshot; gives back the one that it had.
+  /// Replaces the state by that of a snapshot. Returns the previous state.
   replicated_state install(replicated_state later) { return std::exchange(state_, std::move(later)); }
 
   const replicated_state& state() const { return state_; }
@@ -88,10 +86,10 @@ public:
 
   const configurations& members() const { return state_.members; }
 
-  /// Whether all that the request asks for was performed already: it was sent more than once, and would only take up a slot.
+  /// Returns whether the whole request was already performed, so that proposing it again would waste a slot.
   bool is_performed(schema::Request::Reader x) const;
 
-  /// Called with what is to be known of a command that has failed.
+  /// Called with a description of each command that throws.
   std::function<void(const std::string& text)> on_failed;
 
   uint64_t commands_performed() const { return performed_; }
@@ -120,9 +118,9 @@ private:
     size_t operator()(std::string_view x) const { return std::hash<std::string_view>{}(x); }
   };
   std::unordered_map<std::string, command_spec, text_hash, std::equal_to<>> commands_; // of the state machine
-  uint16_t rules_ = 0;                                                                 // of the batch that is performed
-  bool fails_ = false;                                                                 // its commands do
-  std::array<operation, state_machine::max_prefetched> ahead_;                         // read, and not performed yet
+  uint16_t rules_ = 0;                                                                 // of the current batch
+  bool fails_ = false;                                                                 // the batch is marked as failed
+  std::array<operation, state_machine::max_prefetched> ahead_;                         // operations that were read ahead
   std::vector<arguments> prefetched_;
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;

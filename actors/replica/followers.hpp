@@ -1,4 +1,4 @@
-// Who follows a replica's decisions.
+// Actors that subscribe to a replica's decisions.
 #pragma once
 
 #include "synod/actors/replica/clients.hpp"
@@ -9,13 +9,14 @@
 
 namespace synod {
 
-/// Each follower is sent the decisions in the order in which the replica performs them, with marks, as long as not more than it
-/// asked for is on the way to it, replies to what else it asks for included (`clients` counts both); what it has no room for it
-/// misses, and sees that slots are missing. A mark that is lost costs nothing: the next one stands for all before it. (To follow
-/// is a role's word; leaders are watched.)
+/// A follower is an actor that receives each decision when the replica performs it. It is not a Paxos role.
 ///
-/// Bounds: `most` followers, others are not sent anything; what `clients` allows on the way to each, or less if it asked for
-/// less, and a probe a second beyond that.
+/// Each follower chooses a window of unacknowledged bytes, which also covers replies to its own requests (`clients` counts both).
+/// Decisions that do not fit are skipped, and the follower sees a gap in the slots. Acks are cumulative, so a lost ack is
+/// harmless.
+///
+/// Bounds: `max_followers`; further ones receive nothing. In flight to each follower: its window as capped by `clients`, plus one
+/// probe per second.
 class followers {
 public:
   using follower = clients::client;
@@ -25,8 +26,7 @@ public:
 
   explicit followers(clients& counted) : clients_{counted} {}
 
-  /// It wants decisions, `window_bytes` on the way at most. True: it is a new one, which `forget` is to be called for when it
-  /// ends.
+  /// Adds a follower or updates its window. Returns true if it was added; call `forget` when it terminates.
   bool follow(const follower& whom, uint64_t window_bytes) {
     auto known = std::find_if(all_.begin(), all_.end(), [&](auto& each) { return each.whom == whom; });
     auto fresh = known == all_.end();
@@ -47,12 +47,17 @@ public:
     std::erase_if(all_, [&](auto& each) { return each.whom->address() == ended; });
   }
 
-  /// Calls `send` with each that has room for a decision of so many bytes, and the mark that goes with it.
+  /// Calls `send(follower, ack_offset)` for each follower whose window allows `bytes` more. Returns the number of skipped
+  /// followers.
   template <class Send>
-  void next(uint64_t bytes, time_point now, Send send) {
+  size_t next(uint64_t bytes, time_point now, Send send) {
+    size_t skipped = 0;
     for (auto& each : all_)
       if (clients_.has_room_for(each.whom, bytes, each.window_bytes, now))
         send(each.whom, clients_.sent(each.whom, bytes, now).ack_offset);
+      else
+        ++skipped;
+    return skipped;
   }
 
   size_t size() const { return all_.size(); }

@@ -1,4 +1,4 @@
-// Whether the cluster takes something new, as a replica knows it.
+// Tracks whether full disks prevent the cluster from accepting writes.
 #pragma once
 
 #include "synod/messages/roles.hpp"
@@ -8,8 +8,8 @@
 
 namespace synod {
 
-/// What the active leader has told last of acceptors without room: as long as there are some, requests are refused. It is
-/// believed for a while only: where no leader is heard of any more, want of room is not what is wrong.
+/// The active leader's latest report of acceptors whose disks are full. The replica refuses new requests while the report names
+/// any. The report expires, because without heartbeats the problem is the missing leader and not disk space.
 class full_disks {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -25,13 +25,13 @@ public:
 
   bool refuse(time_point now) const { return !nodes_.empty() && now < until_; }
 
-  /// For the client that is refused. `name_of` a node.
+  /// Returns the explanation for a refused client. `name_of` maps a node id to its name.
   template <class NameOf>
   std::string why(NameOf name_of) const {
     std::string names;
     for (auto each : nodes_)
       names += (names.empty() ? "" : ", ") + name_of(each);
-    return "the disks of too many nodes are full (" + names + "): writes are refused until there is room, reads go on";
+    return "the disks of too many nodes are full (" + names + "): writes are refused until space is freed; reads still work";
   }
 
 private:

@@ -1,4 +1,4 @@
-// How a replica that is behind learns decided slots from the acceptors.
+// Finds chosen values in the acceptors' replies to Learn.
 #pragma once
 
 #include "synod/messages/roles.hpp"
@@ -9,37 +9,37 @@
 
 namespace synod {
 
-/// Compares what acceptors accepted: a value is chosen when a majority accepted it
-/// under the same ballot, at whatever times. Plain state; the replica sends and receives for it.
+/// Compares the pvalues that acceptors report. A value is chosen if a quorum accepted it under the same ballot, at any time.
 ///
-/// One acceptor is asked for values, a piece at a time, the others for ballots alone, of many
-/// slots at once. When that did not help, all is forgotten and another one is asked for values.
+/// To save bandwidth, only one acceptor sends values, a few slots per reply. The others send only ballots, for many slots at
+/// once. `catch_up` decides which acceptors to ask.
 class learner {
 public:
   learner(configurations members, uint64_t window) : members_{std::move(members)}, window_{window} {}
 
-  /// One more was decided.
+  /// Call when a new configuration was decided.
   void reconfigure(const configurations& members) { members_ = members; }
 
-  /// Slots from `first` on are wanted now.
+  /// Sets the first wanted slot and drops the reports for lower slots.
   void begin(slot_number first);
+  /// Drops all reports, before a new attempt.
   void forget();
 
-  /// True if the acceptor has not told its ballot for the first slot wanted.
+  /// Returns true if the acceptor has not reported on the first wanted slot.
   bool needs_ballots(node_id acceptor) const;
 
-  /// All of these have told of the first slot wanted, and no quorum of them accepted it under one ballot: asking them again, or
-  /// another one for its value, is in vain.
+  /// Returns true if all of `asked` have reported on the first wanted slot, and no quorum accepted it under one ballot. Asking
+  /// them again would not help.
   bool is_in_vain(const node_set& asked) const;
 
-  /// Takes an answer.
   void on_learned(const message<schema::Learned>& answer);
-  /// The pvalues wanted that are known to be chosen, in slot order. Behind WINDOW it is not known yet whose votes count.
+  /// Returns the wanted pvalues that are known to be chosen, in slot order. Stops after WINDOW slots, because the configuration
+  /// of later slots is unknown.
   std::vector<message<schema::Pvalue>> chosen() const;
 
 private:
   struct told {
-    slot_number next_slot = 0; ///< it told of slots below this one
+    slot_number next_slot = 0; ///< the acceptor has reported on the slots below this one
     std::map<slot_number, ballot> ballots;
   };
 

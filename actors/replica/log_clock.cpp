@@ -14,7 +14,7 @@ void log_clock::carry_on(int64_t now_us) {
     return;
   auto behind = std::max<int64_t>(0, cluster_->at_least_us + at_us_ - log_us_);
   auto ahead = std::max<int64_t>(0, log_us_ - cluster_->at_most_us - at_us_);
-  // This is asked for at short intervals: what is less than a microsecond is kept.
+  // Carry fractions of a microsecond over. Otherwise frequent calls would round every correction down to zero.
   auto may_draw = elapsed * drawn_per_thousand + undrawn_;
   undrawn_ = may_draw % 1000;
   auto drawn = may_draw / 1000;

@@ -1,4 +1,4 @@
-// Log time, as a proposer carries it on.
+// The clock that provides the log time for new batches.
 #pragma once
 
 #include <caf/actor_clock.hpp>
@@ -9,28 +9,29 @@
 
 namespace synod {
 
-/// What a proposer puts into a batch as its time: log time as it was when it was last seen to move, carried on by the steady
-/// clock and drawn towards the cluster's time of day (leader/cluster_clock.hpp) by a small rate. So a wall clock that steps, on
-/// whatever host, neither ends anything early nor keeps anything alive. Only when the cluster's time is far ahead, as after an
-/// outage of all, log time leaps to it: what ran out meanwhile is gone. It never goes back.
+/// Advances log time with the steady clock, and slowly corrects (slews) it towards cluster time (leader/cluster_clock.hpp). A
+/// step of one host's wall clock therefore cannot make keys expire early or late. Log time jumps only if cluster time is far
+/// ahead, for example after an outage of all nodes. It never goes back.
 ///
-/// Times of day are milliseconds since 1970.
+/// Log time and cluster time are milliseconds since 1970.
 class log_clock {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// Further behind than this it leaps; otherwise it is drawn by so much of the time that passes.
+  /// Log time jumps if it lags by more than `jump_threshold`. Otherwise the correction is limited to a share of the elapsed time.
   static constexpr std::chrono::milliseconds leap{500};
   static constexpr int64_t drawn_per_thousand = 20;
 
-  /// Log time is so much, from performed batches.
+  /// Raises the clock to the log time of a performed batch.
   void saw(int64_t log_time, time_point now);
-  /// The cluster's time of day is between these: the clocks in the middle, one of which may be wrong. Between them log time goes
-  /// on by itself.
+  /// Sets cluster time as the interval between the median wall clocks, one of which may be wrong. Log time inside this interval
+  /// is not corrected.
   void told(int64_t at_least, int64_t at_most, time_point now);
 
-  /// The time for a batch that is proposed now; none: the cluster's time is not known, as before the first leader has told it
-  /// after a start. (Log time may be that of long ago then, and what began by it would end with the leap.)
+  bool has_cluster_time() const { return cluster_.has_value(); }
+
+  /// Returns the time for a new batch, or `nullopt` until a leader has reported cluster time. Before that, log time may be far in
+  /// the past, and new keys and sessions would expire with the first jump.
   std::optional<int64_t> read(time_point now);
 
 private:
@@ -46,7 +47,7 @@ private:
   int64_t log_us_ = 0;             // log time at at_us_
   int64_t at_us_ = 0;              // by the steady clock
   int64_t undrawn_ = 0;            // thousandths of a microsecond
-  std::optional<offsets> cluster_; // the cluster's time of day against the steady clock
+  std::optional<offsets> cluster_; // cluster time minus the steady clock
 };
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// When a replica performed what.
+// Records when recent slots were received and performed, for `synod-ctl explain`.
 #pragma once
 
 #include "synod/actors/role/internal/explained.hpp"
@@ -8,11 +8,11 @@
 
 namespace synod {
 
-/// By the wall clock of the replica's host, in milliseconds since 1970: of the last slots, since it was started
-/// (recent_slots.hpp). What a snapshot brought it has not performed itself.
+/// Covers the most recent slots since the start (recent_slots.hpp), except those that a snapshot skipped. Times are milliseconds
+/// since 1970 on this host's wall clock.
 class performed_history {
 public:
-  /// A decision has come; of those for one slot the first one counts.
+  /// Records the arrival of the first decision for `slot`.
   void heard(slot_number slot, int64_t now_ms) {
     if (auto* x = slots_.at(slot); x && x->heard_ms == 0)
       x->heard_ms = now_ms;
@@ -51,8 +51,8 @@ private:
     node_id proposer = 0;
     uint32_t requests = 0;
     uint64_t bytes = 0;
-    int64_t heard_ms = 0;     // 0: it was learned
-    int64_t performed_ms = 0; // 0: it was not
+    int64_t heard_ms = 0;     // 0: the value was learned from acceptors
+    int64_t performed_ms = 0; // 0: not performed
   };
   recent_slots<entry> slots_;
 };

@@ -10,15 +10,15 @@ namespace synod {
 
 namespace {
 
-// So much is worth a slot of its own: clients and nodes work on one while the others wait for the disk.
+// A batch of this size is proposed at once, so that nodes can process it while earlier slots wait for the disk.
 constexpr size_t large_batch_bytes = 24 << 10;
-// The weight of what is known of decision times, against the newest one.
+// The newest sample has a weight of 1/8 in the smoothed decision time.
 constexpr int decision_time_memory = 8;
 
 constexpr std::chrono::milliseconds first_proposal_pause{300}; // until a proposal is sent again
 constexpr std::chrono::milliseconds last_proposal_pause{1200};
 
-// In a message, beside the requests themselves.
+// Estimated overhead of a message, in addition to its requests.
 constexpr size_t pvalue_bytes = 128;
 constexpr size_t pointer_bytes = 8;
 
@@ -62,7 +62,7 @@ message<schema::Pvalue> proposer::propose(const situation& present, bool even_em
   return pvalue;
 }
 
-/// Takes what is queued, as much as a batch holds.
+/// Removes as many requests from the queue as fit into one batch.
 std::vector<proposer::request> proposer::take_batch(time_point now) {
   std::vector<request> batch;
   batch.reserve(std::min(requests_.queued(), limits_.batch_limit_requests));
@@ -76,13 +76,13 @@ std::vector<proposer::request> proposer::take_batch(time_point now) {
   return batch;
 }
 
-/// What was taken, as the value of slot_in; empty when only the time has to move on.
+/// Builds the pvalue for slot_in. An empty batch only advances log time or fills a slot.
 message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, const situation& present) const {
   auto bytes = pvalue_bytes;
   for (auto& each : batch)
     bytes += each.size_bytes() + pointer_bytes;
   builder<schema::Pvalue> pvalue{bytes};
-  write(present.active, pvalue->initBallot()); // The active leader's: it sends this very block on.
+  write(present.active, pvalue->initBallot()); // With its own ballot in place, the leader need not copy the message.
   pvalue->setSlot(slot_in_);
   pvalue->setDecidedBelow(present.performed.slot_out()); // R2
   pvalue->setConfiguration(present.performed.members().for_slot(slot_in_).number());
@@ -99,7 +99,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
 void proposer::sent(slot_number slot, time_point now) {
   if (auto mine = proposals_.find(slot); mine != proposals_.end()) {
     mine->second.sent = true;
-    mine->second.since = now; // The time that an earlier leader took, or a lost message, says nothing of the next ones.
+    mine->second.since = now; // Measure from the last send, so that a lost message does not distort the decision time.
     mine->second.again.tried(now);
   }
 }

@@ -1,4 +1,4 @@
-// What a replica proposes, and when.
+// Forms batches of requests and assigns them to slots.
 #pragma once
 
 #include "synod/actors/replica/execution.hpp"
@@ -12,15 +12,14 @@
 
 namespace synod {
 
-/// `slot_in` and `proposals` of the paper's figure 1, and the pace: requests that arrive while a slot is in flight form the batch
-/// of the next one. That slot is proposed as soon as none is in flight, `max_wait` after the last one, or when the
-/// batch is large.
+/// `slot_in` and `proposals` of the paper's figure 1, plus batching. Requests that arrive while a slot is in flight form the next
+/// batch. That batch is proposed when no slot is in flight, `max_wait` after the last proposal, or when it is large.
 ///
-/// Measured against a pace that followed the clients and the network's round trip (three nodes, 50 and 256 clients, 0, 1 and 10
-/// ms one way): the same throughput (-8 % to +10 %) for 8 % less processor time.
+/// This rule was measured against pacing that adapts to clients and round-trip time (three nodes; 50 and 256 clients; 0, 1 and 10
+/// ms one way). It gave the same throughput (-8 % to +10 %) for 8 % less processor time.
 ///
-/// Bounds: WINDOW proposals (R5), of `batch_limit_requests` requests and `batch_limit_bytes` each, but for a single larger
-/// request.
+/// Bounds: WINDOW proposals (R5), each with at most `batch_limit_requests` requests and `batch_limit_bytes`. A single larger
+/// request forms its own batch.
 class proposer {
 public:
   using request = request_table::request;
@@ -32,49 +31,50 @@ public:
     size_t batch_limit_requests;
   };
 
-  static constexpr std::chrono::microseconds max_wait{1000}; ///< of a request for a slot, while the window has room
+  static constexpr std::chrono::microseconds max_wait{1000}; ///< the longest batching delay while the window is not full
 
-  /// What there is to know when something is proposed.
+  /// The replica's state that `propose` needs.
   struct situation {
-    ballot active;             ///< the active leader's, for which the proposal is written
+    ballot active;             ///< the active leader's ballot
     slot_number decided_below; ///< every slot below is decided
     const pvalue_map& decisions;
     const execution& performed;
-    int64_t time; ///< for the batch to carry
+    int64_t time; ///< log time of the batch
     time_point now;
-    node_id self = 0;                       ///< the proposing replica's
-    uint16_t rules = rules_versions.oldest; ///< for the batch to carry
+    node_id self = 0;                       ///< the node of this replica
+    uint16_t rules = rules_versions.oldest; ///< version of the rules for the batch
   };
 
-  /// `requests`: what is proposed; it outlives the proposer.
+  /// `requests` must outlive the proposer.
   proposer(limits most, request_table& requests) : limits_{most}, requests_{requests} {}
 
-  /// propose(): a batch of what is queued for the next free slot, if the window and the pace allow; null otherwise. It is to be
-  /// sent to the leader. `even_empty`: log time has to move on, whether or not something waits. Up to where the latest
-  /// configuration rules slots are filled in any case, as fast as the window allows (section 2.1).
+  /// One iteration of the paper's propose(). Returns a proposal for the next free slot, or null if there is nothing to propose
+  /// now. The caller sends it to the leader. `even_empty` allows an empty batch, to advance log time. The slots before a new
+  /// configuration applies are filled as fast as the window allows (section 2.1).
   message<schema::Pvalue> propose(const situation& present, bool even_empty);
-  /// Returns when waiting requests get a slot although others are in flight, or `nullopt` if none wait for that.
+  /// Returns when the batching delay ends, or `nullopt` if no request waits for it.
   std::optional<time_point> next_proposes() const;
-  /// It was sent on its way.
+  /// Records that the proposal for `slot` was sent, and starts its retransmission timer.
   void sent(slot_number slot, time_point now);
-  /// Those that were not, in slot order; `due` also those without a decision for so long that they may be lost.
+  /// Returns the proposals that were never sent, in slot order.
   std::vector<message<schema::Pvalue>> unsent() const;
+  /// Returns the unsent proposals and those that are due for retransmission, in slot order.
   std::vector<message<schema::Pvalue>> due(time_point now) const;
 
-  /// A slot is decided. If something else was proposed for it here, the requests of that are queued again, before all others.
+  /// Removes the proposal for the decided slot. If another value won, its requests return to the front of the queue.
   void on_decided(const message<schema::Pvalue>& decided, time_point now);
 
-  /// Slots below are decided or taken.
+  /// Raises slot_in to `slot`, because lower slots are decided or in use.
   void skip_to(slot_number slot) { slot_in_ = std::max(slot_in_, slot); }
-  /// Everything below was performed, because a snapshot was installed. What was proposed for such slots has to be queued again.
+  /// Drops the proposals below `slot_out` after a snapshot was installed. The caller must queue their requests again.
   void jump_to(slot_number slot_out);
-  /// Another leader is active, and slots from this one on are free. It has adopted what may be decided. All proposals are
-  /// dropped; their requests have to be queued again.
+  /// Drops all proposals and continues at a new leader's first free slot. That leader has adopted all values that may be decided.
+  /// The caller must queue the requests again.
   void restart(slot_number free_slot);
 
   slot_number slot_in() const { return slot_in_; }
   size_t in_flight() const { return proposals_.size(); }
-  /// 0: nothing is in flight.
+  /// Returns the highest slot in flight, or 0 if there is none.
   slot_number last_proposed() const { return proposals_.empty() ? 0 : proposals_.rbegin()->first; }
   std::chrono::microseconds decision_time() const { return decision_time_; }
   uint64_t collisions() const { return collisions_; }
@@ -96,9 +96,9 @@ private:
   limits limits_;
   request_table& requests_;
   slot_number slot_in_ = 1;
-  std::map<slot_number, proposal> proposals_;  // own ones, undecided
+  std::map<slot_number, proposal> proposals_;  // in flight
   std::chrono::microseconds decision_time_{0}; // smoothed, from propose to decision
-  time_point proposed_{};                      // the last one
+  time_point proposed_{};                      // time of the last proposal
   uint64_t collisions_ = 0;
 };
 

@@ -50,7 +50,7 @@ node_set read_rounds::to_ask(const node_set& reached, slot_number slot_out, time
     began_ = now;
     if (!complete(rounds_.back(), slot_out))
       return enough(reached, slot_out);
-    while (!rounds_.empty()) // Nobody has to be asked.
+    while (!rounds_.empty()) // The round is complete without any reply.
       index_first(now);
     return {};
   }
@@ -63,7 +63,7 @@ node_set read_rounds::to_ask(const node_set& reached, slot_number slot_out, time
   return reached;
 }
 
-/// The one beside it, then those behind this node first, so that nodes do not all ask the same one; those that were slow last.
+/// Returns a thrifty quorum. Starts at the local node and continues by node id, which spreads the load. Slow acceptors come last.
 node_set read_rounds::enough(const node_set& reached, slot_number slot_out) const {
   std::vector<node_id> order{reached.begin(), reached.end()};
   std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), here_), order.end());
@@ -78,9 +78,11 @@ node_set read_rounds::enough(const node_set& reached, slot_number slot_out) cons
 
 // -- answers ----------------------------------------------------------------------
 
-/// It tells of a later moment than earlier rounds asked for, so it goes for them, too: the oldest are complete first.
-void read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now) {
-  if (!rounds_.empty() && rounds_.front().number <= round) // Otherwise it was slow indeed.
+/// A reply to round N also counts for all earlier rounds, because it was sent after they started. Rounds therefore complete in
+/// order.
+bool read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now) {
+  auto in_time = !rounds_.empty() && rounds_.front().number <= round;
+  if (in_time)
     slow_.erase(acceptor);
   for (auto& each : rounds_)
     if (each.number <= round && round <= round_) {
@@ -89,9 +91,10 @@ void read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highe
     }
   while (!rounds_.empty() && complete(rounds_.front(), slot_out))
     index_first(now);
+  return in_time && round <= round_;
 }
 
-/// Those of the rounds that are asked, too: what comes behind them must not be answered first.
+/// Includes the queries of rounds in flight, so that later queries do not overtake them.
 void read_rounds::use_lease(std::chrono::nanoseconds boot_clock) {
   if (boot_clock.count() >= leased_->getUntil() || members_.empty() || leased_->getConfiguration() != members_.latest().number())
     return;
@@ -102,7 +105,7 @@ void read_rounds::use_lease(std::chrono::nanoseconds boot_clock) {
   index(leased_->getFreeSlot() - 1, std::move(all));
 }
 
-/// It is known now which slot the queries of the oldest round wait for. The next one has not waited in vain yet.
+/// Completes the oldest round, and restarts the retry timer for the next one.
 void read_rounds::index_first(time_point now) {
   auto first = std::move(rounds_.front());
   rounds_.pop_front();
@@ -118,7 +121,7 @@ void read_rounds::index(slot_number highest, std::vector<read> reads) {
   indexed_.push_back({highest, members_.latest().number(), std::move(reads)});
 }
 
-/// Of the rounds that are asked, and behind them what waits. The rounds go on, for what they tell of the network.
+/// Removes and returns the queries of all rounds in flight, then the waiting ones. The rounds continue, to detect slow acceptors.
 std::vector<read_rounds::read> read_rounds::take_asked() {
   if (std::all_of(rounds_.begin(), rounds_.end(), [](auto& x) { return x.reads.empty(); }))
     return std::exchange(waiting_, {});
@@ -129,8 +132,8 @@ std::vector<read_rounds::read> read_rounds::take_asked() {
   return all;
 }
 
-/// Acceptors that were not asked may have accepted what was acknowledged before. What comes behind these asks again, too: whoever
-/// reads twice must not see what is older at last.
+/// Repeats the rounds after a reconfiguration, because the new acceptors may have accepted an acknowledged write. Later reads are
+/// repeated too, or a client could see older data than before.
 void read_rounds::ask_again() {
   std::vector<read> all;
   for (auto& each : indexed_)
@@ -159,14 +162,14 @@ std::optional<read_rounds::read> read_rounds::take(slot_number slot_out) {
 }
 
 void read_rounds::done(const read& x) {
-  check_invariant(bytes_ >= x.asked.size_bytes(), "bytes of reads", "{} are counted, and a query of {} leaves", bytes_,
+  check_invariant(bytes_ >= x.asked.size_bytes(), "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
                   x.asked.size_bytes());
   bytes_ -= x.asked.size_bytes();
 }
 
 void read_rounds::hold(read x) {
   auto& queue = held_[x.from];
-  if (x.first > 0) // It was begun, so it was the first.
+  if (x.first > 0) // A partly answered query was at the front.
     queue.push_front(std::move(x));
   else
     queue.push_back(std::move(x));

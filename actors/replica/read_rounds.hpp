@@ -13,93 +13,92 @@
 
 namespace synod {
 
-/// Queries until they can be answered (PMMC section 4.5): a quorum of acceptors is asked for the highest slot it accepted; what
-/// was decided before the question is not above it, so a state that has performed that slot answers. A round is for all queries
-/// that waited when it began. The next round is asked when no other is, or `max_wait` after
-/// the last one. What acceptors answer to a later question goes for the earlier rounds, too. A round asks as few acceptors as
-/// make a quorum, those last that were slow, and all of them when those do not answer.
+/// Holds queries until the replica's state is recent enough to answer them (PMMC section 4.5). A query passes these stages:
 ///
-/// While the leader beside it holds a lease nobody is asked: it has told which slots may be decided.
+/// 1. Waiting for a round. A round starts when none is in flight, or `max_wait` after the last one, and serves all waiting
+/// queries.
+/// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After a timeout, all acceptors are asked.
+/// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
+/// 4. Held, only if flow control blocks the answer. The held queries of a client stay in order.
 ///
-/// A query whose client has no room for the answers waits on, behind its client's earlier ones, until there is room.
+/// While the local leader holds a lease, it provides the read index and no round is needed.
 ///
-/// Bounds: `max_rounds`; `limit_bytes` of queries, refused above; those of clients without room may take up half
-/// of it.
+/// Bounds: `max_rounds` in flight, and `limit_bytes` of queries. A client with held queries is refused from half of that limit.
 class read_rounds {
 public:
-  using client = caf::strong_actor_ptr; ///< only kept
+  using client = caf::strong_actor_ptr; ///< stored and returned; this class sends nothing
   using time_point = backoff::time_point;
 
-  static constexpr std::chrono::microseconds max_wait{1000}; ///< of a query for a round
+  static constexpr std::chrono::microseconds max_wait{1000}; ///< the longest batching delay before a round starts
 
   struct read {
     message<schema::Query> asked;
     client from;
-    unsigned first = 0; ///< of its operations, that is not answered yet
+    unsigned first = 0; ///< index of the first unanswered operation
   };
 
   read_rounds(configurations members, node_id here, size_t limit_bytes);
 
-  /// One more was decided: its acceptors are to be asked, too, and those who asked before ask again (section 4.5).
+  /// Call when a new configuration was decided. Indexed queries repeat their round to include its acceptors (section 4.5).
   void reconfigure(const configurations& members) { members_ = members; }
 
-  /// False: there is no room.
+  /// Adds a query. Returns false if it would exceed the byte limit.
   bool add(const message<schema::Query>& asked, const client& from);
 
-  /// Whom to ask now, of the acceptors that are reached, with the number of `round`; mostly nobody. To be called when a query
-  /// was added, when an answer came, at `next_begins`, and every now and then.
+  /// Starts or retries a round if one is due. Returns the acceptors that should receive AskHighest with the number `round()`.
+  /// Call after `add` and `on_highest`, at `next_round_time`, and periodically.
   node_set to_ask(const node_set& reached, slot_number slot_out, time_point now);
   uint64_t round() const { return round_; }
-  /// When queries that wait, although a round is asked, have one of their own; none: when that has ended.
+  /// Returns when the next round starts, or `nullopt` if no query waits for the batching delay.
   std::optional<time_point> next_begins() const;
-  /// An acceptor is reached, perhaps the one that the present round lacks: nobody waits for the end of a pause.
+  /// Makes a retry due at once, because a newly connected acceptor may complete the quorum.
   void on_acceptor() { again_ = backoff{first_pause, last_pause}; }
-  /// An acceptor's answer.
-  void on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now);
+  /// Records an acceptor's reply. Returns false if it counts for no round in flight.
+  bool on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now);
 
-  /// The leader beside it has told that.
+  /// Stores the local leader's latest lease report.
   void on_leased(message<schema::Leased> told) { leased_ = std::move(told); }
-  /// There are queries that `use_lease` may be for.
+  /// Returns whether `use_lease` could have an effect. Saves reading the boot clock otherwise.
   bool may_be_leased() const { return leased_ && leased_->getUntil() > 0 && (!waiting_.empty() || !rounds_.empty()); }
-  /// They need not ask acceptors, if the lease lasts.
+  /// Indexes all pending queries without a round, if the lease is valid for the latest configuration.
   void use_lease(std::chrono::nanoseconds boot_clock);
   uint64_t leased_rounds() const { return leased_rounds_; }
 
-  /// A query that the state which has performed all below slot_out answers; none: there is none. It still counts until it is
-  /// `done`, or handed back to be `held`.
+  /// Returns the next query that the state at `slot_out` can answer, or `nullopt` if there is none. Pass the query to `done` or
+  /// `hold`; its bytes count until `done`.
   std::optional<read> take(slot_number slot_out);
   void done(const read& x);
-  /// Its client has no room for the answers from `first` on.
+  /// Keeps a query whose remaining answers are blocked by flow control.
   void hold(read x);
   bool holds(const client& from) const { return held_.contains(from); }
   std::vector<client> holding() const;
-  /// The client has room: its next query that was held; none: there is none.
+  /// Removes and returns the client's oldest held query, or `nullopt` if there is none.
   std::optional<read> take_held(const client& from);
-  /// The client has ended: what was held for it is dropped.
+  /// Drops the held queries of a terminated client.
   void forget(const caf::actor_addr& ended);
 
-  /// Some query waits for slots below this one; 0: none did so far.
+  /// Returns the highest slot_out that any query has needed, or 0 if there was none.
   slot_number waits_for() const { return waits_for_; }
   size_t bytes() const { return bytes_; }
   void clear();
 
 private:
-  static constexpr std::chrono::milliseconds first_pause{100}; // before a round is asked once more
+  static constexpr std::chrono::milliseconds first_pause{100}; // until a round is retried
   static constexpr std::chrono::milliseconds last_pause{1000};
-  static constexpr size_t max_rounds = 128; // that are asked
+  static constexpr size_t max_rounds = 128; // in flight
 
-  /// One that is asked.
+  /// A round in flight.
   struct asked_round {
     uint64_t number;
     std::vector<read> reads;
-    node_set told{};         // of the acceptors
-    slot_number highest = 0; // of those that told
+    node_set told{};
+    slot_number highest = 0; // among the replies
   };
 
-  /// What acceptors have answered.
+  /// Queries with a known read index.
   struct answered_round {
     slot_number highest;
-    uint64_t configuration; // the number of the latest one that was asked
+    uint64_t configuration; // number of the latest configuration when the round completed
     std::vector<read> reads;
   };
 
@@ -116,14 +115,14 @@ private:
   size_t limit_bytes_;
   size_t bytes_ = 0;
   std::vector<read> waiting_;          // for the next round
-  std::deque<asked_round> rounds_;     // that are asked, the oldest first
+  std::deque<asked_round> rounds_;     // in flight, oldest first
   std::deque<answered_round> indexed_; // until slot_out has passed the slot
   std::vector<read> answerable_;       // in reverse order
   std::unordered_map<client, std::deque<read>> held_;
-  message<schema::Leased> leased_; // null: nothing was told
+  message<schema::Leased> leased_; // null before the first report
   uint64_t round_ = 0;
   uint64_t leased_rounds_ = 0;
-  time_point began_{};     // the last round
+  time_point began_{};     // start of the last round
   std::set<node_id> slow_; // acceptors that did not answer in time
   backoff again_{first_pause, last_pause};
   slot_number waits_for_ = 0;

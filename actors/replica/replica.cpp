@@ -10,6 +10,8 @@
 
 namespace synod {
 
+// -- setup --------------------------------------------------------------------
+
 replica::replica(caf::actor_config& config, environment_ptr environment, memory before, options opts)
   : replica_actor::base{config},
     execution_{std::move(before.performed)},
@@ -73,7 +75,7 @@ replica::behavior_type replica::make_behavior() {
   };
 }
 
-// Handles that roles hold of each other would keep all of them alive.
+// Roles hold handles to each other. Release them, or the reference cycles keep all roles alive.
 void replica::on_exit() {
   leaders_.clear();
   acceptors_.clear();
@@ -87,55 +89,44 @@ void replica::on_exit() {
   node_ = nullptr;
 }
 
-void replica::on_peer(const peer& x) {
-  if (x.role == "replica")
-    x.handle ? rules_.on_connected(x.node, x.rules) : rules_.on_disconnected(x.node);
-  if (x.role == "leader") {
-    leaders_.renew(x);
-    told_slot_out_ = 0; // This one was not told.
-    told_configuration_.reset();
-    tell_performed();
-  } else if (x.role == "node" && x.node == options_.node) {
-    node_ = caf::actor_cast<node_actor>(x.handle);
-    told_slot_out_ = 0;
-    tell_performed();
-  } else if (x.role == "acceptor") {
-    acceptors_.renew(x);
-    reached_ = acceptors_.nodes();
-    told_durable_ = {}; // This one was not told.
-    tell_durable();
-    ask(catch_up_.on_acceptor(x.node, slot_out(), reached_));
-    reads_.on_acceptor();
-    serve_reads();
-  } else if (x.role == "replica" && x.node != options_.node) {
-    replicas_.renew(x);
-    if (x.handle && active_ && x.node == active_->leader) // What was on its way is lost.
-      resend_requests();
-  }
+// -- the paper's handlers (figure 1) ------------------------------------------
+
+// request: add it to `requests`, then propose.
+void replica::on_request(const request& x) {
+  if (x->isConfiguration())
+    return on_configuration(x);
+  auto client = current_sender();
+  if (!client)
+    return report_request(event_kind::ignored, x, "it has no sender");
+  if (x->isCommands() && (x->getCommands().getOperations().getCount() == 0 || x->getCommands().getSession() == 0))
+    return report_request(event_kind::ignored, x, "it has no commands or no session");
+  if (answer_again(x, client))
+    return; // The request was already performed.
+  if (send_elsewhere(x, client))
+    return report_request(event_kind::refused, x, "this replica is lagging, so new sessions should use another one");
+  // The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
+  auto* obstacle = cannot_accept_now(x, client);
+  auto queued_before = requests_.queued();
+  auto added = requests_.add(x, client, obstacle == nullptr, turns_known());
+  if (added == request_table::outcome::repeated)
+    return on_repeated(x, client);
+  if (added == request_table::outcome::refused)
+    return refuse(x, client, obstacle ? obstacle : requests_.refusal_reason());
+  auto is_early = requests_.queued() == queued_before;
+  send_requests(); // Calls propose(), or forwards to the replica that proposes.
+  if (events_.enabled())
+    if (auto* reason = is_early ? "an earlier request of its session is missing" : cannot_send_requests_now())
+      report_request(event_kind::delayed, x, reason);
 }
 
-// -- proposals ----------------------------------------------------------------
-
-/// True beside the active leader; and where that has no replica beside it.
-bool replica::proposes() const {
-  auto& members = execution_->members();
-  return active_ && !members.empty()
-         && (active_->leader == options_.node || !members.for_slot(proposer_.slot_in()).replicas().contains(active_->leader));
-}
-
-const peers<leader_actor>::entry* replica::leader_to_ask() const {
-  auto* found = active_ ? leaders_.find(active_->leader) : nullptr;
-  return found ? found : leaders_.find(options_.node); // It hands on to the active one, if it reaches that.
-}
-
-// propose(): move requests into proposals while the window allows.
+// propose(): while slot_in < slot_out + WINDOW, move a batch from `requests` to `proposals` and send it to the leader.
 void replica::propose() {
   if (!proposes() || !leader_to_ask())
-    return;
+    return; // The requests stay queued.
   auto now = clock().now();
   auto log_time = log_clock_.read(now);
   if (!log_time)
-    return; // The leader will tell.
+    return; // The leader's heartbeat will bring cluster time.
   auto deadline = execution_->state().machine->next_deadline();
   auto rules = rules_.choose(execution_->members().latest().replicas(), execution_->rules());
   const proposer::situation present{
@@ -151,7 +142,61 @@ void replica::propose() {
     wake_at(*next);
 }
 
-/// Looks again at proposals, reads and deadlines at this time. Ignores a time that is past.
+// decision: add it to `decisions`, then perform all slots that are ready. A decision is valid under any ballot.
+void replica::on_decision(const message<schema::Pvalue>& pvalue) {
+  on_ballot(ballot_of(pvalue->getBallot()), 0);
+  if (pvalue->getSlot() >= slot_out())
+    history_.heard(pvalue->getSlot(), environment_->wall_clock_ms());
+  take_decision(pvalue);
+  perform_decided();
+  if (events_.enabled())
+    report_waiting_decision(pvalue->getSlot());
+}
+
+// The figure's loop: while slot_out is decided, return a losing proposal to `requests` and perform the decided value.
+void replica::perform_decided() {
+  auto before = slot_out();
+  while (decisions_.has(slot_out())) {
+    auto now = clock().now();
+    if (cannot_perform_now(now))
+      break; // The next ack, tick or installed snapshot resumes the loop.
+    auto decided = decisions_.next(slot_out());
+    proposer_.on_decided(decided, now);
+    perform(decided, now);
+  }
+  if (slot_out() != before)
+    after_performing(); // Proposes again, because the window has moved.
+}
+
+// perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
+void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
+  replying to{*this};
+  settle(execution_->perform(decided, to), decided->getSlot());
+  history_.performed(decided, environment_->wall_clock_ms());
+  look_at_configuration();
+  snapshots_.performed(decided.size_bytes());
+  auto skipped = followers_.next(decided.size_bytes(), now, [&](auto& each, uint64_t ack_offset) {
+    send(caf::actor_cast<follower_actor>(each), decision_atom_v, decided, ack_offset);
+  });
+  if (skipped > 0)
+    events_.ignored("decision for followers", "their windows are full", {{"slot", decided->getSlot()}, {"followers", skipped}});
+}
+
+// -- proposals ----------------------------------------------------------------
+
+/// Returns true if the active leader is local, or if its node has no replica. Otherwise this replica forwards its requests.
+bool replica::proposes() const {
+  auto& members = execution_->members();
+  return active_ && !members.empty()
+         && (active_->leader == options_.node || !members.for_slot(proposer_.slot_in()).replicas().contains(active_->leader));
+}
+
+const peers<leader_actor>::entry* replica::leader_to_ask() const {
+  auto* found = active_ ? leaders_.find(active_->leader) : nullptr;
+  return found ? found : leaders_.find(options_.node); // The local leader relays to the active one if it can.
+}
+
+/// Schedules a check of proposals, reads and deadlines. Ignores a time in the past.
 void replica::wake_at(time_point when) {
   auto now = clock().now();
   if (when <= now || (wakes_at_ > now && wakes_at_ <= when))
@@ -160,15 +205,16 @@ void replica::wake_at(time_point when) {
   delayed_send(this, when - now, wake_atom_v);
 }
 
-/// In the order of slots, as far as there is room on the way; the others are sent when marks come back.
+/// Sends proposals in slot order while flow control allows. `on_received` and `on_tick` send the rest.
 void replica::send_proposals(const std::vector<message<schema::Pvalue>>& pvalues) {
   auto* leader = leader_to_ask();
   auto now = clock().now();
   for (auto& each : pvalues) {
     uint64_t ack_offset = 0;
-    auto local = leader && leader->node == options_.node; // A pointer is handed over.
+    auto local = leader && leader->node == options_.node; // A local message only passes a pointer.
     if (!leader || (!local && !leader->flow->admit(each.size_bytes(), now, ack_offset)))
-      return;
+      return events_.delayed("propose", leader ? "the leader has too many unacknowledged bytes" : "no leader is connected",
+                             {{"slot", each->getSlot()}});
     send(leader->handle, propose_atom_v, each, ack_offset);
     proposer_.sent(each->getSlot(), now);
   }
@@ -176,47 +222,44 @@ void replica::send_proposals(const std::vector<message<schema::Pvalue>>& pvalues
 
 // -- decisions ----------------------------------------------------------------
 
-// decision: remember it; perform what is decided without a gap.
-void replica::on_decision(const message<schema::Pvalue>& pvalue) {
-  on_ballot(ballot_of(pvalue->getBallot()), 0);
-  if (pvalue->getSlot() >= slot_out())
-    history_.heard(pvalue->getSlot(), environment_->wall_clock_ms());
-  take_decision(pvalue);
-  perform_decided();
-}
-
 void replica::take_decision(const message<schema::Pvalue>& pvalue) {
   catch_up_.told_decided_below(pvalue->getDecidedBelow());
-  if (!decisions_.take(pvalue, slot_out()))
-    catch_up_.saw(pvalue->getSlot()); // It is learned when its turn comes.
+  auto slot = pvalue->getSlot();
+  auto stored_before = decisions_.all().size();
+  if (!decisions_.take(pvalue, slot_out())) {
+    catch_up_.saw(slot);
+    events_.ignored("decision", "it exceeds the limits for stored decisions and will be learned later",
+                    {{"slot", slot}, {"slot_out", slot_out()}, {"stored_bytes", decisions_.bytes()}});
+  } else if (decisions_.all().size() == stored_before) {
+    events_.ignored("decision", slot < slot_out() ? "the slot was already performed" : "it is already stored", {{"slot", slot}});
+  }
 }
 
-void replica::perform_decided() {
-  auto before = slot_out();
-  replying to{*this};
-  while (decisions_.has(slot_out()) && !execution_->members().empty()) { // One that joins needs a snapshot first.
-    auto now = clock().now();
-    if (clients_.catches_up(now))
-      break; // Marks, or a tick, go on with it.
-    auto decided = decisions_.next(slot_out());
-    proposer_.on_decided(decided, now);
-    settle(execution_->perform(decided, to), decided->getSlot());
-    history_.performed(decided, environment_->wall_clock_ms());
-    look_at_configuration();
-    snapshots_.performed(decided.size_bytes());
-    followers_.next(decided.size_bytes(), now, [&](auto& each, uint64_t ack_offset) {
-      send(caf::actor_cast<follower_actor>(each), decision_atom_v, decided, ack_offset);
-    });
-  }
-  if (slot_out() == before)
+/// Returns why no slot can be performed now, or null.
+const char* replica::cannot_perform_now(time_point now) const {
+  if (execution_->members().empty())
+    return "a joining replica needs a snapshot first";
+  if (clients_.catches_up(now))
+    return "a client must acknowledge earlier replies first";
+  return nullptr;
+}
+
+void replica::report_waiting_decision(slot_number slot) {
+  if (!decisions_.has(slot))
     return;
+  if (auto* reason = decisions_.has(slot_out()) ? cannot_perform_now(clock().now()) : "an earlier decision is missing")
+    events_.delayed("decision", reason, {{"slot", slot}, {"slot_out", slot_out()}});
+}
+
+/// Resumes everything that waits for slot_out to advance.
+void replica::after_performing() {
   log_clock_.saw(execution_->state().log_time, clock().now());
   send_requests();
   serve_reads();
   schedule_expiry();
   take_snapshot();
-  if (catch_up_.is_through_with_leader(slot_out())) { // It goes on from what this replica has performed.
-    tell_performed();
+  if (catch_up_.is_through_with_leader(slot_out())) {
+    tell_performed(); // The leader needs the new slot_out before it can decide the next range.
     ask(catch_up_.go_on_with_leader(slot_out(), target()));
   }
 }
@@ -237,6 +280,8 @@ void replica::settle(const std::vector<execution::outcome>& outcomes, slot_numbe
         requests_.on_performed(session, number, clock().now());
         break;
       case kind::too_early:
+        events_.delayed("request", "it was decided before an earlier request of its session",
+                        {{"session", session}, {"cid", number}, {"slot", slot}});
         requests_.on_too_early(session, number, slot);
         break;
       case kind::ended:
@@ -245,8 +290,10 @@ void replica::settle(const std::vector<execution::outcome>& outcomes, slot_numbe
     }
 }
 
-/// When nothing else carries the time, the proposer does, at the state machine's next deadline. Ticks look for one that is later
-/// than the next tick, and for one that has passed: the time is on its way then, or cannot be decided now.
+// -- log time -----------------------------------------------------------------
+
+/// Wakes the replica at the state machine's next deadline, so that it can advance log time with an empty batch. `on_tick` handles
+/// deadlines in the past and those after the next tick.
 void replica::schedule_expiry() {
   auto deadline = execution_->state().machine->next_deadline();
   if (!deadline || !proposes())
@@ -257,50 +304,65 @@ void replica::schedule_expiry() {
     wake_at(now + std::chrono::milliseconds{*deadline - *log_time});
 }
 
-// -- configurations -----------------------------------------------------------
+// -- reconfiguration ----------------------------------------------------------
 
-/// What a batch has decided concerns all who count votes, or ask those who voted (section 2.1).
+/// Passes a newly decided configuration to all parts and roles that count votes or query acceptors (section 2.1).
 void replica::look_at_configuration() {
   auto& members = execution_->members();
   if (members.empty() || members.latest().number() == configured_)
     return;
   configured_ = members.latest().number();
-  environment_->log().info("replica: configuration {} rules from slot {}", *configured_, members.latest_from());
+  environment_->log().info("replica: configuration {} applies from slot {}", *configured_, members.latest_from());
+  events_.changed("reconfigured", "a configuration was decided",
+                  {{"number", *configured_}, {"first_slot", members.latest_from()}});
   reads_.reconfigure(members);
   catch_up_.reconfigure(members);
-  snapshots_.want(members.latest_from()); // Nodes that it has not got may go when it is durable.
+  snapshots_.want(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
   told_slot_out_ = 0;
   tell_performed();
   told_durable_ = {};
   tell_durable();
 }
 
-// -- who leads ----------------------------------------------------------------
+// -- the active leader --------------------------------------------------------
 
 void replica::on_leading(const message<schema::Leading>& leading) {
-  auto told = ballot_of(leading->getBallot());
-  if (active_ && told < *active_) {
-    // An idle leader asks no acceptor, and so is not preempted by them: it would keep candidates away for ever.
+  auto announced = ballot_of(leading->getBallot());
+  if (active_ && announced < *active_) {
+    // An idle leader sends nothing to acceptors, so they never preempt it. Its heartbeats would suppress elections forever.
     if (auto stale = caf::actor_cast<leader_actor>(current_sender())) {
       builder<schema::HigherBallot> higher;
       write(*active_, higher->initBallot());
       send(stale, higher.finish());
     }
-    return;
+    return events_.refused("heartbeat", "a higher ballot is active", {{"ballot", announced}, {"active", *active_}});
   }
   catch_up_.told_decided_below(leading->getDecidedBelow());
   full_.told(leading->getFull(), clock().now());
+  report_full_disks();
   if (auto time = leading->getClusterTime(); time.getAtLeast() > 0)
     log_clock_.told(time.getAtLeast(), time.getAtMost(), clock().now());
-  on_ballot(told, leading->getFreeSlot());
+  on_ballot(announced, leading->getFreeSlot());
 }
 
-/// A new leader: all requests go to it. It has proposals below `free_slot`. What an earlier leader had behind may be lost.
+void replica::report_full_disks() {
+  auto full = events_.enabled() && full_.refuse(clock().now());
+  if (std::exchange(reported_full_, full) != full)
+    events_.changed(full ? "refusing writes" : "accepting writes",
+                    full ? "the leader reports full disks" : "no leader reports full disks");
+}
+
+/// Switches to the leader of a higher ballot, which has proposals below `free_slot`. Sends all requests again, because the
+/// previous leader's later proposals may be lost.
 void replica::on_ballot(ballot active, slot_number free_slot) {
-  if ((active_ && active <= *active_) || active.round > max_round)
-    return;
+  if (active_ && active <= *active_)
+    return; // The usual case: the leader has not changed.
+  if (active.round > max_round)
+    return events_.ignored("ballot", "its round exceeds the limit", {{"ballot", active}});
   active_ = active;
   proposer_.restart(std::max(slot_out(), free_slot));
+  events_.changed(proposes() ? "proposing" : "forwarding", "a higher ballot is active",
+                  {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});
   resend_requests();
 }
 

@@ -17,6 +17,7 @@
 #include "synod/actors/replica/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/events.hpp"
 #include "synod/actors/role/internal/log_throttle.hpp"
 #include "synod/actors/role/peers.hpp"
 
@@ -27,33 +28,59 @@
 
 namespace synod {
 
-/// Keeps the sequence of commands and the state they lead to (PMMC section 2.1, figure 1).
+/// Proposes client requests for slots, and performs the decided values in slot order (PMMC section 2.1, figure 1).
 ///
-/// Beside the paper: slots carry batches of what waited while an earlier slot was in flight; a replica that is not beside the
-/// active leader hands its requests on to the one that is, so that one replica proposes (section 4.2); reads ask a majority of
-/// acceptors, or the lease of the leader beside it, instead of taking a slot (section 4.5); what was missed is learned from
-/// acceptors, or comes as a snapshot from another replica. It takes snapshots of its own, and tells the acceptors how far they
-/// reach (section 4.2).
+/// A write passes `on_request`, `propose`, the leader and acceptors, `on_decision` and `perform`. Unlike in the paper, a slot
+/// holds a batch, and replicas forward requests to the replica on the active leader's node, so that only one proposes.
 ///
-/// Bounds: those of its parts; `peer_limit_bytes` on the way to another host's replica or leader, what is above waits here; and
-/// to a client (clients.hpp).
+/// The actor sends and receives. Its state is in plain classes, each in a header of the same name unless noted:
+///
+///     figure 1      request_table      `requests`, ordered within each session
+///                   proposer           `slot_in`, `proposals`, batching
+///                   decisions          `decisions` that are not performed yet
+///                   execution          `state`, `slot_out`; applies batches to the state machine (default: key_value/)
+///                   session_table      performs each command once and in order (sessions.hpp)
+///     batches       log_clock          the log time of a new batch
+///                   common_rules       the version of the rules for a new batch
+///     reads         read_rounds        linearizable reads without a slot, by quorum or lease (section 4.5)
+///     catching up   catch_up, learner  obtain missed decisions from the acceptors or the leader
+///     snapshots     snapshots          writes and keeps local snapshots (section 4.2); the format is in snapshot_file.hpp
+///                   snapshot_copy      fetches a snapshot from another replica
+///                   snapshot_serving   serves snapshots to other replicas and for backups
+///     clients       clients            flow control for replies
+///                   response_writer    splits replies into messages
+///                   followers          subscribers to decisions
+///                   full_disks         refuses writes while the acceptors lack disk space
+///     diagnostics   performed_history  when recent slots were received and performed
+///
+/// The source files of the actor:
+///
+///     replica.cpp            start here: figure 1, then proposals, decisions, log time, reconfiguration, the active leader
+///     replica_requests.cpp   repeated, refused and forwarded requests
+///     replica_reads.cpp      Query, AskHighest, Highest, Leased
+///     replica_catch_up.cpp   Learn, Learned, DecideAgain
+///     replica_snapshots.cpp  taking, serving, fetching and installing snapshots; Durable
+///     replica_peers.cpp      peers, acks, the timer, progress reports, status
+///     replica_role.cpp       options, and recovery at the start
+///
+/// Bounds: those of the parts, and `peer_limit_bytes` in flight to each remote replica or leader. Further messages wait here.
 class replica : public replica_actor::base {
 public:
   struct options : proposer::limits {
     node_id node;
     uint64_t peer_limit_bytes;
-    size_t waiting_limit_bytes; ///< of requests, of reads, and of decisions that are ahead
+    size_t waiting_limit_bytes; ///< applies separately to requests, reads and stored decisions
     synod::snapshots::options snapshots;
-    uint64_t snapshot_bytes_per_second;            ///< that it fetches from another replica
-    size_t snapshot_chunk_bytes;                   ///< of a piece that it gives to another one
-    std::function<replicated_state()> fresh_state; ///< one that nothing was performed on
+    uint64_t snapshot_bytes_per_second;            ///< rate limit for fetching a snapshot
+    size_t snapshot_chunk_bytes;                   ///< chunk size for serving a snapshot
+    std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
 
-    /// Decisions are kept for so many slots from slot_out on: what others have in flight, and a small window's worth to spare.
+    /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits ahead() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
     static constexpr uint64_t min_slots_ahead = 64;
   };
 
-  /// What it knows before it is started, out of its snapshots.
+  /// The state that was recovered from snapshots before the actor starts.
   struct memory {
     std::unique_ptr<execution> performed;
     synod::snapshots::found snapshots;
@@ -102,62 +129,82 @@ private:
     caf::strong_actor_ptr client_;
   };
 
-  // In the order of the protocol.
-  void on_peer(const peer& x);
-  void on_request(const request& x);
-  void on_forward(const request& x);
-  void on_decision(const message<schema::Pvalue>& pvalue);
-  void on_leading(const message<schema::Leading>& leading);
-  void on_query(const message<schema::Query>& x);
-  void on_highest(const message<schema::Highest>& answer);
-  void on_leased(const message<schema::Leased>& told);
-  void on_learned(const message<schema::Learned>& answer);
-  void on_ask_snapshot(const message<schema::AskSnapshot>& asked);
-  void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
-  void on_follow(uint64_t window_bytes);
-  void on_received(const message<schema::Received>& received);
-  void on_down(const caf::down_msg& x);
-  void on_tick();
-  message<schema::RoleStatus> status() const;
-  std::string name_of(node_id node) const;
-  message<schema::RoleStatus> explain(slot_number slot) const;
   static constexpr std::chrono::milliseconds tick_interval{50};
   static constexpr std::chrono::milliseconds tell_interval{1000};
 
+  // -- the paper's handlers (figure 1)
+
+  void on_request(const request& x);
+  void propose();
+  void on_decision(const message<schema::Pvalue>& pvalue);
+  void perform_decided();
+  void perform(const message<schema::Pvalue>& decided, time_point now);
+
+  // -- proposals
+
   bool proposes() const;
   const peers<leader_actor>::entry* leader_to_ask() const;
-  bool hears_of_performed(const peers<leader_actor>::entry& x) const;
-  void propose();
   void wake_at(time_point when);
   void send_proposals(const std::vector<message<schema::Pvalue>>& pvalues);
+
+  // -- decisions
+
+  void take_decision(const message<schema::Pvalue>& pvalue);
+  const char* cannot_perform_now(time_point now) const;
+  void report_waiting_decision(slot_number slot);
+  void settle(const std::vector<execution::outcome>& outcomes, slot_number slot);
+  void after_performing();
+
+  // -- log time, reconfiguration, the active leader
+
+  void schedule_expiry();
+  void look_at_configuration();
+  void on_leading(const message<schema::Leading>& leading);
+  void report_full_disks();
+  void on_ballot(ballot active, slot_number free_slot);
+
+  // -- repeated, refused and forwarded requests
+
+  void on_configuration(const request& x);
+  void on_forward(const request& x);
+  const char* cannot_accept_now(const request& x, const caf::strong_actor_ptr& client);
+  void on_repeated(const request& x, const caf::strong_actor_ptr& client);
   bool turns_known() const;
   void send_requests();
   bool forward(const request& x);
   bool send_elsewhere(const request& x, const caf::strong_actor_ptr& client);
   bool answer_again(const request& x, const caf::strong_actor_ptr& client);
-  void refuse(const request& x, const caf::strong_actor_ptr& client);
-  /// `session` 0: it could not be opened.
+  void refuse(const request& x, const caf::strong_actor_ptr& client, const char* reason);
+  /// Builds the reply to an open request. `session` is 0 if the session table is full.
   static message<schema::Opened> opened_as(uint64_t number, uint64_t session);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
   void resend_requests();
-  void tell_performed();
-  void on_configuration(const request& x);
-  void look_at_configuration();
+  const char* cannot_send_requests_now() const;
+  void report_request(event_kind kind, const request& x, const char* reason, const char* subject = "request") const;
 
-  void take_decision(const message<schema::Pvalue>& pvalue);
-  void perform_decided();
-  void settle(const std::vector<execution::outcome>& outcomes, slot_number slot);
-  void schedule_expiry();
-  void on_ballot(ballot active, slot_number free_slot);
+  // -- reads
 
+  void on_query(const message<schema::Query>& x);
+  void on_highest(const message<schema::Highest>& answer);
+  void on_leased(const message<schema::Leased>& told);
+  void refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason);
   void serve_reads();
   void answer(read_rounds::read x);
   void serve_held(const caf::strong_actor_ptr& client);
+  void hold(read_rounds::read x);
+
+  // -- catching up
+
+  void on_learned(const message<schema::Learned>& answer);
+  /// Returns the slot_out that this replica has to reach.
   slot_number target() const { return catch_up_.target(decisions_.all(), reads_.waits_for()); }
-  /// Decided, and not performed here.
   slot_number missing_slots() const { return target() - std::min(target(), slot_out()); }
   void ask(const catch_up::questions& what);
 
+  // -- snapshots
+
+  void on_ask_snapshot(const message<schema::AskSnapshot>& asked);
+  void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
   void take_snapshot();
   void submit(disk_work x, std::function<void(const caf::error&)> then = {});
   void on_copied(const caf::error& failure);
@@ -167,6 +214,17 @@ private:
   slot_number needs_from();
   void tell_durable();
 
+  // -- peers and timer
+
+  void on_peer(const peer& x);
+  void on_follow(uint64_t window_bytes);
+  void on_received(const message<schema::Received>& received);
+  void on_down(const caf::down_msg& x);
+  void on_tick();
+  void tell_performed();
+  bool hears_of_performed(const peers<leader_actor>::entry& x) const;
+
+  /// Sends a reply with an ack offset, and counts it for flow control.
   template <class Schema>
   void send_marked(const caf::strong_actor_ptr& client, builder<Schema>& what) {
     auto [ack_offset, fresh] = clients_.sent(client, what.sizeInWords() * sizeof(capnp::word), clock().now());
@@ -177,7 +235,13 @@ private:
   }
   void note_ack_offset(uint64_t ack_offset);
 
-  // Figure 1: state and slot_out are the execution's, slot_in and proposals the proposer's.
+  // -- status
+
+  message<schema::RoleStatus> status() const;
+  std::string name_of(node_id node) const;
+  message<schema::RoleStatus> explain(slot_number slot) const;
+
+  // The state of figure 1.
   std::unique_ptr<execution> execution_;
   request_table requests_;
   proposer proposer_;
@@ -186,13 +250,14 @@ private:
   peers<leader_actor> leaders_;
 
   environment_ptr environment_;
+  event_reporter events_{*environment_, "replica"};
   options options_;
   peers<acceptor_actor> acceptors_;
-  node_set reached_; // of the acceptors
+  node_set reached_; // the nodes of `acceptors_`
   peers<replica_actor> replicas_;
   clients clients_;
 
-  std::optional<ballot> active_; // the highest ballot that is known to have been adopted: its leader leads
+  std::optional<ballot> active_; // the highest ballot that is known to be adopted; identifies the active leader
 
   read_rounds reads_;
   catch_up catch_up_;
@@ -201,19 +266,20 @@ private:
   snapshot_copy copy_;
   snapshot_serving serving_;
   backoff tell_durable_{tell_interval, tell_interval};
-  std::pair<slot_number, slot_number> told_durable_; // below, and what is fetched
+  std::pair<slot_number, slot_number> told_durable_; // at the last report: durable_below, slot of the fetched snapshot
   log_clock log_clock_;
   full_disks full_;
-  pending_acks acks_;                          // to be returned
-  std::optional<uint64_t> configured_;         // the number of the latest configuration that its parts know of; none: of none
-  std::optional<uint64_t> told_configuration_; // to all leaders that are reached
-  slot_number told_slot_out_ = 0;              // to leaders, and to its node
+  bool reported_full_ = false;                 // in the last event
+  pending_acks acks_;                          // to be sent
+  std::optional<uint64_t> configured_;         // number of the latest configuration that the parts know
+  std::optional<uint64_t> told_configuration_; // to all connected leaders
+  slot_number told_slot_out_ = 0;              // to leaders and the node actor; 0 forces a report
   bool told_far_behind_ = false;
   backoff repeat_performed_{tell_interval, tell_interval};
   node_actor node_;
   performed_history history_;
   log_throttle failed_told_;
-  time_point wakes_at_{}; // wake_atom comes then
+  time_point wakes_at_{}; // when the next wake_atom arrives
 };
 
 } // namespace synod

@@ -1,16 +1,45 @@
-// Followers, flow control, time, status.
+// Part of class replica: peers, followers, acks, the timer, progress reports and status.
 #include "synod/actors/replica/replica.hpp"
 
 #include "synod/messages/status.hpp"
 
 namespace synod {
 
-// -- followers, flow control, time --------------------------------------------
+// -- peers and timer ----------------------------------------------------------
+
+void replica::on_peer(const peer& x) {
+  if (x.role == "replica")
+    x.handle ? rules_.on_connected(x.node, x.rules) : rules_.on_disconnected(x.node);
+  if (x.role == "leader") {
+    leaders_.renew(x);
+    told_slot_out_ = 0; // Force a report to the new peer.
+    told_configuration_.reset();
+    tell_performed();
+  } else if (x.role == "node" && x.node == options_.node) {
+    node_ = caf::actor_cast<node_actor>(x.handle);
+    told_slot_out_ = 0;
+    tell_performed();
+  } else if (x.role == "acceptor") {
+    acceptors_.renew(x);
+    reached_ = acceptors_.nodes();
+    told_durable_ = {}; // Force a report to the new peer.
+    tell_durable();
+    ask(catch_up_.on_acceptor(x.node, slot_out(), reached_));
+    reads_.on_acceptor();
+    serve_reads();
+  } else if (x.role == "replica" && x.node != options_.node) {
+    replicas_.renew(x);
+    if (x.handle && active_ && x.node == active_->leader) // Requests on the old connection may be lost.
+      resend_requests();
+  }
+}
 
 void replica::on_follow(uint64_t window_bytes) {
   auto& from = current_sender();
   if (from && followers_.follow(from, window_bytes) && !clients_.knows(from)) // Otherwise it is monitored already.
     monitor(from);
+  if (events_.enabled() && !followers_.has(from))
+    events_.ignored("follow", from ? "there are too many followers" : "it has no sender", {{"followers", followers_.size()}});
 }
 
 void replica::on_down(const caf::down_msg& x) {
@@ -19,11 +48,11 @@ void replica::on_down(const caf::down_msg& x) {
   reads_.forget(x.source);
 }
 
-// Received: there is room again on the way to whoever says so; what waited for that goes at once.
+// Received: the sender acknowledges bytes. Send the messages that flow control has delayed.
 void replica::on_received(const message<schema::Received>& received) {
   auto& from = current_sender();
   if (!from)
-    return;
+    return events_.ignored("Received", "it has no sender");
   if (leaders_.has(from)) {
     if (leaders_.received(received->getNode(), received->getAckOffset()) && proposes())
       send_proposals(proposer_.unsent());
@@ -65,10 +94,11 @@ void replica::on_tick() {
   take_snapshot();
   fetch_snapshot();
   tell_durable();
+  report_full_disks();
 }
 
-/// The leader beside it should not lead for long while this replica is too far behind to propose; and whoever counts votes has to
-/// know of configurations.
+/// Reports slot_out and the configurations to leaders and the node actor. A leader needs the configurations to count votes. It
+/// should also not stay active for long while its local replica lags too far to propose.
 void replica::tell_performed() {
   auto& members = execution_->members();
   auto missing = missing_slots();
@@ -81,6 +111,10 @@ void replica::tell_performed() {
   if ((told_slot_out_ == slot_out() && told_far_behind_ == is_far_behind) || members.empty())
     return;
   told_slot_out_ = slot_out();
+  if (told_far_behind_ != is_far_behind)
+    events_.changed(is_far_behind ? "lagging" : "within the window",
+                    is_far_behind ? "at least WINDOW slots are missing" : "fewer than WINDOW slots are missing",
+                    {{"slot_out", slot_out()}, {"missing", missing}});
   told_far_behind_ = is_far_behind;
   builder<schema::Performed> performed;
   performed->setNode(options_.node);
@@ -88,7 +122,8 @@ void replica::tell_performed() {
   performed->setMissing(missing);
   write(members, performed->initConfigurations());
   auto told = performed.finish();
-  auto all = std::exchange(told_configuration_, configured_) != configured_; // Whatever is beside them may be behind.
+  // Every leader gets a new configuration, because its local replica may be lagging.
+  auto all = std::exchange(told_configuration_, configured_) != configured_;
   for (auto& to : leaders_)
     if (all || hears_of_performed(to))
       send(to.handle, told);
@@ -96,10 +131,12 @@ void replica::tell_performed() {
     send(node_, told);
 }
 
-/// Those that no replica is beside hear of it from all.
+/// A leader gets progress reports from its local replica, or from all replicas if it has none.
 bool replica::hears_of_performed(const peers<leader_actor>::entry& x) const {
   return x.node == options_.node || !execution_->members().latest().replicas().contains(x.node);
 }
+
+// -- status -------------------------------------------------------------------
 
 std::string replica::name_of(node_id node) const {
   auto& members = execution_->members();

@@ -1,9 +1,9 @@
-// Reads, and what a replica learns from acceptors.
+// Part of class replica: linearizable reads.
 #include "synod/actors/replica/replica.hpp"
 
 namespace synod {
 
-/// Answers to a client's query.
+/// Sends the answers to a query to its client.
 class replica::answering : public reply_sink<query_format> {
 public:
   answering(replica& self, const caf::strong_actor_ptr& client) : self_{self}, client_{client} {}
@@ -15,37 +15,44 @@ private:
   const caf::strong_actor_ptr& client_;
 };
 
-// -- reads --------------------------------------------------------------------
-
-// query: takes no slot (section 4.5).
+// Query: a read, which takes no slot (section 4.5).
 void replica::on_query(const message<schema::Query>& x) {
   auto client = current_sender();
   if (!client)
-    return;
-  if (x->getOperations().getCount() <= max_operations && reads_.add(x, client))
-    return serve_reads();
+    return events_.ignored("Query", "it has no sender", {{"number", x->getNumber()}});
+  if (x->getOperations().getCount() > max_operations)
+    return refuse_query(x->getNumber(), client, "it has too many operations");
+  if (!reads_.add(x, client))
+    return refuse_query(x->getNumber(), client, "too many bytes of reads are waiting");
+  serve_reads();
+}
+
+void replica::refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason) {
   if (!clients_.has_room_for_refusals(client))
-    return;
+    return events_.ignored("Query", "flow control allows no reply to this client", {{"number", number}});
+  events_.refused("Query", reason, {{"number", number}, {"waiting_bytes", reads_.bytes()}});
   builder<schema::Answers> answer;
-  answer->setNumber(x->getNumber());
+  answer->setNumber(number);
   answer->setRefused(true);
   send_marked(client, answer);
 }
 
 void replica::on_highest(const message<schema::Highest>& answer) {
-  reads_.on_highest(answer->getAcceptor(), answer->getRound(), answer->getSlot(), slot_out(), clock().now());
+  if (!reads_.on_highest(answer->getAcceptor(), answer->getRound(), answer->getSlot(), slot_out(), clock().now()))
+    events_.ignored("Highest", "its round is not in flight",
+                    {{"acceptor", node_ref{answer->getAcceptor()}}, {"round", answer->getRound()}});
   serve_reads();
 }
 
-// Leased: the leader beside it knows of all slots that may be decided, for so long by this host's clock; or does not.
+// Leased: the local leader reports until when it holds a lease, by this host's boot clock, and which slots may be decided.
 void replica::on_leased(const message<schema::Leased>& told) {
   auto* beside = leaders_.find(options_.node);
   if (!beside || caf::actor_cast<caf::strong_actor_ptr>(beside->handle) != current_sender())
-    return;
+    return events_.ignored("Leased", "the sender is not the local leader");
   reads_.on_leased(told);
 }
 
-/// Asks the acceptors, if a round is to begin or was not answered; answers what can be answered.
+/// Starts or retries a read round if one is due, and answers the queries that are ready.
 void replica::serve_reads() {
   auto now = clock().now();
   auto ask = [this, now] {
@@ -63,8 +70,8 @@ void replica::serve_reads() {
   };
   ask();
   while (auto next = reads_.take(slot_out()))
-    reads_.holds(next->from) ? reads_.hold(std::move(*next)) : answer(std::move(*next));
-  ask(); // Some may have to, once more.
+    reads_.holds(next->from) ? hold(std::move(*next)) : answer(std::move(*next));
+  ask(); // After a reconfiguration, `take` may have sent queries back for another round.
   if (auto next = reads_.next_begins())
     wake_at(*next);
 }
@@ -72,10 +79,16 @@ void replica::serve_reads() {
 void replica::answer(read_rounds::read x) {
   answering sink{*this, x.from};
   x.first = execution_->answer(*x.asked, x.first, sink);
-  x.first < x.asked->getOperations().getCount() ? reads_.hold(std::move(x)) : reads_.done(x);
+  x.first < x.asked->getOperations().getCount() ? hold(std::move(x)) : reads_.done(x);
 }
 
-/// Goes on with what was held back for a client, as far as it has room.
+void replica::hold(read_rounds::read x) {
+  events_.delayed("Query", "the client must acknowledge earlier replies first",
+                  {{"number", x.asked->getNumber()}, {"answered", x.first}});
+  reads_.hold(std::move(x));
+}
+
+/// Answers a client's held queries while flow control allows.
 void replica::serve_held(const caf::strong_actor_ptr& client) {
   while (clients_.has_room_for_answers(client, clock().now())) {
     auto next = reads_.take_held(client);
@@ -83,46 +96,6 @@ void replica::serve_held(const caf::strong_actor_ptr& client) {
       return;
     answer(std::move(*next));
   }
-}
-
-// -- catching up --------------------------------------------------------------
-
-void replica::ask(const catch_up::questions& what) {
-  if (auto* leader = what.leader ? leader_to_ask() : nullptr) {
-    builder<schema::DecideAgain> again;
-    again->setFirstSlot(slot_out());
-    again->setEndSlot(target());
-    send(leader->handle, again.finish());
-  }
-  for (auto& each : what.acceptors)
-    if (auto* to = acceptors_.find(each.acceptor)) {
-      builder<schema::Learn> learn;
-      learn->setFirstSlot(slot_out());
-      learn->setWithValues(each.with_values);
-      learn->setAckOffset(each.ack_offset);
-      send(to->handle, learn.finish());
-    }
-}
-
-/// A piece may hold more than may be kept: it is performed as it is taken.
-void replica::on_learned(const message<schema::Learned>& answer) {
-  auto before = slot_out();
-  auto from = before;
-  for (auto chosen = catch_up_.on_learned(answer); !chosen.empty();) {
-    for (auto& pvalue : chosen) {
-      if (decisions_.has(slot_out()) && !decisions_.has_room_for(pvalue, slot_out()))
-        perform_decided();
-      take_decision(pvalue);
-    }
-    perform_decided();
-    chosen.clear();
-    if (slot_out() > std::exchange(from, slot_out()))
-      chosen = catch_up_.next_chosen(slot_out()); // More than WINDOW ahead it is known only now who chooses.
-  }
-  if (catch_up_.needs_snapshot(slot_out()))
-    return fetch_snapshot();
-  ask(slot_out() > before ? catch_up_.on_progress(slot_out(), target(), reached_, clock().now())
-                          : catch_up_.on_no_progress(slot_out(), target(), reached_));
 }
 
 } // namespace synod

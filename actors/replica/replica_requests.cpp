@@ -1,11 +1,11 @@
-// Requests: of clients here, and of other replicas' clients.
+// Part of class replica: repeated, refused and forwarded requests. `on_request` is in replica.cpp.
 #include "synod/actors/replica/replica.hpp"
 
 namespace synod {
 
 namespace {
 
-/// One within the process was not looked at when it arrived.
+/// Requests from the same process have bypassed the checks of the transport.
 bool is_too_large(const message<schema::Request>& x) {
   return x.size_bytes() > request_limit_bytes
          || (x->isCommands() && x->getCommands().getOperations().getCount() > max_operations);
@@ -13,40 +13,28 @@ bool is_too_large(const message<schema::Request>& x) {
 
 } // namespace
 
-// -- requests -----------------------------------------------------------------
+// -- repeated and refused requests --------------------------------------------
 
-// request: remember whose it is, and get it proposed. What a client asks for again is on its way already: it is answered
-// once, at the handle that asked last.
-void replica::on_request(const request& x) {
-  if (x->isConfiguration())
-    return on_configuration(x);
-  auto client = current_sender();
-  if (!client || (x->isCommands() && (x->getCommands().getOperations().getCount() == 0 || x->getCommands().getSession() == 0)))
-    return;
-  if (answer_again(x, client) || send_elsewhere(x, client))
-    return;
-  auto may_take = !full_.refuse(clock().now()) && !is_too_large(x) && clients_.has_room_for_responses(client);
-  switch (requests_.add(x, client, may_take, turns_known())) {
-    case request_table::outcome::repeated: // An opening is told that disks have become full since.
-      return x->isOpen() && full_.refuse(clock().now()) ? refuse(x, client) : void();
-    case request_table::outcome::refused:
-      return refuse(x, client);
-    case request_table::outcome::taken:
-      return send_requests();
-  }
+/// Returns why a new request of this client must be refused, or null. The request table has further limits.
+const char* replica::cannot_accept_now(const request& x, const caf::strong_actor_ptr& client) {
+  if (full_.refuse(clock().now()))
+    return "the disks of too many acceptors are full";
+  if (is_too_large(x))
+    return "it is too large";
+  if (!clients_.has_room_for_responses(client))
+    return "the client has too many unacknowledged bytes";
+  return nullptr;
 }
 
-// A request of this replica's node, which looks whether it was decided, and asks again.
-void replica::on_configuration(const request& x) {
-  if (execution_->members().empty() || execution_->is_performed(*x))
-    return;
-  if (proposes())
-    on_forward(x);
-  else
-    forward(x);
+/// A request that is already in the table is answered once, to the client that sent it last.
+void replica::on_repeated(const request& x, const caf::strong_actor_ptr& client) {
+  if (x->isOpen() && full_.refuse(clock().now()))
+    return refuse(x, client, "disks have become full since the first attempt");
+  report_request(event_kind::ignored, x, "it is already in progress");
 }
 
-/// A client that turned here from another replica asks for what was performed already: its kept results.
+/// Returns true if the request was already performed, and then replies with the kept results. Clients repeat requests when they
+/// switch replicas.
 bool replica::answer_again(const request& x, const caf::strong_actor_ptr& client) {
   if (!execution_->is_performed(*x))
     return false;
@@ -56,8 +44,10 @@ bool replica::answer_again(const request& x, const caf::strong_actor_ptr& client
     send(caf::actor_cast<client_actor>(client), opened_as(number, *sessions.opened_by(number)));
     return true;
   }
-  if (!clients_.has_room_for_refusals(client))
+  if (!clients_.has_room_for_refusals(client)) {
+    report_request(event_kind::ignored, x, "it was already performed, and flow control allows no reply to this client");
     return true;
+  }
   auto commands = x->getCommands();
   auto session = commands.getSession(), first = commands.getFirstCid();
   auto count = commands.getOperations().getCount();
@@ -74,8 +64,8 @@ bool replica::answer_again(const request& x, const caf::strong_actor_ptr& client
   return true;
 }
 
-/// What a client waits for here it gets when this replica has performed it, too: one that begins while that takes long had better
-/// turn to another replica.
+/// Redirects a new session to another replica while this one is lagging, because its replies would be late. Returns true if it
+/// did.
 bool replica::send_elsewhere(const request& x, const caf::strong_actor_ptr& client) {
   auto is_behind = copy_.wanted() || copy_.catching_up() || catch_up_.is_long_behind(clock().now());
   if (!x->isOpen() || replicas_.empty() || !is_behind)
@@ -95,15 +85,17 @@ message<schema::Opened> replica::opened_as(uint64_t number, uint64_t session) {
 }
 
 void replica::send_session_ended(uint64_t session, const caf::strong_actor_ptr& client) {
+  events_.refused("request", "its session has ended", {{"session", session}});
   builder<schema::Responses> answer;
   answer->setSession(session);
   answer->setSessionEnded(true);
   send_marked(client, answer);
 }
 
-void replica::refuse(const request& x, const caf::strong_actor_ptr& client) {
+void replica::refuse(const request& x, const caf::strong_actor_ptr& client, const char* reason) {
   if (!clients_.has_room_for_refusals(client))
-    return;
+    return report_request(event_kind::ignored, x, "flow control allows no reply to this client");
+  report_request(event_kind::refused, x, reason);
   std::string why;
   if (full_.refuse(clock().now()))
     why = full_.why([this](node_id node) { return name_of(node); });
@@ -122,15 +114,56 @@ void replica::refuse(const request& x, const caf::strong_actor_ptr& client) {
   send_marked(client, answer);
 }
 
+/// Reports that a request was ignored, refused or delayed, with the fields that identify it.
+void replica::report_request(event_kind kind, const request& x, const char* reason, const char* subject) const {
+  if (!events_.enabled())
+    return;
+  auto report = [&](event_reporter::fields fields) {
+    if (kind == event_kind::ignored)
+      events_.ignored(subject, reason, fields);
+    else if (kind == event_kind::refused)
+      events_.refused(subject, reason, fields);
+    else
+      events_.delayed(subject, reason, fields);
+  };
+  if (x->isCommands())
+    report({{"session", x->getCommands().getSession()}, {"cid", x->getCommands().getFirstCid()}, {"bytes", x.size_bytes()}});
+  else if (x->isOpen())
+    report({{"open", x->getOpen().getNumber()}});
+  else if (x->isConfiguration())
+    report({{"configuration", x->getConfiguration().getNumber()}});
+}
+
+// -- forwarding ---------------------------------------------------------------
+
+// The local node actor requests a reconfiguration. It repeats the request until it is decided, so it may be dropped here.
+void replica::on_configuration(const request& x) {
+  if (execution_->members().empty())
+    return report_request(event_kind::ignored, x, "a joining replica needs a snapshot first");
+  if (execution_->is_performed(*x))
+    return report_request(event_kind::ignored, x, "the configuration was already decided");
+  if (proposes())
+    on_forward(x);
+  else if (!forward(x))
+    report_request(event_kind::ignored, x, "the proposing replica is unknown, disconnected or blocked by flow control");
+}
+
 // A request that another replica has forwarded. That replica sends it again until it is performed, so it may be dropped here.
 void replica::on_forward(const request& x) {
-  if (!proposes() || is_too_large(x) || execution_->is_performed(*x))
-    return;
-  requests_.add(x, nullptr, true, turns_known());
+  auto ignore = [&](const char* reason) { report_request(event_kind::ignored, x, reason, "forwarded request"); };
+  if (!proposes())
+    return ignore("this replica does not propose");
+  if (is_too_large(x))
+    return ignore("it is too large");
+  if (execution_->is_performed(*x))
+    return ignore("it was already performed");
+  if (auto added = requests_.add(x, nullptr, true, turns_known()); added != request_table::outcome::taken)
+    ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
   propose();
 }
 
-/// False while slots are missing here or other replicas have proposals in flight: these may contain a session's next commands.
+/// Returns false while slots are missing here or other replicas have proposals in flight. Those slots may contain a session's
+/// next commands.
 bool replica::turns_known() const {
   return slot_out() >= target() && proposer_.slot_in() <= slot_out() + proposer_.in_flight();
 }
@@ -143,7 +176,23 @@ void replica::send_requests() {
     requests_.take(0, clock().now());
 }
 
-/// Returns false if that replica is not known, or if too many bytes are on the way to it.
+/// Returns why `send_requests` has left requests in the queue, or null if there are none or they only wait for the next batch.
+const char* replica::cannot_send_requests_now() const {
+  if (requests_.queued() == 0)
+    return nullptr;
+  if (!active_)
+    return "no active leader is known";
+  if (!proposes())
+    return replicas_.find(active_->leader) ? "the proposing replica has too many unacknowledged bytes"
+                                           : "no proposing replica is connected";
+  if (!leader_to_ask())
+    return "no leader is connected";
+  if (!log_clock_.has_cluster_time())
+    return "the leader has not reported cluster time";
+  return proposer_.slot_in() >= slot_out() + options_.window ? "the window is full" : nullptr;
+}
+
+/// Returns false if the proposing replica is not connected or has too many unacknowledged bytes.
 bool replica::forward(const request& x) {
   auto* to = active_ ? replicas_.find(active_->leader) : nullptr;
   uint64_t ack_offset = 0;

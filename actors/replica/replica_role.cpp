@@ -20,9 +20,9 @@ replica::options replica_options(const role_context& context) {
           {context.environment->data_directory() / "replica", {config.name, config.state_machine}, own.bytes("snapshot-after")},
           own.bytes("snapshot-rate"),
           own.bytes("snapshot-chunk"),
-          // Weak: the replica, which has this, is the environment's.
-          [here = std::weak_ptr{context.environment}, lifetime = own.duration("session-lifetime"),
-           members = config.initial_members(), window = static_cast<uint64_t>(own.number("window"))] {
+          // A weak pointer avoids a cycle: the environment owns the replica, which owns this function.
+          [here = std::weak_ptr{context.environment}, lifetime = own.duration("session-lifetime"), members = config.initial_members(),
+           window = static_cast<uint64_t>(own.number("window"))] {
             return replicated_state{here.lock()->make_state_machine(), session_table{lifetime.count()}, 0, 1, members, window};
           }};
 }
@@ -30,7 +30,7 @@ replica::options replica_options(const role_context& context) {
 caf::expected<restored_snapshots> restored_state(const role_context& context, const replica::options& options) {
   auto& here = *context.environment;
   auto restored = restore_latest(here.files(), options.snapshots.directory, options.snapshots.whose, options.fresh_state,
-                                 log_progress(here, "replica: restores its snapshot"));
+                                 log_progress(here, "replica: restoring its snapshot"));
   if (!restored)
     return restored;
   for (auto& each : restored->problems)
@@ -42,9 +42,10 @@ caf::expected<restored_snapshots> restored_state(const role_context& context, co
                            restored->problems.front()
                              + ": no snapshot can be used, and there is no other replica to fetch one from");
   if (!restored->problems.empty() && found.kept.empty())
-    here.log().error("replica: no snapshot can be used; what acceptors do not have any more is fetched from other replicas");
+    here.log().error(
+      "replica: no snapshot can be used; starting empty, and fetching a snapshot from another replica if the log was truncated");
   else if (!restored->problems.empty())
-    here.log().warn("replica: goes on from the snapshot of slot {}", found.kept.back().slot_out);
+    here.log().warn("replica: skipped an unusable snapshot; continuing from the snapshot of slot {}", found.kept.back().slot_out);
   return restored;
 }
 
@@ -60,13 +61,13 @@ void verify_snapshots(const stored_context& stored) {
     if (!snapshot_slot(name))
       continue;
     auto found = check_snapshot(stored.files, directory / name, {stored.cluster, {}}, stored.reading("replica: " + name));
-    stored.report(found ? finding{"replica", name + " is whole: " + std::to_string(found->bytes) + " bytes, every slot below "
-                                               + std::to_string(found->slot_out)}
-                        : finding{"replica", text_of(found.error()), true});
+    stored.report(found ? finding{"replica", name + " is intact: " + std::to_string(found->bytes) + " bytes, every slot below "
+                                             + std::to_string(found->slot_out)}
+                      : finding{"replica", text_of(found.error()), true});
   }
 }
 
-/// The backup's state, as a snapshot of the new cluster.
+/// Writes the backup's state as a snapshot of the new cluster.
 caf::error restore_backup(const restore_context& to) {
   if (to.backup.empty())
     return caf::none;
@@ -82,39 +83,39 @@ caf::error restore_backup(const restore_context& to) {
 
 role_definition replica_role() {
   using kind = option_spec::kind;
-  return {
-    "replica",
-    "performs decided commands on the state machine",
-    {{"window", kind::number, "256", "WINDOW: how far slot_in may run ahead of slot_out", 1, 1024},
-     {"batch-limit", kind::bytes, "1MiB", "size of a slot's value, but for a single larger request", 1024, 16 << 20},
-     {"batch-count", kind::number, "4096", "requests in a slot's value", 1, int64_t{max_requests}},
-     {"waiting-limit", kind::bytes, "64MiB", "requests that wait, and reads that wait", 16 << 20},
-     {"peer-limit", kind::bytes, "16MiB", "on the way to another replica or leader, or to a client", 64 << 10},
-     {"session-lifetime", kind::duration, "1h", "a session that is not used so long ends", 1000},
-     {"snapshot-after", kind::bytes, "64MiB", "decided values after which a snapshot is taken, or a quarter of the last one",
-      4096},
-     {"snapshot-rate", kind::bytes, "64MiB", "of a snapshot that is fetched from another replica, bytes a second", 64 << 10},
-     {"snapshot-chunk", kind::bytes, "256KiB", "piece of a snapshot for another replica", 1024,
-      snapshot_serving::max_chunk_bytes}},
-    [](const role_context& context) -> caf::expected<caf::actor> {
-      auto options = replica_options(context);
-      auto before = restored_state(context, options);
-      if (!before)
-        return before.error();
-      return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
-        context.environment, replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
-        options));
-    },
-    [](const cluster& config) -> std::optional<std::string> {
-      auto& own = config.options_of("replica");
-      constexpr size_t max_seconds = 5; // Longer than a piece should be waited for.
-      if (own.bytes("snapshot-chunk") <= max_seconds * own.bytes("snapshot-rate"))
-        return std::nullopt;
-      return "[replica] snapshot-chunk is more than snapshot-rate gives in 5 s: a piece would take too long";
-    },
-    verify_snapshots,
-    true,
-    restore_backup};
+  return {"replica",
+          "performs decided commands on the state machine",
+          {{"window", kind::number, "256", "WINDOW: how far slot_in may run ahead of slot_out", 1, 1024},
+           {"batch-limit", kind::bytes, "1MiB", "maximum size of a batch; a larger request gets its own slot", 1024, 16 << 20},
+           {"batch-count", kind::number, "4096", "maximum number of requests in a batch", 1, int64_t{max_requests}},
+           {"waiting-limit", kind::bytes, "64MiB", "maximum size of waiting requests, of waiting reads and of waiting decisions",
+            16 << 20},
+           {"peer-limit", kind::bytes, "16MiB", "maximum unacknowledged bytes to each replica, leader or client", 64 << 10},
+           {"session-lifetime", kind::duration, "1h", "idle time after which a session expires", 1000},
+           {"snapshot-after", kind::bytes, "64MiB",
+            "decided bytes between snapshots; at least a quarter of the last snapshot's size", 4096},
+           {"snapshot-rate", kind::bytes, "64MiB", "maximum bytes per second when fetching a snapshot", 64 << 10},
+           {"snapshot-chunk", kind::bytes, "256KiB", "chunk size when sending a snapshot to another replica", 1024,
+            snapshot_serving::max_chunk_bytes}},
+          [](const role_context& context) -> caf::expected<caf::actor> {
+            auto options = replica_options(context);
+            auto before = restored_state(context, options);
+            if (!before)
+              return before.error();
+            return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
+              context.environment,
+              replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options));
+          },
+          [](const cluster& config) -> std::optional<std::string> {
+            auto& own = config.options_of("replica");
+            constexpr size_t max_seconds = 5; // The longest acceptable time for one chunk.
+            if (own.bytes("snapshot-chunk") <= max_seconds * own.bytes("snapshot-rate"))
+              return std::nullopt;
+            return "[replica] snapshot-chunk is more than snapshot-rate allows in 5 s; lower the chunk size or raise the rate";
+          },
+          verify_snapshots,
+          true,
+          restore_backup};
 }
 
 } // namespace synod

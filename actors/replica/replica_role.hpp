@@ -1,4 +1,4 @@
-// The replica, as it is registered.
+// The definition of the replica role for the registry.
 #pragma once
 
 #include "synod/actors/replica/replica.hpp"
@@ -8,9 +8,9 @@ namespace synod {
 
 role_definition replica_role();
 
-// What the built-in role makes of its context, for a role that is a variant of it.
+// These steps of the built-in role are exposed for variants of it.
 replica::options replica_options(const role_context& context);
-/// What its snapshots lead to; tells the log of those that are damaged. Blocks.
+/// Restores the latest intact snapshot and logs damaged ones. Blocks.
 caf::expected<restored_snapshots> restored_state(const role_context& context, const replica::options& options);
 
 } // namespace synod

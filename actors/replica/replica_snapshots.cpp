@@ -1,4 +1,4 @@
-// Snapshots: taken here, fetched from another replica, given to one.
+// Part of class replica: taking, serving, fetching and installing snapshots.
 #include "synod/actors/replica/replica.hpp"
 
 #include <spdlog/spdlog.h>
@@ -7,7 +7,7 @@ namespace synod {
 
 namespace {
 
-/// Longer than this nothing should wait for a snapshot.
+/// A step of a snapshot that blocks the replica for longer than this causes a warning.
 constexpr std::chrono::milliseconds long_stop{20};
 
 } // namespace
@@ -18,38 +18,44 @@ void replica::submit(disk_work x, std::function<void(const caf::error&)> then) {
   environment_->files().submit(x.lane, std::move(x.run), {self, std::move(then)});
 }
 
-/// Begins a snapshot when it is time for one, and goes on with the one under way.
+/// Starts a snapshot if one is due, and submits the next disk job.
 void replica::take_snapshot() {
   auto now = clock().now();
   snapshots_.let_go(now);
-  if (snapshots_.due(slot_out(), now))
+  if (snapshots_.due(slot_out(), now)) {
     snapshots_.begin(std::make_unique<state_snapshot>(execution_->state(), options_.snapshots.whose,
                                                       std::max<uint64_t>(1, environment_->random())));
+    events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested", {{"slot_out", slot_out()}});
+  }
   if (snapshots_.exceeds()) {
-    environment_->log().warn("replica: a snapshot is given up: the disk takes it more slowly than the state changes");
+    environment_->log().warn("replica: snapshot aborted: the state changes faster than the disk writes; retrying later");
     snapshots_.give_up(now);
   }
   if (auto work = snapshots_.next_work())
     submit(std::move(*work), [this](auto& failure) {
+      auto taken_before = snapshots_.taken();
       if (auto problem = snapshots_.done(failure, clock().now()); !problem.empty())
         environment_->log().error("replica: {}", problem);
+      if (snapshots_.taken() > taken_before)
+        events_.changed("done with its snapshot", "the file is synced", {{"durable_below", snapshots_.durable_below()}});
       tell_durable();
       take_snapshot();
     });
   auto stop = std::chrono::duration_cast<std::chrono::microseconds>(clock().now() - now);
   snapshots_.note_stop(stop);
   if (stop > long_stop)
-    environment_->log().warn("replica: commands waited for {} ms while a part of a snapshot was made", stop.count() / 1000);
+    environment_->log().warn("replica: serializing a part of a snapshot delayed commands by {} ms", stop.count() / 1000);
 }
 
-/// What was decided behind the snapshot that is fetched; behind that which was fetched, until this replica is level. 0: nothing
-/// in particular.
+/// Returns the first slot that acceptors should keep for this replica, or 0 if it has no such need. During a fetch this is the
+/// snapshot's slot. Afterwards it is slot_out, until the replica has caught up.
 slot_number replica::needs_from() {
   copy_.look(slot_out(), target());
   return copy_.slot_out() != 0 ? copy_.slot_out() : copy_.catching_up() ? slot_out() : 0;
 }
 
-/// Acceptors collect what enough replicas hold durably (section 4.2), but for what this one is about to need.
+/// Sends Durable. Acceptors truncate the slots that enough replicas hold durably (section 4.2), except those from `needs_from`
+/// on.
 void replica::tell_durable() {
   auto now = clock().now();
   auto below = snapshots_.durable_below();
@@ -73,35 +79,49 @@ void replica::tell_durable() {
     send(node_, told);
 }
 
-// -- given to another one -----------------------------------------------------
+// -- serving snapshots --------------------------------------------------------
 
 void replica::on_ask_snapshot(const message<schema::AskSnapshot>& asked) {
   auto& from = current_sender();
   if (!from)
-    return;
+    return events_.ignored("AskSnapshot", "it has no sender");
   auto* latest = snapshots_.latest();
   if (slot_out() > asked->getAbove() && (!latest || latest->slot_out <= asked->getAbove()))
-    snapshots_.want(asked->getAbove() + 1); // It knows of nothing else to go on from.
+    snapshots_.want(asked->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
   if (auto work = serving_.on_ask(from, *asked, snapshots_, clock().now()))
-    submit(std::move(*work),
-           [this, from](auto& failure) { send(caf::actor_cast<replica_actor>(from), serving_.done(from, failure)); });
-  else if (!serving_.waits(from))
-    send(caf::actor_cast<replica_actor>(from), serving_.nothing());
+    return submit(std::move(*work), [this, from](auto& failure) {
+      if (failure)
+        events_.refused("AskSnapshot", "the snapshot file cannot be read");
+      send(caf::actor_cast<replica_actor>(from), serving_.done(from, failure));
+    });
+  if (serving_.waits(from))
+    return events_.ignored("AskSnapshot", "a chunk is already being read for this sender", {{"offset", asked->getOffset()}});
+  events_.refused("AskSnapshot", serving_.refusal_reason(), {{"above", asked->getAbove()}, {"offset", asked->getOffset()}});
+  send(caf::actor_cast<replica_actor>(from), serving_.nothing());
 }
 
-// -- fetched ------------------------------------------------------------------
+// -- fetching a snapshot ------------------------------------------------------
 
-/// Asks for the next piece of a snapshot, if what is missing here was collected.
+/// Requests the next snapshot chunk, if the replica can catch up only with a snapshot.
 void replica::fetch_snapshot() {
+  auto was_wanted = copy_.wanted();
   if (catch_up_.needs_snapshot(slot_out()))
     copy_.want(slot_out());
   else if (copy_.wanted())
     copy_.give_up();
+  auto* cause = execution_->members().empty() ? "it is joining and has no state"
+                : catch_up_.is_stranded()     ? "the connected acceptors cannot provide the missing slots"
+                                              : "the missing slots were truncated";
+  if (copy_.wanted() && !was_wanted)
+    events_.changed("looking for a snapshot", cause, {{"slot_out", slot_out()}});
+  else if (!copy_.wanted() && was_wanted)
+    events_.changed("continuing without a snapshot", "the log may provide the missing slots", {{"slot_out", slot_out()}});
   if (auto work = copy_.discard())
     submit(std::move(*work));
   if (copy_.is_missing(clock().now()))
-    environment_->log().error("replica: what it lacks, from slot {} on, {}, and no other replica gives a snapshot", slot_out(),
-                              catch_up_.is_stranded() ? "too few acceptors are reached to tell" : "was collected");
+    environment_->log().error("replica: cannot catch up from slot {}: {}, and no other replica offers a snapshot; check that the "
+                              "other nodes are running and reachable",
+                              slot_out(), cause);
   auto leading = active_ ? std::optional{active_->leader} : std::nullopt;
   auto question = copy_.to_ask(replicas_.nodes(), leading, clock().now());
   if (!question)
@@ -117,9 +137,14 @@ void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
   auto fresh = !copy_.under_way();
   if (auto work = copy_.on_chunk(*chunk))
     submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
+  else
+    events_.ignored("SnapshotChunk", copy_.ignore_reason(),
+                    {{"replica", node_ref{chunk->getNode()}}, {"offset", chunk->getOffset()}});
   if (fresh && copy_.under_way()) {
-    environment_->log().info("replica: fetches a snapshot of {} bytes from node {}, up to slot {}", copy_.bytes(),
-                             chunk->getNode(), copy_.slot_out());
+    environment_->log().info("replica: fetching a snapshot from node {}: bytes={} slot_out={}", name_of(chunk->getNode()),
+                             copy_.bytes(), copy_.slot_out());
+    events_.changed("fetching a snapshot", "the first chunk arrived",
+                    {{"replica", node_ref{chunk->getNode()}}, {"slot_out", copy_.slot_out()}});
     tell_durable();
   }
 }
@@ -134,19 +159,24 @@ void replica::on_copied(const caf::error& failure) {
     case outcome::restored:
       return install(copy_.take());
     case outcome::failed:
-      environment_->log().warn("replica: a snapshot that was fetched cannot be used: {}", copy_.problem());
+      environment_->log().warn("replica: cannot use the fetched snapshot: {}; trying the next replica after a pause",
+                               copy_.problem());
   }
 }
 
-/// Goes on from a state that was fetched.
+/// Replaces the state by a fetched one, unless the replica has passed that state in the meantime (R4).
 void replica::install(snapshot_copy::restored x) {
   auto now = clock().now();
   snapshots_.add(x.what);
-  if (x.state.slot_out <= slot_out())
+  if (x.state.slot_out <= slot_out()) {
+    events_.ignored("fetched snapshot", "its slots were already performed",
+                    {{"snapshot", x.state.slot_out}, {"slot_out", slot_out()}});
     return dispose(std::move(x.state));
-  environment_->log().info("replica: goes on from a snapshot of slot {}, {} slots ahead", x.state.slot_out,
+  }
+  events_.changed("continuing from a snapshot", "the fetched file is intact", {{"slot_out", x.state.slot_out}});
+  environment_->log().info("replica: installed a snapshot of slot {}, skipping {} slots", x.state.slot_out,
                            x.state.slot_out - slot_out());
-  snapshots_.give_up(now); // It is of the state that goes.
+  snapshots_.give_up(now); // A snapshot in progress refers to the old state.
   copy_.installed();
   dispose(execution_->install(std::move(x.state)));
   decisions_.skip_to(slot_out());
@@ -161,7 +191,7 @@ void replica::install(snapshot_copy::restored x) {
   ask(catch_up_.on_progress(slot_out(), target(), reached_, now));
 }
 
-/// A large state takes its time to go.
+/// Destroys a state in a disk job, because freeing a large state would block the replica.
 void replica::dispose(replicated_state x) {
   auto moved = std::make_shared<std::optional<replicated_state>>(std::move(x));
   submit({disk::lane::bulk, [moved]() -> caf::error {

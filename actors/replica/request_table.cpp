@@ -30,7 +30,7 @@ request_table::outcome request_table::add(const request& x, const client& from, 
   auto size = x.size_bytes();
   may_take &= (from ? client_bytes_ : queued_bytes_) + size <= limit_bytes_;
   if ((!from && !may_take) || (all_.size() >= max_series && !all_.contains(whose)))
-    return outcome::refused;
+    return refuse(may_take ? "too many sessions have waiting requests" : "too many bytes of requests are waiting");
   auto& of = all_[whose];
   if (from)
     of.from = from;
@@ -45,7 +45,7 @@ request_table::outcome request_table::add(const request& x, const client& from, 
   }
   if (!may_take || (of.refused != 0 && first > of.refused)) {
     of.refused = of.refused == 0 ? first : std::min(of.refused, first);
-    return outcome::refused;
+    return refuse(may_take ? "an earlier request of its session was refused" : "too many bytes of requests are waiting");
   }
   of.refused = 0;
   bytes_ += size;
@@ -54,13 +54,18 @@ request_table::outcome request_table::add(const request& x, const client& from, 
   queue_from(whose, of, added, turns_known);
   if (from || added->second.is != state::early)
     return outcome::taken;
-  erase(of, added); // Its replica sends it again.
+  erase(of, added); // The forwarding replica will send the request again.
   if (of.entries.empty() && !of.from)
     all_.erase(whose);
+  return refuse("an earlier request of its session is missing");
+}
+
+request_table::outcome request_table::refuse(const char* reason) {
+  refusal_reason_ = reason;
   return outcome::refused;
 }
 
-/// Whether a request may be queued: the one before it is, or was sent, or it is its turn.
+/// Returns whether a request may be queued: its predecessor is queued or sent, or it may be the session's next request.
 bool request_table::is_next(const owner& whose, const series& of, place x, bool turns_known) const {
   if (x != of.entries.begin()) {
     auto& before = std::prev(x)->second;
@@ -102,7 +107,7 @@ const request_table::request* request_table::next() {
 request_table::request request_table::take(slot_number slot, time_point now) {
   auto& [whose, first] = queue_.begin()->second;
   auto& of = all_.at(whose);
-  if (first == of.entries.begin()->first) // The pause is that of the oldest request.
+  if (first == of.entries.begin()->first) // The retry timer runs for the oldest request.
     of.again.tried(now);
   auto& x = of.entries.at(first);
   set_early(x);
@@ -149,7 +154,7 @@ std::vector<std::pair<request_table::request, request_table::client>> request_ta
   return performed;
 }
 
-// -- what becomes of requests -------------------------------------------------
+// -- outcomes of requests -----------------------------------------------------
 
 void request_table::on_lost(const message<schema::Pvalue>& proposal) {
   auto requests = proposal->getValue().getRequests();
@@ -165,7 +170,7 @@ void request_table::on_performed(uint64_t session, uint64_t next_cid, time_point
   if (mine == all_.end())
     return;
   auto& [whose, of] = *mine;
-  if (next_cid > of.refused) // The refused request was performed: another replica took it.
+  if (next_cid > of.refused) // The refused request was performed through another replica.
     of.refused = 0;
   auto before = of.entries.size();
   while (!of.entries.empty() && end_cid(*of.entries.begin()->second.asked) <= next_cid)
@@ -197,7 +202,7 @@ void request_table::on_too_early(uint64_t session, uint64_t cid, slot_number slo
 void request_table::erase(series& of, place x) {
   set_early(x->second);
   auto size = x->second.asked.size_bytes();
-  check_invariant(bytes_ >= size, "bytes of requests", "{} are counted, and a request of {} leaves", bytes_, size);
+  check_invariant(bytes_ >= size, "bytes of requests", "byte count underflow: counted={} removed={}", bytes_, size);
   bytes_ -= size;
   client_bytes_ -= x->second.is_own ? size : 0;
   of.entries.erase(x);

@@ -18,12 +18,12 @@ namespace synod {
 /// - queued: it will be proposed here, or forwarded to the replica that proposes, in the order of the queue;
 /// - sent: it is in a proposal of this replica, or was forwarded.
 ///
-/// Performed requests leave the table. A client's request that was forwarded is queued again after a pause, which doubles
-/// each time. Each session, and each opening, has its own pause, which is reset when one of its requests is performed.
+/// Performed requests leave the table. A request that this replica has forwarded is retried with exponential backoff. Each
+/// session and each open request has its own backoff, which is reset when one of its requests is performed.
 ///
-/// Bounds: `limit_bytes` of clients' requests. Above it requests are refused, and so are later ones of the same session until the
-/// refused one comes again, because they could not be performed before it. A forwarded request is dropped while `limit_bytes` are
-/// queued: its replica sends it again. At most `max_series` sessions have requests here; further ones are refused.
+/// Bounds: `limit_bytes` of clients' requests; further ones are refused. Later requests of the same session are refused too,
+/// until the refused one is repeated, because they could not be performed before it. A request from another replica is dropped
+/// while `limit_bytes` are queued; that replica sends it again. At most `max_series` sessions have requests here.
 class request_table {
 public:
   using request = message<schema::Request>;
@@ -32,11 +32,11 @@ public:
 
   enum class outcome {
     taken,
-    repeated, ///< it is in the table; its results go to the client that asked last
+    repeated, ///< already in the table; the results go to the client that sent it last
     refused,
   };
 
-  /// `performed` decides whose turn it is, and outlives the table.
+  /// `performed` provides each session's next cid, and must outlive the table.
   request_table(const execution& performed, size_t limit_bytes) : performed_{performed}, limit_bytes_{limit_bytes} {}
 
   // `turns_known`: this replica has performed every slot for which other replicas have proposed something. If it has not, a
@@ -45,27 +45,29 @@ public:
   /// Adds a request of a client, or a forwarded one (`from` is null), which is dropped if it is early. `may_take` is false if
   /// there is another reason to refuse new requests.
   outcome add(const request& x, const client& from, bool may_take, bool turns_known);
+  /// Returns why `add` last refused a request. Valid only if that call had `may_take` set.
+  const char* refusal_reason() const { return refusal_reason_; }
 
   // -- the queue
 
-  /// The first one that is queued; null: none is.
+  /// Returns the first queued request, or null if there is none.
   const request* next();
-  /// Removes the first one from the queue; its state is "sent" from now on. `slot`: the slot of its proposal; 0: it is forwarded.
+  /// Dequeues the first request and marks it as sent. `slot` is the slot of its proposal, or 0 if it is forwarded.
   request take(slot_number slot, time_point now);
   size_t queued() const { return queue_.size(); }
   size_t queued_bytes() const { return queued_bytes_; }
 
-  // -- what becomes of requests
+  // -- outcomes of requests
 
   /// Another value was decided for the proposal's slot. The proposal's requests are put at the front of the queue.
   void on_lost(const message<schema::Pvalue>& proposal);
-  /// Commands of a session were performed, those below `next_cid`.
+  /// The session's commands below `next_cid` were performed.
   void on_performed(uint64_t session, uint64_t next_cid, time_point now);
   /// A request of a session was decided in this slot before its turn, and was skipped.
   void on_too_early(uint64_t session, uint64_t cid, slot_number slot);
   /// A session has ended. Returns the client that still waits for it here, or null.
   client on_ended(uint64_t session) { return remove({schema::Request::COMMANDS, session}); }
-  /// An opening was performed. Returns the client that waits for it here, or null.
+  /// An open request was performed. Returns the client that waits for it here, or null.
   client on_opened(uint64_t number) { return remove({schema::Request::OPEN, number}); }
   void on_configured() { remove({schema::Request::CONFIGURATION, 0}); }
 
@@ -73,19 +75,19 @@ public:
   /// requests of other replicas. Removes and returns, with their clients, the requests that have been performed and those whose
   /// session has ended.
   std::vector<std::pair<request, client>> queue_all(bool turns_known);
-  /// Queues the requests that this replica has forwarded again when their pause is over, since they may be lost. If this replica
-  /// proposes, none is forwarded.
+  /// Queues forwarded requests again when their backoff expires, because they may be lost. If this replica `proposes`, sent
+  /// requests are left to the proposer's retransmission.
   void send_again(bool proposes, bool turns_known, time_point now);
   /// Removes sessions that have no requests here and do not exist in the replicated state.
   void forget_unknown();
   void clear();
 
-  // -- to look at
+  // -- observers
 
-  /// The client that waits here for a session's results; null: none does.
+  /// Returns the client that waits here for a session's results, or null if there is none.
   client client_of(uint64_t session) const;
   size_t bytes() const { return bytes_; }
-  size_t client_bytes() const { return client_bytes_; } ///< of these, those of clients here
+  size_t client_bytes() const { return client_bytes_; } ///< the part of `bytes` from this replica's own clients
 
 private:
   /// The key of a series: a session, or a single request that opens a session or changes the configuration.
@@ -93,19 +95,19 @@ private:
   enum class state { early, queued, sent };
   struct entry {
     request asked;
-    bool is_own = false; // of a client here
+    bool is_own = false; // sent by a client of this replica
     state is = state::early;
     slot_number slot = 0; // of its proposal
     int64_t position = 0; // in the queue
   };
   struct series {
-    client from;                       // null: other replicas' only
+    client from;                       // null if all requests came from other replicas
     std::map<uint64_t, entry> entries; // by first cid
-    uint64_t refused = 0;              // the lowest cid that was refused, until it is taken; 0: none
+    uint64_t refused = 0;              // the lowest refused cid until it is accepted, otherwise 0
     backoff again{first_pause, last_pause};
   };
   using place = std::map<uint64_t, entry>::iterator;
-  using name = std::pair<owner, uint64_t>; // of a request: with its first cid
+  using name = std::pair<owner, uint64_t>; // the series and the request's first cid
 
   static constexpr std::chrono::milliseconds first_pause{300};
   static constexpr std::chrono::milliseconds last_pause{5000};
@@ -114,6 +116,7 @@ private:
   static owner owner_of(schema::Request::Reader x);
   static uint64_t first_cid(schema::Request::Reader x) { return x.isCommands() ? x.getCommands().getFirstCid() : 0; }
   static uint64_t end_cid(schema::Request::Reader x);
+  outcome refuse(const char* reason);
   entry* find(const name& which);
   bool is_next(const owner& whose, const series& of, place x, bool turns_known) const;
   void queue_from(const owner& whose, series& of, place first, bool turns_known);
@@ -129,6 +132,7 @@ private:
   size_t queued_bytes_ = 0;
   std::map<owner, series> all_;
   std::map<int64_t, name> queue_;
+  const char* refusal_reason_ = "";
 };
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// Replies to a run of commands, in messages of bounded size.
+// Packs the replies to consecutive commands into messages of bounded size.
 #pragma once
 
 #include "synod/actors/role/check_invariant.hpp"
@@ -14,8 +14,8 @@ namespace synod {
 struct commands_format {
   using schema = synod::schema::Responses;
   static constexpr const char* too_large = "ERR the command was performed, its reply is larger than the limit of 60 MiB";
-  /// What is answered where the client has no room; null: it is answered nevertheless.
-  static constexpr const char* no_room = "ERR the command was performed, its reply was not kept: its client takes in too little";
+  /// The error that replaces each reply if flow control blocks the client. Null means that replies are sent regardless.
+  static constexpr const char* no_room = "ERR the command was performed, its reply was not kept: the client reads too slowly";
 
   uint64_t session;
   uint64_t first_cid;
@@ -29,7 +29,7 @@ struct commands_format {
 struct query_format {
   using schema = synod::schema::Answers;
   static constexpr const char* too_large = "ERR the reply is larger than the limit of 60 MiB";
-  static constexpr const char* no_room = nullptr; // Who reads waits for room, a message's worth at a time.
+  static constexpr const char* no_room = nullptr; // Reads wait between messages instead.
 
   uint64_t number;
   void begin(schema::Builder part, unsigned first) const {
@@ -38,39 +38,38 @@ struct query_format {
   }
 };
 
-/// Where the messages go that replies are written into.
+/// The destination of reply messages.
 template <class Format>
 class reply_sink {
 public:
   virtual ~reply_sink() = default;
-  /// Whether the client has room for another message of replies.
+  /// Returns whether flow control allows another message to the client.
   virtual bool has_room() = 0;
-  /// Sends the message, in any case; puts the mark of flow control into it.
+  /// Adds the ack offset and sends the message, even if `can_send` is false.
   virtual void send(builder<typename Format::schema>& part) = 0;
 };
 
-/// Collects the replies to consecutive operations and sends them in messages of at most
-/// `max_replies` and, but for a single larger reply, about `full_bytes`.
+/// Collects the replies to consecutive operations. Sends a message when it has `max_replies` or has reached `full_bytes`.
 ///
-/// A reply that is larger than `reply_limit_bytes`, and the replies of a message for which a command's client has no room, are
-/// replaced by errors that say so.
+/// A reply above `reply_limit_bytes` is replaced by `Format::too_large`. If flow control blocks the client, all replies of a
+/// message are replaced by `Format::client_too_slow`.
 template <class Format>
 class response_writer {
 public:
   static constexpr unsigned max_replies = 1024;
   static constexpr size_t full_bytes = 1u << 20;
 
-  /// Replies to `count` operations; the first of them is the one at `first` of what was asked.
+  /// Prepares for `count` replies, starting with the operation at index `first` of the request or query.
   response_writer(Format format, unsigned first, unsigned count, reply_sink<Format>& sink)
     : format_{format}, first_{first}, left_{count}, sink_{sink} {}
 
-  /// The next reply begins a message.
+  /// Returns whether the next reply starts a new message.
   bool at_boundary() {
     leave_out_if_too_large();
     return !built_ || used_ == replies_.size() || bytes() >= full_bytes;
   }
 
-  /// Where the reply to the next command goes; valid until the next call.
+  /// Returns the writer for the next reply, which is valid until the next call.
   reply next() {
     if (at_boundary())
       begin();
@@ -78,7 +77,7 @@ public:
     return reply{replies_[used_++], room_};
   }
 
-  /// Sends what is left.
+  /// Sends the current message, if there is one.
   void finish() {
     if (!built_)
       return;
@@ -114,7 +113,8 @@ private:
     replies_ = (*built_)->initReplies(count);
   }
 
-  /// What there is of the last reply would stay in its message, so another one is begun, with those before it.
+  /// Replaces an oversized last reply by an error. Rebuilds the message, because Cap'n Proto does not free the bytes already
+  /// written.
   void leave_out_if_too_large() {
     if (!room_.exceeded())
       return;
@@ -137,7 +137,7 @@ private:
   }
 
   Format format_;
-  unsigned first_; // of the part under way
+  unsigned first_; // index of the first operation in the current message
   unsigned left_;
   reply_sink<Format>& sink_;
   std::unique_ptr<message_builder> built_;

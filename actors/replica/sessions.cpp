@@ -105,7 +105,7 @@ uint64_t session_table::next_cid(uint64_t id) const {
 }
 
 void session_table::expire(int64_t now) {
-  // Looking once per hundredth of a lifetime is soon enough, and the same at every replica: log time alone decides.
+  // Scan only once per hundredth of the lifetime. The schedule depends on log time alone, so all replicas agree.
   if (now - expired_at_ < lifetime_ms_ / 100)
     return;
   expired_at_ = now;
@@ -125,7 +125,7 @@ session_table::moment::moment(session_table& of) : table_{of}, end_{of.sessions_
   of.moment_ = this;
 }
 
-/// Ids grow, so a later session has a higher one than all of then.
+/// Ids increase, so sessions that were opened after the view have ids from `end_` on.
 void session_table::moment::before_change(uint64_t id, const session& x) {
   if (id > told_ && id < end_ && changed_ids_.insert(id).second)
     changed_.emplace_back(id, x);

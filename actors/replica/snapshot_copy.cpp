@@ -41,7 +41,7 @@ std::optional<snapshot_copy::question> snapshot_copy::to_ask(const node_set& rea
     return std::nullopt;
   if (!asked_ && (credit_bytes_ <= 0 || (what_.token == 0 && !again_.due(now))))
     return std::nullopt;
-  // One that is not reached may come back, and what it has given so far is worth something.
+  // Keep a disconnected source for a few attempts if it has sent chunks, because another source starts at offset 0.
   if (source_ && (attempts_ >= max_attempts || (!reached.contains(*source_) && what_.token == 0)))
     next_source();
   if (!source_) {
@@ -61,26 +61,30 @@ std::optional<snapshot_copy::question> snapshot_copy::to_ask(const node_set& rea
 }
 
 std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader chunk) {
+  auto ignore = [this](const char* reason) {
+    ignore_reason_ = reason;
+    return std::nullopt;
+  };
   if (!wanted_ || !asked_ || chunk.getNode() != source_ || working_)
-    return std::nullopt;
-  if (chunk.getToken() == 0) { // Nothing there: the next one is asked after the pause.
+    return ignore("no chunk is expected from this replica");
+  if (chunk.getToken() == 0) {
     next_source();
-    return std::nullopt;
+    return ignore("the replica offers no snapshot, so the next one will be asked");
   }
   auto bytes = chunk.getBytes();
   auto fits = chunk.getOffset() + bytes.size() <= chunk.getFileBytes() && bytes.size() > 0
               && bytes.size() <= snapshot_serving::max_chunk_bytes;
   if (!fits || chunk.getChecksum() != chunk_checksum(bytes, chunk.getToken(), chunk.getOffset()))
-    return std::nullopt; // It is asked for again.
+    return ignore("its size or checksum is wrong, so it will be requested again");
   if (chunk.getToken() != what_.token) {
     if (chunk.getOffset() != 0 || chunk.getSlotOut() <= slot_out_)
-      return std::nullopt;
+      return ignore("it is not the start of a snapshot above slot_out");
     begin_anew();
     what_ = {chunk.getSlotOut(), chunk.getToken(), chunk.getFileBytes()};
     present_.file = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, what_.slot_out), ".fetched");
   }
   if (chunk.getOffset() != offset_)
-    return std::nullopt; // One that came before.
+    return ignore("it does not have the requested offset");
   asked_ = false;
   attempts_ = 0;
   working_ = true;
@@ -101,7 +105,7 @@ snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point
   if (failure) {
     problem_ = text_of(failure);
     next_source();
-    if (is_first && is_disk_full(failure)) // Little was fetched in vain, and there may be room soon.
+    if (is_first && is_disk_full(failure)) // Retrying the first chunk is cheap, and space may be freed soon.
       after_failure_.reset();
     after_failure_.tried(now);
     return outcome::failed;
@@ -122,7 +126,7 @@ disk_work snapshot_copy::restore(replicated_state fresh) {
             auto found = restore_snapshot(files, *path, whose, *into);
             auto failure = found ? caf::error{} : found.error();
             if (found && *found != what)
-              failure = caf::make_error(caf::sec::invalid_argument, path->string() + ": is not the snapshot that was asked for");
+              failure = caf::make_error(caf::sec::invalid_argument, path->string() + ": is not the requested snapshot");
             return failure ? failure : from->finish();
           }};
 }

@@ -1,4 +1,4 @@
-// How a replica that is far behind gets a snapshot from another one.
+// Fetches a snapshot from another replica.
 #pragma once
 
 #include "synod/actors/replica/snapshots.hpp"
@@ -10,15 +10,17 @@
 
 namespace synod {
 
-/// Fetches a snapshot piece by piece when what this replica lacks has been collected: one piece is asked for at a time, from one
-/// replica, at `bytes_per_second` at most; its file is then read and restored like one of its own. Who does not answer, or has
-/// nothing, or whose snapshot turns out to be damaged, is left for the next one. The replica beside the active leader has other
-/// things to do: it is asked last.
+/// Downloads a snapshot when the missing slots cannot be learned from the log. Requests one chunk at a time from one replica, at
+/// no more than `bytes_per_second`, and then restores the file like a local snapshot. The caller sends the requests and runs the
+/// disk jobs.
 ///
-/// A piece is taken where it belongs and if its checksum is right, so what is lost, repeated or damaged on its way is asked for
-/// again, and a broken connection costs one piece.
+/// The next replica becomes the source if the current one is silent, has no snapshot, or sends a damaged one. The replica on the
+/// active leader's node is the busiest, so it is asked last.
 ///
-/// Bounds: a piece in memory, the file on disk.
+/// A chunk is accepted only at the expected offset and with a correct checksum. Lost or damaged chunks are requested again, so a
+/// broken connection costs one chunk.
+///
+/// Bounds: one chunk in memory, one file on disk.
 class snapshot_copy {
 public:
   using time_point = backoff::time_point;
@@ -35,17 +37,17 @@ public:
       again_{first_pause, last_pause},
       after_failure_{last_pause, max_pause_after_failure} {}
 
-  /// Slots from this one on are missing here, and some of them were collected.
+  /// Starts or continues to look for a snapshot above `slot_out`.
   void want(slot_number slot_out) {
     wanted_ = true;
     slot_out_ = slot_out;
   }
-  /// It is not needed any more: what there is of one is dropped, unless it is at the disk right now.
+  /// Cancels the download. Has no effect while a disk job is in flight.
   void give_up();
-  /// Until one is taken, or given up.
+  /// Returns true from `want` until `take` or `give_up`.
   bool wanted() const { return wanted_; }
   bool under_way() const { return wanted_ && what_.token != 0; }
-  /// The state that it will lead to; 0: none is under way.
+  /// Returns the slot_out of the snapshot that is being fetched, or 0 if there is none.
   slot_number slot_out() const { return under_way() ? what_.slot_out : 0; }
   uint64_t bytes_there() const { return offset_; }
   uint64_t bytes() const { return what_.bytes; }
@@ -53,63 +55,66 @@ public:
   struct question {
     node_id replica;
     slot_number above;
-    log_token token; ///< 0: of any
+    log_token token; ///< identifies the snapshot; 0 requests the latest one
     uint64_t offset;
   };
-  /// What is to be asked now; mostly nothing. To be called every now and then, and when a piece was written.
+  /// Returns the request to send now, or `nullopt` if none is due. Call periodically and after each written chunk.
   std::optional<question> to_ask(const node_set& reached, std::optional<node_id> leading, time_point now);
 
-  /// A piece: to be written; none: it is of no use.
+  /// Returns the disk job that writes the chunk, or `nullopt` if the chunk is ignored.
   std::optional<disk_work> on_chunk(schema::SnapshotChunk::Reader chunk);
-  /// What the work of `on_chunk` or of `restore` led to.
+  /// Returns why `on_chunk` last ignored a chunk.
+  const char* ignore_reason() const { return ignore_reason_; }
+  /// The next step after a disk job of `on_chunk` or `restore`.
   enum class outcome {
-    goes_on,  ///< the next piece is to be asked for
-    complete, ///< `restore` is to be done
-    restored, ///< `take` gives the state
-    failed,   ///< `problem` says why; it begins anew, elsewhere, after a pause
+    goes_on,  ///< request the next chunk
+    complete, ///< call `restore`
+    restored, ///< call `take`
+    failed,   ///< see `problem`; the download restarts from the next replica after a pause
   };
   outcome done(const caf::error& failure, time_point now);
   const std::string& problem() const { return problem_; }
 
-  /// Reads what was copied, and brings a fresh state to it.
+  /// Returns the disk job that loads the downloaded file into `fresh`.
   disk_work restore(replicated_state fresh);
   struct restored {
     replicated_state state;
     snapshot_info what;
   };
   restored take();
-  /// Returns the work that removes what was abandoned, or `nullopt` if there is nothing. To be called regularly. Nothing depends
-  /// on its outcome.
+  /// Returns the disk job that removes abandoned downloads, or `nullopt` if there are none. Call periodically, and ignore the
+  /// job's result.
   std::optional<disk_work> discard();
 
-  // -- afterwards
+  // -- catching up after the download
 
-  /// The replica has installed the state that `take` gave.
+  /// Records that the replica has installed the state from `take`.
   void installed() {
     in_vain_ += catching_up_ ? 1 : 0;
     catching_up_ = true;
   }
-  /// Slots below `target` are decided.
+  /// Clears `catching_up` once `slot_out` has reached `target`.
   void look(slot_number slot_out, slot_number target) {
     catching_up_ &= slot_out < target;
     in_vain_ = catching_up_ ? in_vain_ : 0;
   }
-  /// The replica has installed a snapshot, and has not performed all decided slots since.
+  /// Returns true if the replica has installed a snapshot and has not caught up since.
   bool catching_up() const { return catching_up_; }
-  /// Snapshots that were installed since the replica had last performed all decided slots, except the first one.
+  /// Returns how many further snapshots were installed after the first one without catching up.
   uint64_t in_vain() const { return in_vain_; }
-  /// No replica has given a snapshot for some time, although one is needed. True once in `max_wait`.
+  /// Returns true when it is time to log that no replica offers the needed snapshot. The interval grows from `first_wait` to
+  /// `max_wait`.
   bool is_missing(time_point now);
 
 private:
-  static constexpr std::chrono::milliseconds first_pause{1000}; // until a piece is asked for again
+  static constexpr std::chrono::milliseconds first_pause{1000}; // until a chunk is requested again
   static constexpr std::chrono::milliseconds last_pause{5000};
   static constexpr std::chrono::milliseconds max_pause_after_failure{300'000};
-  static constexpr uint32_t max_attempts = 3; // for a piece, of one replica
+  static constexpr uint32_t max_attempts = 3; // per chunk and source
   static constexpr std::chrono::milliseconds max_credit{100};
-  static constexpr std::chrono::seconds first_wait{10}, max_wait{60}; // for any replica to give a snapshot
+  static constexpr std::chrono::seconds first_wait{10}, max_wait{60}; // see `is_missing`
 
-  /// What was begun: a file, which only works use; perhaps a part of a state, which takes its time to go.
+  /// The resources of a download. Only disk jobs access the file or destroy the state, because both may block.
   struct begun {
     std::shared_ptr<unfinished_file> file;
     std::shared_ptr<replicated_state> state;
@@ -124,23 +129,24 @@ private:
   bool wanted_ = false;
   slot_number slot_out_ = 1;
   std::optional<node_id> source_;
-  uint32_t sources_ = 0; // so many were left for the next one
+  uint32_t sources_ = 0; // number of abandoned sources; selects the next one
   uint32_t attempts_ = 0;
   backoff again_;
-  bool asked_ = false; // and not answered
-  snapshot_info what_; // token 0: none yet
+  bool asked_ = false; // a request is in flight
+  snapshot_info what_; // the token is 0 before the first chunk
   uint64_t offset_ = 0;
-  bool working_ = false;       // something is under way at the disk, and
-  uint64_t writing_bytes_ = 0; // so many bytes of it are written
+  bool working_ = false;       // a disk job is in flight
+  uint64_t writing_bytes_ = 0; // the bytes that this job writes
   begun present_;
   std::vector<begun> dropped_;
-  backoff after_failure_; // a snapshot was fetched, and could not be used
+  backoff after_failure_; // delays the next download after a failed one
   std::string problem_;
+  const char* ignore_reason_ = "";
   int64_t credit_bytes_ = 0;
   time_point credited_{};
   bool catching_up_ = false;
   uint64_t in_vain_ = 0;
-  std::optional<backoff> missing_; // none: no snapshot is needed, or one is being fetched
+  std::optional<backoff> missing_; // set while a snapshot is needed and no replica offers one
 };
 
 } // namespace synod

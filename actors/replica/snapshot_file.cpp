@@ -14,9 +14,9 @@ namespace {
 
 constexpr const char* suffix = ".snapshot";
 constexpr size_t digits = 20;
-/// Of the state machine's pieces, in one record: so that a record has a limit, whatever a piece has.
+/// Larger pieces of the state machine are split over several records, which bounds the size of a record.
 constexpr size_t max_piece_bytes = 1u << 20;
-constexpr unsigned max_sessions_per_record = 1024; // in one record, and
+constexpr unsigned max_sessions_per_record = 1024;
 constexpr size_t full_sessions_bytes = 256u << 10;
 
 caf::error damaged(const fs::path& path, size_t offset, const std::string& what) {
@@ -24,13 +24,13 @@ caf::error damaged(const fs::path& path, size_t offset, const std::string& what)
                          path.string() + ": offset " + std::to_string(offset) + ": " + what + ": the snapshot is damaged");
 }
 
-/// The records of a snapshot, in order.
+/// Reads the records of a snapshot in order.
 class snapshot_reader {
 public:
   snapshot_reader(const fs::path& path, const disk::file& file, const progress& told = {})
     : path_{path}, bytes_{file, 0}, progress_{told} {}
 
-  /// The next one; none: it is not whole. Its content is valid until the next call.
+  /// Returns the next record, or `nullopt` if it is missing or damaged. Its content is valid until the next call.
   caf::expected<std::optional<record_view>> next() {
     auto found = bytes_.record(end_);
     if (!found || !*found)
@@ -46,26 +46,26 @@ public:
     return found;
   }
 
-  /// The head: whose snapshot it is.
+  /// Reads the header record and checks its origin. Copies its fields to `into` unless that is null.
   caf::expected<snapshot_info> begin(const snapshot_origin& whose, replicated_state* into) {
     auto found = next();
     if (!found)
       return found.error();
     if (!*found || (*found)->kind != record_kind::snapshot_head)
-      return wrong("there is no head of a snapshot");
+      return wrong("the header record is missing or invalid");
     borrowed<schema::SnapshotHead> head{(*found)->content};
     if (head->getFormatVersion() != snapshot_format_version)
-      return caf::make_error(caf::sec::invalid_argument, path_.string() + ": has format version "
-                                                           + std::to_string(head->getFormatVersion()) + ", this program knows "
-                                                           + std::to_string(snapshot_format_version));
+      return caf::make_error(caf::sec::invalid_argument,
+                             path_.string() + ": has format version " + std::to_string(head->getFormatVersion())
+                               + ", but this program supports version " + std::to_string(snapshot_format_version));
     auto is_machine = whose.machine.empty() || head->getStateMachine() == whose.machine.c_str();
     auto is_cluster = whose.cluster.empty() || head->getCluster() == whose.cluster.c_str();
     if (!is_cluster || !is_machine)
-      return caf::make_error(caf::sec::invalid_argument, path_.string() + ": is of cluster '" + head->getCluster().cStr()
+      return caf::make_error(caf::sec::invalid_argument, path_.string() + ": belongs to cluster '" + head->getCluster().cStr()
                                                            + "' with state machine '" + head->getStateMachine().cStr()
-                                                           + "', not of '" + whose.cluster + "' with '" + whose.machine + "'");
+                                                           + "', expected '" + whose.cluster + "' with '" + whose.machine + "'");
     bytes_.set_token(head->getToken());
-    head_ = *message<schema::SnapshotHead>::from((*found)->content); // It is sound.
+    head_ = *message<schema::SnapshotHead>::from((*found)->content); // `next` has validated the record.
     if (into) {
       into->slot_out = head->getSlotOut();
       into->log_time = head->getLogTime();
@@ -73,13 +73,13 @@ public:
       if (head->hasConfigurations())
         into->members = configurations_of(head->getConfigurations());
       if (into->members.empty())
-        return wrong("it has no configuration");
+        return wrong("the header has no configuration");
       into->sessions.restore_clock(head->getSessionsExpiredAt());
     }
     return snapshot_info{head->getSlotOut(), head->getToken(), bytes_.file_bytes()};
   }
 
-  /// Behind `begin`.
+  /// Valid after `begin` has succeeded.
   const schema::SnapshotHead::Reader& head() const { return *head_; }
 
   caf::error wrong(const std::string& what) const { return damaged(path_, end_, what); }
@@ -112,12 +112,11 @@ bool restore_sessions(schema::SnapshotSessions::Reader told, session_table& into
   return true;
 }
 
-/// Walks through a snapshot, and hands what it says to a state, if there is one.
+/// Validates the records after the header, and loads them into a state unless `into` is null.
 class walk {
 public:
   walk(snapshot_reader& records, replicated_state* into) : records_{records}, into_{into} {}
 
-  /// Everything behind the head.
   caf::error run() {
     std::optional<std::string> problem;
     if (into_)
@@ -125,15 +124,15 @@ public:
     else
       while (!next_piece().empty()) {
       }
-    if (problem && !failure_) // Not by what it was not given.
+    if (problem && !failure_) // A read error takes precedence, because it may have caused the problem.
       failure_ = records_.wrong(*problem);
-    else if (!failure_ && !ended_ && !next_piece().empty()) // The end it need not have asked for.
-      failure_ = records_.wrong("the state machine left a part of it unread");
+    else if (!failure_ && !ended_ && !next_piece().empty()) // The state machine need not read past its last piece.
+      failure_ = records_.wrong("the state machine did not read all of its data");
     return failure_;
   }
 
 private:
-  /// The state machine's next piece; none: there is no more, or something is wrong.
+  /// Returns the state machine's next piece, or an empty string at the end or after an error.
   std::string next_piece() {
     std::string piece;
     for (auto continues = false; !failure_ && !ended_;) {
@@ -141,7 +140,7 @@ private:
       if (!found)
         failure_ = found.error();
       else if (!*found)
-        failure_ = records_.wrong("a record is missing or not whole");
+        failure_ = records_.wrong("a record is missing or invalid");
       else if ((*found)->kind == record_kind::snapshot_piece) {
         borrowed<schema::SnapshotPiece> part{(*found)->content};
         piece += view(part->getBytes());
@@ -149,7 +148,7 @@ private:
         if (!continues)
           return piece;
       } else if (continues || !take(**found)) {
-        failure_ = records_.wrong("a record is out of place");
+        failure_ = records_.wrong("unexpected record");
       }
     }
     return {};
@@ -267,14 +266,14 @@ caf::error append(unfinished_file& to, snapshot_info& what, record_number sequen
   return to.append(parts);
 }
 
-/// Everything behind the head; each record with the checksum that the token asks for.
+/// Copies the records after the header. Checksums are recomputed, because they depend on the token.
 caf::error copy_rest(snapshot_reader& records, unfinished_file& to, snapshot_info& what) {
   for (record_number sequence = 2; !records.at_end(); ++sequence) {
     auto found = records.next();
     if (!found)
       return found.error();
     if (!*found)
-      return records.wrong("a record is missing or not whole");
+      return records.wrong("a record is missing or invalid");
     auto& x = **found;
     if (auto failure = append(to, what, sequence, x.kind, check(x.content, *schema_of(x.kind))))
       return failure;
@@ -310,7 +309,7 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
   return failure;
 }
 
-// -- telling ------------------------------------------------------------------
+// -- serializing the state ----------------------------------------------------
 
 state_snapshot::state_snapshot(replicated_state& of, const snapshot_origin& whose, log_token token)
   : slot_out_{of.slot_out},

@@ -1,4 +1,4 @@
-// Snapshots of the replicated state, as files.
+// The file format of snapshots: reading, checking, copying and serializing.
 #pragma once
 
 #include "synod/actors/replica/execution.hpp"
@@ -12,51 +12,51 @@
 
 namespace synod {
 
-/// Of which cluster a replica's snapshots are, and of what kind of state machine.
+/// The names of the cluster and state machine that a snapshot belongs to. When reading, an empty name matches any name.
 struct snapshot_origin {
   std::string cluster;
-  std::string machine; ///< its name
+  std::string machine;
 };
 
-/// A snapshot that is there as a file.
+/// Identifies a snapshot file.
 struct snapshot_info {
-  slot_number slot_out = 1; ///< the state that every slot below led to
-  log_token token = 0;      ///< names it
+  slot_number slot_out = 1; ///< the snapshot covers all lower slots
+  log_token token = 0;      ///< random identifier of the snapshot
   uint64_t bytes = 0;       ///< of the file
 
   bool operator==(const snapshot_info&) const = default;
 };
 
-/// A snapshot is a file `SLOT.snapshot` of records (role/internal/record.hpp): a head, sessions, pieces of the state machine, an
-/// end (messages/snapshot.capnp); SLOT is its slot_out, with zeros in front.
+/// A snapshot is a file `SLOT.snapshot`, where SLOT is its zero-padded slot_out. Its records (role/internal/record.hpp) are a
+/// header, the sessions, the pieces that the state machine wrote, and an end marker (messages/snapshot.capnp).
 constexpr uint32_t snapshot_format_version = 1;
 std::filesystem::path snapshot_path(const std::filesystem::path& directory, slot_number slot_out);
-/// None: a file of that name is no snapshot.
+/// Returns the slot in a snapshot's file name, or `nullopt` if `name` is not such a name.
 std::optional<slot_number> snapshot_slot(const std::string& name);
 
-/// Of what a snapshot is, as its head says.
+/// The contents of a snapshot's header record.
 struct snapshot_description {
   snapshot_info what;
   snapshot_origin whose;
   int64_t log_time = 0; ///< of the state
 };
 
-/// Reads the head of a snapshot of any cluster's. Errors and blocking as below.
+// The following functions block. Their errors name the file, and the offset where useful. `caf::sec::invalid_argument` means that
+// the file is damaged, or has another origin or format version.
+
+/// Reads the header of a snapshot of any origin.
 caf::expected<snapshot_description> describe_snapshot(disk& files, const std::filesystem::path& path);
-/// Reads the head of a snapshot alone. An error (caf::sec::invalid_argument: the file is damaged, or another one's) names the
-/// file, and the offset where that helps. Blocks.
+/// Reads only the header, and checks the origin.
 caf::expected<snapshot_info> look_at_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& whose);
-/// Reads all of it, and looks at every record. Without a machine's name in `whose` it may be of any, and the same with a
-/// cluster's. Blocks, for as long as the file is large.
+/// Reads the whole file and validates every record.
 caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& whose,
                                             const progress& told = {});
-/// The same, and brings a fresh state to what the snapshot says; after an error the state is good for nothing.
+/// Validates the file and loads it into the fresh state `into`. After an error that state is unusable.
 caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& whose,
                                               replicated_state& into, const progress& told = {});
 
-/// Writes the same state as a snapshot of another cluster, which begins with it, at that slot, and with these members. `from` was
-/// found to be whole (`check_snapshot`): here records are looked at one by one. Gives the new file's description. Errors and
-/// blocking as above.
+/// Copies a snapshot into `directory` as the initial state of another cluster, with new members, slot and token. Call
+/// `check_snapshot` on `from` first, because this function validates only individual records. Returns the new file's description.
 caf::expected<snapshot_info> copy_snapshot(disk& files, const std::filesystem::path& from, const std::filesystem::path& directory,
                                            const snapshot_origin& whose, const configurations& members, slot_number slot_out,
                                            log_token token, const progress& told = {});
@@ -67,18 +67,18 @@ struct snapshot_record {
   block_ptr content;
 };
 
-/// The replicated state as it was when this was made, told as the records of a snapshot while commands go on. It belongs to the
-/// thread that performs them, and ends before the state does, which stays where it is.
+/// Serializes the replicated state as it was at construction, step by step, while commands continue to change it. Use it only on
+/// the thread that performs commands. The state must outlive this object and must not move.
 class state_snapshot {
 public:
   state_snapshot(replicated_state& of, const snapshot_origin& whose, log_token token);
 
-  /// The next records, about `snapshot_piece_bytes`; none: all is told.
+  /// Returns the next records, about `snapshot_piece_bytes` in total, or none at the end.
   std::vector<snapshot_record> next();
 
   slot_number slot_out() const { return slot_out_; }
   log_token token() const { return token_; }
-  /// What is in memory for its sake alone.
+  /// Returns the memory that the state machine retains only for this snapshot.
   size_t held_bytes() const { return machine_->held_bytes(); }
 
 private:

@@ -10,7 +10,7 @@ uint64_t chunk_checksum(capnp::Data::Reader bytes, log_token token, uint64_t off
   return XXH3_64bits_withSeed(bytes.begin(), bytes.size(), token + offset);
 }
 
-/// Null: there are too many.
+/// Returns the requester's transfer, which is created if necessary, or null if there are too many.
 snapshot_serving::one* snapshot_serving::find(const asker& from, time_point now) {
   std::erase_if(askers_, [&](auto& x) { return x.until <= now && !x.reading; });
   auto known = std::find_if(askers_.begin(), askers_.end(), [&](auto& x) { return x.who == from; });
@@ -27,14 +27,18 @@ bool snapshot_serving::waits(const asker& from) const {
 
 std::optional<disk_work> snapshot_serving::on_ask(const asker& from, schema::AskSnapshot::Reader asked, snapshots& have,
                                                   time_point now) {
+  auto refuse = [this](const char* reason) {
+    refusal_reason_ = reason;
+    return std::nullopt;
+  };
   auto* wanted = asked.getToken() != 0 ? have.find(asked.getToken()) : nullptr;
-  auto offset = wanted ? asked.getOffset() : 0; // Of another one than it has begun with, from the beginning.
+  auto offset = wanted ? asked.getOffset() : 0; // If the requested snapshot is gone, send the latest from its start.
   auto* what = wanted ? wanted : have.latest();
   if (!what || what->slot_out <= asked.getAbove() || offset >= what->bytes)
-    return std::nullopt;
+    return refuse(what ? "the snapshot is too old, or the offset is past its end" : "this replica has no snapshot");
   auto* to = find(from, now);
   if (!to || to->reading)
-    return std::nullopt;
+    return refuse(to ? "a chunk is already being read" : "too many transfers are in progress");
   to->what = *what;
   to->until = now + patience;
   to->offset = offset;

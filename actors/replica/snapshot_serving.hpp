@@ -1,4 +1,4 @@
-// What a replica gives of its snapshots to others.
+// Serves a replica's snapshots to lagging replicas and for backups.
 #pragma once
 
 #include "synod/actors/replica/snapshots.hpp"
@@ -10,14 +10,14 @@
 
 namespace synod {
 
-/// Gives replicas that are far behind pieces of the latest snapshot, as they ask for them; who has begun with one is given that
-/// one to the end, which stays there as long as it is asked for.
+/// Answers each AskSnapshot with one chunk. A transfer starts with the latest snapshot, and pins that file so that newer
+/// snapshots do not interrupt it.
 ///
-/// Bounds: `max_askers` at a time, others are told to ask elsewhere; a piece of at most `chunk_bytes` for each of them in
-/// memory, and its snapshot on disk, until it has not asked for `patience`.
+/// Bounds: `max_transfers` at a time; further requesters get an empty reply. Each transfer holds at most `chunk_bytes` in memory
+/// and one snapshot on disk. It expires after `idle_timeout` without a request.
 class snapshot_serving {
 public:
-  using asker = caf::strong_actor_ptr; ///< only kept
+  using asker = caf::strong_actor_ptr; ///< used as a key; this class sends nothing
   using time_point = backoff::time_point;
 
   static constexpr size_t max_askers = 2;
@@ -26,11 +26,14 @@ public:
 
   snapshot_serving(disk& files, node_id here, size_t chunk_bytes) : files_{files}, here_{here}, chunk_bytes_{chunk_bytes} {}
 
-  /// A piece is to be read; none: nothing is, and unless one is under way for it, it is to be told so (`nothing`).
+  /// Returns the disk job that reads the chunk, or `nullopt` if the request cannot be served. In that case, send `empty_reply`
+  /// unless `is_reading_for(from)`.
   std::optional<disk_work> on_ask(const asker& from, schema::AskSnapshot::Reader asked, snapshots& have, time_point now);
+  /// Returns why `on_ask` last returned `nullopt`.
+  const char* refusal_reason() const { return refusal_reason_; }
   message<schema::SnapshotChunk> nothing() const;
 
-  /// The read for this asker is done or has failed. Returns the answer.
+  /// Call when the disk job has finished or failed. Returns the reply to send.
   message<schema::SnapshotChunk> done(const asker& to, const caf::error& failure);
 
   bool waits(const asker& from) const;
@@ -52,9 +55,10 @@ private:
   node_id here_;
   size_t chunk_bytes_;
   std::vector<one> askers_;
+  const char* refusal_reason_ = "";
 };
 
-/// Over a chunk's bytes, and where they belong.
+/// Returns a checksum over a chunk's bytes, its snapshot's token and its offset.
 uint64_t chunk_checksum(capnp::Data::Reader bytes, log_token token, uint64_t offset);
 
 } // namespace synod

@@ -9,7 +9,7 @@ namespace synod {
 
 namespace {
 
-constexpr std::chrono::milliseconds first_snapshot_pause{1000}; // until one that failed is tried again
+constexpr std::chrono::milliseconds first_snapshot_pause{1000}; // until a failed snapshot is retried
 constexpr std::chrono::milliseconds last_snapshot_pause{60'000};
 
 } // namespace
@@ -95,7 +95,7 @@ std::string snapshots::done(const caf::error& failure, time_point now) {
     return {};
   if (failure) {
     give_up(now);
-    return "no snapshot can be written: " + text_of(failure);
+    return "cannot write a snapshot: " + text_of(failure) + "; retrying later";
   }
   if (what != work::finish)
     return {};
@@ -112,7 +112,7 @@ void snapshots::give_up(time_point now) {
     return;
   taken_.reset();
   auto there = std::any_of(kept_.begin(), kept_.end(), [this](auto& x) { return x.slot_out == under_way_.slot_out; });
-  if (in_flight_ == work::finish && !there) // The file is renamed all the same.
+  if (in_flight_ == work::finish && !there) // The job in flight will still give the file its final name.
     rest_.files.push_back(path_of(under_way_));
   if (in_flight_ == work::write || in_flight_ == work::finish)
     in_flight_ = work::abandoned;
@@ -127,14 +127,14 @@ void snapshots::add(const snapshot_info& x) {
   kept_.insert(place, x);
   set_threshold();
   find_superfluous();
-  std::erase(refused_, path_of(x)); // It has taken that one's place.
+  std::erase(refused_, path_of(x)); // The new file has overwritten the unusable one.
   auto& files = rest_.files;
   std::erase(files, path_of(x));
   files.insert(files.end(), refused_.begin(), refused_.end());
   refused_.clear();
 }
 
-// -- what is kept -------------------------------------------------------------
+// -- kept snapshots -----------------------------------------------------------
 
 const snapshot_info* snapshots::find(log_token token) const {
   auto found = std::find_if(kept_.begin(), kept_.end(), [&](auto& x) { return x.token == token; });
@@ -163,7 +163,7 @@ uint64_t snapshots::bytes() const {
   return sum;
 }
 
-// -- the start ----------------------------------------------------------------
+// -- recovery at the start ----------------------------------------------------
 
 caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
                                                  const snapshot_origin& whose, const std::function<replicated_state()>& fresh,
@@ -176,7 +176,7 @@ caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesys
   std::vector<slot_number> slots;
   for (auto& name : *names)
     if (name.ends_with(unfinished_suffix))
-      static_cast<void>(files.remove(directory / name)); // Nobody was told of it; left there it does no harm.
+      static_cast<void>(files.remove(directory / name)); // Nothing refers to this file, so a failure is harmless.
     else if (auto slot = snapshot_slot(name))
       slots.push_back(*slot);
   std::sort(slots.begin(), slots.end(), std::greater<>{});
@@ -190,7 +190,7 @@ caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesys
       kept.insert(kept.begin(), *one);
       continue;
     }
-    if (one.error() != caf::sec::invalid_argument) // The disk: it is not known what the file holds.
+    if (one.error() != caf::sec::invalid_argument) // An I/O error does not prove that the file is damaged.
       return one.error();
     result.problems.push_back(text_of(one.error()));
     result.found.refused.push_back(path);

@@ -12,18 +12,17 @@
 
 namespace synod {
 
-/// When the next snapshot is due, how it gets to the disk while commands go on, and which are kept (PMMC section 4.2).
+/// Decides when to take a snapshot, writes it while commands continue, and removes old ones (PMMC section 4.2).
 ///
-/// One is due when the decided values performed since the last one take `after_bytes`, and a quarter of what that one takes; a
-/// random quarter more, so that replicas do not all write at once. Two are kept. The earlier one is what counts as durable: so
-/// the later one may turn out to be damaged, and what is needed to go on from the earlier one is still there.
+/// A snapshot is due after `after_bytes` of performed values, or a quarter of the last snapshot's size if that is more. Up to 25
+/// % of jitter keeps replicas from writing at the same time. Two snapshots are kept, and only the older one counts as durable. If
+/// the newer one is damaged, the log after the older one therefore still exists.
 ///
-/// It writes nothing itself: it tells what is to be done at the disk, a piece at a time, and is told when that is done. A
-/// snapshot that cannot be written is given up, and tried again after a pause: nothing depends on it but what can be collected.
+/// The class returns disk jobs, one at a time, and the caller reports their results. A failed snapshot is retried with backoff;
+/// the failure only delays log truncation.
 ///
-/// Bounds: a piece at a time in memory, and what the state machine holds for it; above `held_limit_bytes` of that, and a third of
-/// what the last snapshot took, the snapshot is given up. On disk: those kept, the one under way, and those that others are
-/// given.
+/// Bounds in memory: one job's records, and the old values that the state machine retains (see `exceeds_memory_limit`). On disk:
+/// the kept snapshots, the one in progress, and those pinned for transfers.
 class snapshots {
 public:
   using time_point = backoff::time_point;
@@ -37,20 +36,21 @@ public:
   static constexpr size_t max_kept = 2;
   static constexpr uint64_t held_limit_bytes = 64u << 20;
 
-  /// What a start has found (`restore_latest`). `files` outlives it and all its works.
+  /// The snapshot files that `restore_latest` found at the start.
   struct found {
-    std::vector<snapshot_info> kept;            ///< the earliest first
-    std::vector<std::filesystem::path> refused; ///< files that are no whole snapshots; removed when there is a further one
+    std::vector<snapshot_info> kept;            ///< oldest first
+    std::vector<std::filesystem::path> refused; ///< unusable files; removed once a new snapshot exists
   };
+  /// `files` must outlive this object and all its disk jobs.
   snapshots(disk& files, options opts, found before, uint64_t seed);
 
   // -- taking
 
-  /// A decided value of so many bytes was performed.
+  /// Counts the size of a performed value towards the next snapshot.
   void performed(uint64_t bytes) { since_bytes_ += bytes; }
-  /// One of this slot or a later one is wanted, however little was performed.
+  /// Requests a snapshot at `slot_out` or later, regardless of the bytes performed.
   void want(slot_number slot_out) { wanted_ = std::max(wanted_, slot_out); }
-  /// It is time to take one, of that slot.
+  /// Returns whether a snapshot should start now.
   bool due(slot_number slot_out, time_point now) const {
     auto newest = kept_.empty() ? 0 : kept_.back().slot_out;
     auto wanted = newest < wanted_ && wanted_ <= slot_out && newest < slot_out;
@@ -58,42 +58,43 @@ public:
   }
   void begin(std::unique_ptr<state_snapshot> what);
   bool taking() const { return taken_ != nullptr; }
-  /// Too much is held for it: the disk does not keep up.
+  /// Returns true if the disk is too slow: `held_bytes` exceeds `held_limit_bytes` and a third of the last and the current
+  /// snapshot.
   bool exceeds() const;
-  /// The state that it is taken of goes, or it takes too much: what there is of it is thrown away.
+  /// Aborts the snapshot in progress, if any, and schedules its file for removal.
   void give_up(time_point now);
 
-  /// Returns the next work for the disk, or `nullopt` if there is none or if one is in flight.
+  /// Returns the next disk job, or `nullopt` if there is none or if one is in flight.
   std::optional<disk_work> next_work();
-  /// That work is done or has failed. Returns the problem in words, or an empty text.
+  /// Call when the disk job has finished or failed. Returns an error text for the log, or an empty string.
   std::string done(const caf::error& failure, time_point now);
 
-  /// One has come from another replica, and is there.
+  /// Registers a complete snapshot file, such as one fetched from another replica.
   void add(const snapshot_info& x);
 
-  // -- what is kept
+  // -- kept snapshots
 
-  /// A state that every slot below led to is durable; 1: none is.
+  /// Returns the slot_out of the second newest snapshot, or 1 if there is none.
   slot_number durable_below() const { return kept_.size() < max_kept ? 1 : kept_[kept_.size() - max_kept].slot_out; }
-  /// Null: there is none.
+  /// Returns the newest snapshot, or null if there is none.
   const snapshot_info* latest() const { return kept_.empty() ? nullptr : &kept_.back(); }
   const snapshot_info* find(log_token token) const;
   std::filesystem::path path_of(const snapshot_info& x) const { return snapshot_path(options_.directory, x.slot_out); }
-  /// It is not removed before then.
+  /// Protects a snapshot from removal until `until`.
   void pin(const snapshot_info& x, time_point until) { pinned_[x.token] = until; }
   void let_go(time_point now);
 
   uint64_t taken() const { return count_; }
-  /// Of those kept.
+  /// Returns the total size of the kept snapshots.
   uint64_t bytes() const;
-  /// Held for the one under way.
+  /// Returns the memory that is retained for the snapshot in progress.
   uint64_t held_bytes() const { return taken_ ? taken_->held_bytes() : 0; }
-  /// Commands waited this long while a part of a snapshot was made.
+  /// Records how long one step of a snapshot blocked the replica.
   void note_stop(std::chrono::microseconds stop) { max_stop_ = std::max(max_stop_, stop); }
   std::chrono::microseconds max_stop() const { return max_stop_; }
 
 private:
-  /// What is not needed any more.
+  /// Files that wait for removal.
   struct rest {
     std::vector<std::filesystem::path> files;
     std::vector<std::shared_ptr<unfinished_file>> unfinished;
@@ -110,7 +111,7 @@ private:
   options options_;
   std::minstd_rand random_;
   std::vector<snapshot_info> kept_; // by slot
-  uint64_t since_bytes_ = 0;        // performed since the last one
+  uint64_t since_bytes_ = 0;        // performed since the last snapshot
   uint64_t threshold_bytes_ = 0;
   slot_number wanted_ = 0;
   backoff again_;
@@ -118,8 +119,8 @@ private:
   std::chrono::microseconds max_stop_{0};
 
   std::unique_ptr<state_snapshot> taken_;
-  snapshot_info under_way_;               // what the file will be
-  std::shared_ptr<unfinished_file> file_; // which only works use
+  snapshot_info under_way_;               // describes the file that is being written
+  std::shared_ptr<unfinished_file> file_; // accessed only by disk jobs
   enum class work : uint8_t { none, remove, write, finish, abandoned };
   work in_flight_ = work::none;
   rest rest_;
@@ -127,15 +128,15 @@ private:
   std::map<log_token, time_point> pinned_;
 };
 
-/// What a start makes of the snapshots that are there.
+/// The result of `restore_latest`.
 struct restored_snapshots {
-  replicated_state state; ///< of the latest one that is whole; a fresh one, if there is none
+  replicated_state state; ///< from the latest intact snapshot, or fresh if there is none
   snapshots::found found;
-  std::vector<std::string> problems; ///< with those that were refused, a text each
+  std::vector<std::string> problems; ///< one error text for each unusable file
 };
 
-/// Looks into a directory that may not be there yet, for a start; removes what a crash left. Of those before the one that it
-/// restores only the beginning is read. `fresh` makes a state. Blocks.
+/// Restores the latest intact snapshot into a state from `fresh`, and reads only the headers of older ones. Creates `directory`
+/// if necessary, and removes unfinished files that a crash left. Blocks.
 caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
                                                  const snapshot_origin& whose, const std::function<replicated_state()>& fresh,
                                                  const progress& told = {});

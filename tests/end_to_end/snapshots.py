@@ -104,7 +104,7 @@ def catches_up_from_snapshot(cluster):
     offset = os.path.getsize(cluster.log("c"))
     cluster.start("c")
     check_values(cluster, "c", "away")
-    wait_for_log(cluster, "c", offset, "goes on from a snapshot of slot")
+    wait_for_log(cluster, "c", offset, "installed a snapshot of slot")
 
 
 def restarts_from_snapshots(cluster):
@@ -138,7 +138,7 @@ def damaged(cluster):
         check_values(cluster, "c", "away" if count == 1 else "again")
         wait_for_log(cluster, "c", offset, "the snapshot is damaged")
         if count == 1:
-            wait_for_log(cluster, "c", offset, "goes on from the snapshot of slot")
+            wait_for_log(cluster, "c", offset, "continuing from the snapshot of slot")
             client = Client(cluster.resp["c"], timeout=30)
             write(client, 20, "again")  # New snapshots replace the damaged one.
             client.close()

@@ -32,7 +32,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "at the start acceptors are asked as soon as a quorum is reached, the one beside it for values") {
+TEST_CASE_FIXTURE(fixture, "a starting replica sends Learn once a quorum is connected, and gets values from the local acceptor") {
   CHECK(subject.on_acceptor(0, 1, {0}).acceptors.empty());
   auto asked = subject.on_acceptor(1, 1, {0, 1});
   CHECK(asked.acceptors.size() == 2);
@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(fixture, "at the start acceptors are asked as soon as a quorum
   CHECK(subject.on_acceptor(2, 1, reached).acceptors.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that was alone for some time needs no snapshot when it reaches acceptors") {
+TEST_CASE_FIXTURE(fixture, "an isolated replica stops needing a snapshot when acceptors connect") {
   for (int i = 0; i < 20; ++i, now += milliseconds{1000})
     subject.look(1, 1, {1}, now);
   CHECK(subject.needs_snapshot(1));
@@ -49,9 +49,8 @@ TEST_CASE_FIXTURE(fixture, "a replica that was alone for some time needs no snap
   CHECK_FALSE(subject.needs_snapshot(1));
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "while nothing comes it asks with growing pauses, each time another one for values, and then the leader") {
-  look(1, 5); // Until now decisions came.
+TEST_CASE_FIXTURE(fixture, "without progress, retries back off, rotate the source of values, and finally ask the leader") {
+  look(1, 5); // The first tick counts as progress.
   auto first = look(1, 5);
   CHECK(source(first) == 2);
   CHECK_FALSE(first.leader);
@@ -66,7 +65,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(look(1, 5).leader);
 }
 
-TEST_CASE_FIXTURE(fixture, "where the leader helped it is asked for the next slots at once, while many are missing") {
+TEST_CASE_FIXTURE(fixture, "after DecideAgain has helped, the next range is requested at once while many slots are missing") {
   constexpr slot_number target = 10'000;
   look(1, target);
   CHECK_FALSE(look(1, target).leader);
@@ -76,13 +75,13 @@ TEST_CASE_FIXTURE(fixture, "where the leader helped it is asked for the next slo
   }
   CHECK(look(257, target).leader);
   CHECK(look(513, target).leader);
-  CHECK(look(513, target).acceptors.size() == 3); // They are asked again when that was in vain, too.
+  CHECK(look(513, target).acceptors.size() == 3); // Without progress, the acceptors are asked again.
   subject.on_learned(learned(0, {value_of({1, 0, 1}, 513, 0)}, true));
   subject.on_learned(learned(1, {value_of({1, 0, 1}, 513, 0)}, false));
-  CHECK_FALSE(look(514, target).leader); // They can tell again.
+  CHECK_FALSE(look(514, target).leader); // Learning from acceptors works again.
 }
 
-TEST_CASE_FIXTURE(fixture, "when all acceptors have told, and not the same, the leader is asked at once, and once") {
+TEST_CASE_FIXTURE(fixture, "if all acceptors report different ballots, the leader is asked immediately and only once") {
   look(1, 3);
   look(1, 3);
   auto answer = [&](node_id acceptor, uint64_t round, bool with_values) {
@@ -97,7 +96,7 @@ TEST_CASE_FIXTURE(fixture, "when all acceptors have told, and not the same, the 
   CHECK_FALSE(subject.on_no_progress(1, 3, reached).leader);
 }
 
-TEST_CASE_FIXTURE(fixture, "when a quorum has accepted the same, another acceptor is asked for the value, not the leader") {
+TEST_CASE_FIXTURE(fixture, "the leader is not asked if a quorum has accepted under one ballot and only the value is missing") {
   look(1, 3);
   look(1, 3);
   subject.on_learned(learned(0, {value_of({1, 0, 1}, 1, 0)}, true));
@@ -106,7 +105,7 @@ TEST_CASE_FIXTURE(fixture, "when a quorum has accepted the same, another accepto
   CHECK_FALSE(subject.on_no_progress(1, 3, reached).leader);
 }
 
-TEST_CASE_FIXTURE(fixture, "who lacks as many slots as may be in flight asks no leader for them") {
+TEST_CASE_FIXTURE(fixture, "the leader is not asked for a gap that may just be in flight") {
   look(1, 300);
   for (int i = 0; i < 4; ++i) {
     look(1, 300);
@@ -116,7 +115,7 @@ TEST_CASE_FIXTURE(fixture, "who lacks as many slots as may be in flight asks no 
   CHECK_FALSE(look(200, 10'000).leader);
 }
 
-TEST_CASE_FIXTURE(fixture, "who has come on by a snapshot, after many looks in vain, needs no other one") {
+TEST_CASE_FIXTURE(fixture, "a stranded replica needs no second snapshot after it has installed one") {
   for (int i = 0; i < 20; ++i) {
     look(1, 300);
     now += milliseconds{1000};
@@ -126,7 +125,7 @@ TEST_CASE_FIXTURE(fixture, "who has come on by a snapshot, after many looks in v
   CHECK_FALSE(subject.needs_snapshot(200));
 }
 
-TEST_CASE("with a small WINDOW few slots are many: no more may be in flight") {
+TEST_CASE("with a small WINDOW, any gap above WINDOW is requested from the leader") {
   constexpr uint64_t window = 2;
   catch_up behind{three_members(), window, 0};
   caf::actor_clock::time_point now{};
@@ -137,7 +136,7 @@ TEST_CASE("with a small WINDOW few slots are many: no more may be in flight") {
   CHECK_FALSE(behind.look(98, 100, {0, 1, 2}, now).leader);
 }
 
-TEST_CASE("with a small WINDOW the leader is asked for the next slots as soon as it has decided those that it can at a time") {
+TEST_CASE("with a small WINDOW, the next range is requested as soon as the previous one is performed") {
   constexpr uint64_t window = 2;
   catch_up behind{three_members(), window, 0};
   caf::actor_clock::time_point now{};
@@ -153,21 +152,21 @@ TEST_CASE("with a small WINDOW the leader is asked for the next slots as soon as
   CHECK_FALSE(behind.is_through_with_leader(100));
 }
 
-TEST_CASE_FIXTURE(fixture, "who is informed and has all asks nobody") {
+TEST_CASE_FIXTURE(fixture, "a replica that has a reply and misses no slot sends no Learn") {
   subject.on_learned(learned(1, {}, true));
   look(5, 5);
   CHECK(look(5, 5).acceptors.empty());
   CHECK(look(5, 6).acceptors.size() == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "while decisions come nobody is asked") {
+TEST_CASE_FIXTURE(fixture, "no Learn is sent while slot_out advances") {
   for (slot_number slot_out = 2; slot_out < 10; ++slot_out) {
     CHECK(look(slot_out, 100).acceptors.empty());
     now += milliseconds{50};
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "the target is above all that is known to be decided or is waited for") {
+TEST_CASE_FIXTURE(fixture, "the target is above every slot that is known to be decided or that a read waits for") {
   pvalue_map decisions;
   CHECK(subject.target(decisions, 0) == 1);
   subject.told_decided_below(4);
@@ -179,7 +178,7 @@ TEST_CASE_FIXTURE(fixture, "the target is above all that is known to be decided 
   CHECK(subject.target(decisions, 12) == 12);
 }
 
-TEST_CASE_FIXTURE(fixture, "chosen is what a quorum accepted under one ballot; then the next piece is asked for") {
+TEST_CASE_FIXTURE(fixture, "a value that a quorum accepted under one ballot is chosen, and the next slots are requested") {
   subject.on_acceptor(1, 1, reached);
   auto x = value_of({1, 0, 1}, 1, 5);
   CHECK(subject.on_learned(learned(1, {x}, true, 3)).empty());
@@ -191,7 +190,7 @@ TEST_CASE_FIXTURE(fixture, "chosen is what a quorum accepted under one ballot; t
   CHECK(subject.on_progress(3, 3, reached, now).acceptors.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "an acceptor that has accepted anew counts with what it accepted last") {
+TEST_CASE_FIXTURE(fixture, "an acceptor's latest report replaces its earlier one") {
   subject.on_acceptor(1, 1, reached);
   subject.on_learned(learned(1, {value_of({1, 0, 1}, 1, 5)}, true));
   subject.on_learned(learned(1, {value_of({2, 0, 1}, 1, 6)}, true));
@@ -200,7 +199,7 @@ TEST_CASE_FIXTURE(fixture, "an acceptor that has accepted anew counts with what 
   CHECK(chosen[0]->getValue().getTime() == 6);
 }
 
-TEST_CASE_FIXTURE(fixture, "acceptors that could not help are asked for their ballots again: they may have accepted anew") {
+TEST_CASE_FIXTURE(fixture, "a retry asks all acceptors again, because their ballots may have changed") {
   look(1, 5);
   look(1, 5);
   for (node_id acceptor : reached)
@@ -209,7 +208,7 @@ TEST_CASE_FIXTURE(fixture, "acceptors that could not help are asked for their ba
   CHECK(look(1, 5).acceptors.size() == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "the mark of a piece goes back with the next question, and not to a fresh acceptor") {
+TEST_CASE_FIXTURE(fixture, "the next Learn returns the ack offset of the last reply, unless the acceptor has reconnected") {
   subject.on_learned(learned(2, {}, true, 1, 77));
   look(1, 5);
   auto mark_of = [&](node_id acceptor) {

@@ -18,7 +18,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a client that is owed its limit is not sent answers, until it returns a mark") {
+TEST_CASE_FIXTURE(fixture, "a client at its limit gets no answers until it acknowledges") {
   CHECK(subject.has_room_for_answers(one.ptr(), now));
   auto first = subject.sent(one.ptr(), 600, now);
   CHECK(first.fresh);
@@ -34,7 +34,7 @@ TEST_CASE_FIXTURE(fixture, "a client that is owed its limit is not sent answers,
   CHECK(subject.max_unacknowledged_bytes() == 600);
 }
 
-TEST_CASE_FIXTURE(fixture, "one whose marks were lost is sent an answer a second") {
+TEST_CASE_FIXTURE(fixture, "a client whose acks were lost gets one answer per second") {
   subject.sent(one.ptr(), 5000, now);
   now += std::chrono::milliseconds{999};
   CHECK_FALSE(subject.has_room_for_answers(one.ptr(), now));
@@ -42,7 +42,7 @@ TEST_CASE_FIXTURE(fixture, "one whose marks were lost is sent an answer a second
   CHECK(subject.has_room_for_answers(one.ptr(), now));
 }
 
-TEST_CASE_FIXTURE(fixture, "above eight times the limit nothing is taken from a client, above ten times it is told nothing") {
+TEST_CASE_FIXTURE(fixture, "a client gets no results from eight times the limit, and no refusals from ten times") {
   subject.sent(one.ptr(), 8000, now);
   CHECK_FALSE(subject.has_room_for_responses(one.ptr()));
   CHECK(subject.has_room_for_refusals(one.ptr()));
@@ -50,13 +50,13 @@ TEST_CASE_FIXTURE(fixture, "above eight times the limit nothing is taken from a 
   CHECK_FALSE(subject.has_room_for_refusals(one.ptr()));
 }
 
-TEST_CASE_FIXTURE(fixture, "a mark that was never sent does not count") {
+TEST_CASE_FIXTURE(fixture, "an ack offset that was never sent is ignored") {
   subject.sent(one.ptr(), 1500, now);
   subject.received(one.ptr(), 9000, now);
   CHECK(subject.max_unacknowledged_bytes() == 1500);
 }
 
-TEST_CASE_FIXTURE(fixture, "who is owed nothing is forgotten at the second look") {
+TEST_CASE_FIXTURE(fixture, "a client that has acknowledged everything is forgotten at the second check") {
   auto ack_offset = subject.sent(one.ptr(), 10, now).ack_offset;
   subject.sent(two.ptr(), 10, now);
   subject.received(one.ptr(), ack_offset, now);
@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(fixture, "who is owed nothing is forgotten at the second look"
   CHECK(subject.size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is owed its limit is waited for while it returns marks, and no longer") {
+TEST_CASE_FIXTURE(fixture, "the replica pauses for a client at its limit only while that client acknowledges") {
   auto ack_offset = subject.sent(one.ptr(), 600, now).ack_offset;
   CHECK_FALSE(subject.catches_up(now));
   subject.sent(one.ptr(), 3000, now);
@@ -76,12 +76,12 @@ TEST_CASE_FIXTURE(fixture, "one that is owed its limit is waited for while it re
   subject.received(one.ptr(), ack_offset, now);
   now += std::chrono::milliseconds{200};
   CHECK(subject.catches_up(now));
-  subject.received(one.ptr(), ack_offset, now); // Not a new one.
+  subject.received(one.ptr(), ack_offset, now); // A repeated ack.
   now += std::chrono::milliseconds{200};
   CHECK_FALSE(subject.catches_up(now));
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is owed much is waited for while it takes that in, but not for ever") {
+TEST_CASE_FIXTURE(fixture, "the replica pauses for a slowly acknowledging client for at most max_pause") {
   auto ack_offset = subject.sent(one.ptr(), 5000, now).ack_offset - 4000;
   for (int i = 0; i < 9; ++i) {
     now += std::chrono::milliseconds{200};
@@ -90,10 +90,10 @@ TEST_CASE_FIXTURE(fixture, "one that is owed much is waited for while it takes t
   }
   now += std::chrono::milliseconds{200};
   subject.received(one.ptr(), ack_offset + 9, now);
-  CHECK_FALSE(subject.catches_up(now)); // It returns marks of a byte each.
+  CHECK_FALSE(subject.catches_up(now)); // Each ack covered only one byte.
   subject.received(one.ptr(), ack_offset + 3500, now);
   subject.sent(one.ptr(), 5000, now);
-  CHECK(subject.catches_up(now)); // It took in all but a little meanwhile.
+  CHECK(subject.catches_up(now)); // The client was below the limit in between.
 }
 
 } // namespace synod::clients_test

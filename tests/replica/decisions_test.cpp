@@ -19,7 +19,7 @@ message<schema::Pvalue> decision(slot_number slot, size_t bytes = 1000) {
 
 } // namespace
 
-TEST_CASE("decisions wait for those before them") {
+TEST_CASE("a decision is stored until the earlier slots are performed") {
   decisions subject{decisions::limits{16, 1u << 20}};
   CHECK(subject.take(decision(6), 5));
   CHECK_FALSE(subject.has(5));
@@ -27,11 +27,11 @@ TEST_CASE("decisions wait for those before them") {
   CHECK(subject.next(5)->getSlot() == 5);
   CHECK(subject.next(6)->getSlot() == 6);
   CHECK(subject.bytes() == 0);
-  CHECK(subject.take(decision(4), 7)); // It was performed: nothing is missing.
+  CHECK(subject.take(decision(4), 7)); // A performed slot does not count as dropped.
   CHECK(subject.all().empty());
 }
 
-TEST_CASE("no more is kept than the limits say, but for what is to be performed next") {
+TEST_CASE("decisions beyond the limits are dropped, except the one for slot_out") {
   auto one = decision(1).size_bytes();
   decisions subject{decisions::limits{16, 3 * one}};
   CHECK_FALSE(subject.take(decision(17), 1));
@@ -46,7 +46,7 @@ TEST_CASE("no more is kept than the limits say, but for what is to be performed 
   CHECK(subject.take(decision(5), 3));
 }
 
-TEST_CASE("a slot that is decided twice is decided the same") {
+TEST_CASE("R1: two decisions for one slot must have the same value") {
   decisions subject{decisions::limits{16, 1u << 20}};
   subject.take(decision(3), 1);
   CHECK(subject.take(decision(3), 1));

@@ -60,7 +60,7 @@ constexpr uint64_t first_session = max_requests;
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a session's id is its slot and the place of its opening in the batch") {
+TEST_CASE_FIXTURE(fixture, "a session's id consists of the slot and the index of its open request") {
   CHECK(perform({open_request(5), open_request(6)})
         == outcomes{{kind::opened, first_session, 5}, {kind::opened, first_session + 1, 6}});
   CHECK(perform({open_request(7), open_request(5)})
@@ -68,7 +68,7 @@ TEST_CASE_FIXTURE(fixture, "a session's id is its slot and the place of its open
   CHECK(subject.slot_out() == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "replies are built only for those who wait, and are the same for them") {
+TEST_CASE_FIXTURE(fixture, "all commands are applied, but replies are built only for waiting clients") {
   perform({open_request(5), open_request(6)});
   client.waits = first_session + 1;
   auto done =
@@ -80,7 +80,7 @@ TEST_CASE_FIXTURE(fixture, "replies are built only for those who wait, and are t
   CHECK(done == outcomes{{kind::performed, first_session, 2}, {kind::performed, first_session + 1, 3}});
 }
 
-TEST_CASE_FIXTURE(fixture, "of a request that was performed in part the rest is performed") {
+TEST_CASE_FIXTURE(fixture, "a partly performed request continues with its first new command") {
   perform({open_request(5)});
   client.waits = first_session;
   perform({request_of(first_session, 1, {{"INCR", "n"}, {"INCR", "n"}})});
@@ -92,13 +92,13 @@ TEST_CASE_FIXTURE(fixture, "of a request that was performed in part the rest is 
   CHECK(subject.commands_skipped() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "a request was performed when its last command was, not when its first one was") {
+TEST_CASE_FIXTURE(fixture, "a request counts as performed only when its last command is") {
   perform({open_request(5), request_of(first_session, 1, {{"INCR", "n"}})});
   CHECK(subject.is_performed(*request_of(first_session, 1, {{"INCR", "n"}})));
   CHECK_FALSE(subject.is_performed(*request_of(first_session, 1, {{"INCR", "n"}, {"INCR", "n"}})));
 }
 
-TEST_CASE_FIXTURE(fixture, "what is not a session's turn is skipped, and the outcomes say so") {
+TEST_CASE_FIXTURE(fixture, "early, repeated and sessionless commands are skipped, and the outcomes report it") {
   auto done = perform({open_request(5), request_of(first_session, 2, {{"INCR", "n"}}), request_of(99, 1, {{"INCR", "n"}}),
                        request_of(first_session, 1, {{"INCR", "n"}}), request_of(first_session, 1, {{"INCR", "n"}})});
   CHECK(done
@@ -121,20 +121,20 @@ TEST_CASE_FIXTURE(fixture, "a session that one of its commands closes has ended 
   CHECK(subject.commands_performed() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "nothing of a session is performed behind the opening of the one that replaces it") {
+TEST_CASE_FIXTURE(fixture, "no command of a session is performed after the session was replaced") {
   perform({open_request(5), open_request(6)});
   auto before = request_of(first_session, 1, {{"INCR", "n"}});
   CHECK(perform({open_request(7, false, first_session), before})
         == outcomes{{kind::ended, first_session}, {kind::opened, 2 * max_requests, 7}, {kind::ended, first_session, 1}});
   CHECK(subject.commands_performed() == 0);
   CHECK(subject.sessions().size() == 2);
-  // Once more it opens nothing else, and ends nothing else.
+  // Repeating the open request opens and closes no further session.
   CHECK(perform({request_of(2 * max_requests, 1, {{"INCR", "n"}}), open_request(7, false, first_session)})
         == outcomes{{kind::performed, 2 * max_requests, 2}, {kind::opened, 2 * max_requests, 7}});
   CHECK(subject.sessions().next_cid(2 * max_requests) == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a session that is replaced makes room for the one that replaces it") {
+TEST_CASE_FIXTURE(fixture, "a session can be replaced even if the table is full") {
   std::vector<message<schema::Request>> all;
   for (uint64_t number = 1; number <= session_table::limit; ++number)
     all.push_back(open_request(number));
@@ -156,7 +156,7 @@ TEST_CASE_FIXTURE(fixture, "a transaction is performed only if none of its watch
   CHECK(is_performed(4, 2));
 }
 
-TEST_CASE_FIXTURE(fixture, "a client without room is told that its commands were performed") {
+TEST_CASE_FIXTURE(fixture, "a client that flow control blocks gets errors which say that its commands were performed") {
   perform({open_request(5)});
   client.waits = first_session;
   client.room = false;
@@ -167,7 +167,7 @@ TEST_CASE_FIXTURE(fixture, "a client without room is told that its commands were
   CHECK(subject.commands_performed() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a query goes on where its client had no more room; versions are told with what they are of") {
+TEST_CASE_FIXTURE(fixture, "a query resumes where flow control stopped it, but a query with versions is never split") {
   perform({open_request(5), request_of(first_session, 1, {{"SET", "k", std::string(2 << 20, 'x')}})});
   auto asked = query_of(3, {{"GET", "k"}, {"GET", "k"}, {"GET", "k"}});
   answered sink;
@@ -188,7 +188,7 @@ TEST_CASE_FIXTURE(fixture, "a query goes on where its client had no more room; v
   CHECK(subject.answer(*with_versions.finish(), 0, full) == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "log time is the highest that a batch carries, and ends sessions") {
+TEST_CASE_FIXTURE(fixture, "log time is the highest time of any batch, and expires sessions") {
   perform({open_request(5)}, 5000);
   perform({}, 4000);
   CHECK(subject.state().log_time == 5000);
@@ -196,12 +196,12 @@ TEST_CASE_FIXTURE(fixture, "log time is the highest that a batch carries, and en
   CHECK(subject.sessions().size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a session that has ended by time leaves its number free") {
+TEST_CASE_FIXTURE(fixture, "the number of an expired session can be reused") {
   perform({open_request(5)});
   CHECK(perform({open_request(5)}, 2000) == outcomes{{kind::opened, 2 * max_requests, 5}});
 }
 
-TEST_CASE_FIXTURE(fixture, "sessions are looked at once per hundredth of their lifetime, which log time alone tells") {
+TEST_CASE_FIXTURE(fixture, "sessions are scanned for expiry once per hundredth of their lifetime, in log time") {
   perform({open_request(5)});
   perform({}, 995);
   perform({}, 1004);
@@ -210,7 +210,7 @@ TEST_CASE_FIXTURE(fixture, "sessions are looked at once per hundredth of their l
   CHECK(subject.sessions().size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a session keeps the results of a large request; in batches of earlier versions its last ones") {
+TEST_CASE_FIXTURE(fixture, "a session keeps all results of a large request, but only the last ones under rules version 0") {
   constexpr auto most = session_table::former_results_limit;
   perform({open_request(5, true)});
   perform({request_of(first_session, 1, std::vector<std::vector<std::string>>(2 * most, {"INCR", "n"}))});
@@ -224,7 +224,7 @@ TEST_CASE_FIXTURE(fixture, "a session keeps the results of a large request; in b
   CHECK(subject.sessions().result(another, most + 1));
 }
 
-/// Throws what it is told to, behind a change.
+/// A state machine whose APPEND changes the state and then throws. The appended value selects the exception.
 struct failing : key_value::machine {
   failing() : machine{{}, 1} {}
   std::span<const command_spec> commands() const override { return all; }
@@ -247,7 +247,7 @@ replicated_state failing_state() {
   return state;
 }
 
-TEST_CASE("a command that throws has failed, alone or in a transaction, and what it changed stays") {
+TEST_CASE("a command that throws returns an error, and its changes remain") {
   fixture x{failing_state()};
   std::vector<std::string> log;
   x.subject.on_failed = [&](auto& text) { log.push_back(text); };
@@ -259,10 +259,10 @@ TEST_CASE("a command that throws has failed, alone or in a transaction, and what
   CHECK(log[0] == "slot 2: command 'APPEND' has thrown: a bad day");
   CHECK(x.subject.state().commands_failed == 1);
   CHECK_THROWS_AS(x.perform({request_of(first_session, 4, {{"APPEND", "k", "w"}})}, 0, 0),
-                  std::runtime_error); // As it was before.
+                  std::runtime_error); // Rules version 0 does not catch exceptions.
 }
 
-TEST_CASE("what may be this host's fault alone is passed on, with slot and command") {
+TEST_CASE("an exception that may be specific to this host propagates, with slot and command") {
   for (auto* what : {"memory", "nothing"}) {
     fixture x{failing_state()};
     x.perform({open_request(5)});
@@ -276,8 +276,7 @@ TEST_CASE("what may be this host's fault alone is passed on, with slot and comma
   }
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "a command that the state machine has not got, or with other arguments, is refused where it is performed") {
+TEST_CASE_FIXTURE(fixture, "an unknown command or a wrong arity returns an error and does not count as failed") {
   perform({open_request(5)});
   client.waits = first_session;
   perform({request_of(first_session, 1, {{"nope"}, {"INCR"}, {"INCR", "n"}})});
@@ -285,7 +284,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(subject.state().commands_failed == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a reply has a limit, and one that is above it takes nothing from those beside it") {
+TEST_CASE_FIXTURE(fixture, "an oversized reply to a command becomes an error and does not affect other replies") {
   perform({open_request(5), request_of(first_session, 1, {{"SET", "k", std::string(7u << 20, 'x')}})});
   client.waits = first_session;
   std::vector<std::string> mget{"MGET"};
@@ -303,7 +302,7 @@ TEST_CASE_FIXTURE(fixture, "a reply has a limit, and one that is above it takes 
   CHECK(replies[2].getInteger() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "the same for reads: what fits is answered") {
+TEST_CASE_FIXTURE(fixture, "an oversized reply to a read becomes an error and does not affect other replies") {
   perform({open_request(5), request_of(first_session, 1, {{"SET", "k", std::string(7u << 20, 'x')}})});
   answered sink;
   auto mget = [](size_t keys) {
@@ -324,7 +323,7 @@ TEST_CASE_FIXTURE(fixture, "the same for reads: what fits is answered") {
   CHECK(replies[4].getInteger() == 7 << 20);
 }
 
-TEST_CASE("results that are kept have a limit, the same whether or not somebody waits") {
+TEST_CASE("the size limit for kept results is the same whether or not a client waits") {
   auto kept = [](bool waits, size_t bytes) {
     fixture one;
     one.perform({open_request(5, true), request_of(first_session, 1, {{"SET", "k", std::string(bytes, 'x')}})});
@@ -342,7 +341,7 @@ TEST_CASE("results that are kept have a limit, the same whether or not somebody 
 
 namespace {
 
-/// Hears which commands it is to foresee before it performs them.
+/// Checks that each command is prefetched before it is applied.
 class foreseeing : public key_value::machine {
 public:
   foreseeing() : machine{limits{}, 1} {}
@@ -365,7 +364,7 @@ public:
 
 } // namespace
 
-TEST_CASE("a state machine foresees each command that it performs, some at a time") {
+TEST_CASE("every command is prefetched before it is applied, in groups of bounded size") {
   auto state = fresh();
   auto owned = std::make_unique<foreseeing>();
   auto& machine = *owned;

@@ -11,7 +11,7 @@ using namespace synod::test;
 namespace {
 
 struct fixture : actor_world {
-  /// How many of the next `decisions` decisions, of 100 bytes each, this one is sent.
+  /// Offers `decisions` decisions of 100 bytes each. Returns how many are sent to `to`.
   uint64_t sent(const probe& to, uint64_t decisions) {
     uint64_t count = 0;
     for (; decisions > 0; --decisions)
@@ -33,7 +33,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "each has on its way what it asked for, whatever others did") {
+TEST_CASE_FIXTURE(fixture, "each follower has its own window") {
   probe first{*this}, second{*this};
   CHECK(subject.follow(first.ptr(), 200));
   CHECK(subject.follow(second.ptr(), 500));
@@ -45,17 +45,17 @@ TEST_CASE_FIXTURE(fixture, "each has on its way what it asked for, whatever othe
   CHECK(sent(second, 10) == 5);
 }
 
-TEST_CASE_FIXTURE(fixture, "nobody has more on its way than half of what a client may be owed") {
+TEST_CASE_FIXTURE(fixture, "a follower's window is capped at half of the limit for clients") {
   probe one{*this};
   subject.follow(one.ptr(), std::numeric_limits<uint64_t>::max());
   CHECK(sent(one, 100) == 10);
 }
 
-TEST_CASE_FIXTURE(fixture, "a mark stands for those before it, and when all are lost a probe finds the follower again") {
+TEST_CASE_FIXTURE(fixture, "acks are cumulative, and a probe recovers from the loss of all acks") {
   probe one{*this};
   subject.follow(one.ptr(), 300);
   CHECK(sent(one, 5) == 3);
-  received(one, 300); // Those of the first two were lost.
+  received(one, 300); // The first two acks were lost.
   CHECK(sent(one, 5) == 3);
   now += std::chrono::seconds{2};
   CHECK(sent(one, 5) == 1);
@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(fixture, "a mark stands for those before it, and when all are 
   CHECK(sent(one, 5) == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "what a follower is owed besides counts, and it may be a client, too") {
+TEST_CASE_FIXTURE(fixture, "replies to a follower's own requests count against its window") {
   probe one{*this};
   subject.follow(one.ptr(), 300);
   counted.sent(one.ptr(), 250, now);
@@ -73,7 +73,7 @@ TEST_CASE_FIXTURE(fixture, "what a follower is owed besides counts, and it may b
   CHECK(counted.has_room_for_answers(one.ptr(), now));
 }
 
-TEST_CASE_FIXTURE(fixture, "who follows anew says anew how much it takes") {
+TEST_CASE_FIXTURE(fixture, "following again updates the window") {
   probe one{*this};
   CHECK(subject.follow(one.ptr(), 300));
   CHECK(sent(one, 5) == 3);
@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "who follows anew says anew how much it takes") {
   CHECK(subject.size() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "there are so many at most, and one that has ended makes room") {
+TEST_CASE_FIXTURE(fixture, "the number of followers is limited, and a terminated follower frees its entry") {
   std::vector<std::unique_ptr<probe>> all;
   for (size_t i = 0; i <= followers::most; ++i)
     all.push_back(std::make_unique<probe>(*this));

@@ -1,4 +1,4 @@
-// A replicated state that nothing was performed on.
+// Creates the replicated state before slot 1.
 #pragma once
 
 #include "harness.hpp"

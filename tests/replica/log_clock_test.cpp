@@ -13,7 +13,7 @@ constexpr int64_t noon = 1'700'000'000'000;
 struct fixture {
   log_clock::time_point at(int64_t ms) const { return log_clock::time_point{} + std::chrono::hours{1} + milliseconds{ms}; }
 
-  /// What it reads that many milliseconds after noon by the steady clock, less noon.
+  /// Returns the log time at steady time `ms`, relative to noon.
   int64_t read(int64_t ms) { return subject.read(at(ms)).value() - noon; }
 
   void told(int64_t time, log_clock::time_point when) { subject.told(time, time, when); }
@@ -23,25 +23,25 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "nothing is read before the cluster's time is known") {
+TEST_CASE_FIXTURE(fixture, "the log clock returns no time until cluster time is known") {
   subject.saw(noon - 3'600'000, at(0));
   CHECK_FALSE(subject.read(at(10)));
   told(noon, at(0));
   CHECK(read(10) == 10);
 }
 
-TEST_CASE_FIXTURE(fixture, "it goes on by the steady clock") {
+TEST_CASE_FIXTURE(fixture, "log time advances with the steady clock") {
   told(noon, at(0));
   CHECK(read(0) == 0);
   CHECK(read(60'000) == 60'000);
   subject.saw(noon + 1000, at(60'000));
   CHECK(read(60'000) == 60'000);
   CHECK(read(59'000) == 60'000);
-  subject.saw(noon + 59'900, at(60'000)); // A batch that waited.
+  subject.saw(noon + 59'900, at(60'000)); // A delayed batch.
   CHECK(read(60'000) == 60'000);
 }
 
-TEST_CASE_FIXTURE(fixture, "it is drawn to a time that is a little off, and by no more than a fiftieth of what passes") {
+TEST_CASE_FIXTURE(fixture, "a small offset from cluster time is corrected by at most 2 % of the elapsed time") {
   for (auto off : {400, -400}) {
     subject = {};
     told(noon, at(0));
@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(fixture, "it is drawn to a time that is a little off, and by n
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "it leaps to a time that is far ahead, and never back") {
+TEST_CASE_FIXTURE(fixture, "log time jumps forward to a distant cluster time, but never back") {
   told(noon, at(0));
   read(0);
   told(noon + 3'600'000, at(0));
@@ -64,14 +64,14 @@ TEST_CASE_FIXTURE(fixture, "it leaps to a time that is far ahead, and never back
   CHECK(read(1000) == 3'600'980);
 }
 
-TEST_CASE_FIXTURE(fixture, "log time that others carry further is taken over") {
+TEST_CASE_FIXTURE(fixture, "the log clock adopts a later time from a performed batch") {
   told(noon, at(0));
   subject.saw(noon + 300, at(0));
   CHECK(read(0) == 300);
-  CHECK(read(1000) == 1280); // On its way back to the cluster's time.
+  CHECK(read(1000) == 1280); // Slewing back towards cluster time.
 }
 
-TEST_CASE_FIXTURE(fixture, "between two clocks one of which is wrong it goes on by itself") {
+TEST_CASE_FIXTURE(fixture, "log time is corrected only outside the interval of cluster time") {
   told(noon, at(0));
   read(0);
   subject.told(noon - 3'600'000, noon + 100, at(0));
@@ -84,7 +84,7 @@ TEST_CASE_FIXTURE(fixture, "between two clocks one of which is wrong it goes on 
   CHECK(read(220'000) == 220'000);
 }
 
-TEST_CASE_FIXTURE(fixture, "it is drawn as much when it is asked often") {
+TEST_CASE_FIXTURE(fixture, "frequent reads of the log clock do not reduce the correction") {
   told(noon, at(0));
   read(0);
   told(noon + 400, at(0));

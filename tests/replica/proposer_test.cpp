@@ -26,7 +26,6 @@ struct fixture {
   message<schema::Pvalue> propose(bool even_empty = false) {
     return subject.propose({{2, 1, 1}, decided_below, decisions, performed, 1234, now, 6}, even_empty);
   }
-  /// Slots below are performed.
   void perform_below(slot_number slot) { performed.state().slot_out = slot; }
 
   execution performed{fresh()};
@@ -39,7 +38,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a proposal is a batch of what waits, for the first free slot, under the leader's ballot") {
+TEST_CASE_FIXTURE(fixture, "a proposal puts the queued requests into the first free slot, under the leader's ballot") {
   add(1);
   add(2);
   decisions.emplace(3, pvalue_of({1, 0, 1}, 3));
@@ -64,7 +63,7 @@ TEST_CASE_FIXTURE(fixture, "requests that arrive while a slot is in flight form 
   CHECK(propose()->getSlot() == 2);
 }
 
-TEST_CASE("a large batch has a slot though another one is in flight, up to WINDOW (R5)") {
+TEST_CASE("a large batch is proposed even while other slots are in flight, up to WINDOW (R5)") {
   fixture of{{4, 1 << 20, 1000}};
   of.add(1);
   REQUIRE(of.propose());
@@ -108,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "the requests of a proposal that lost its slot are pr
     CHECK(again[i].getCommands().getFirstCid() == i + 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "the same value, laid out in another block, has not lost its slot") {
+TEST_CASE_FIXTURE(fixture, "a decision with an equal value in another message is not a collision") {
   auto x = add(1);
   auto mine = propose();
   subject.on_decided(pvalue_of({3, 0, 1}, mine->getSlot(), {x}, 1234, 9), now);
@@ -116,7 +115,7 @@ TEST_CASE_FIXTURE(fixture, "the same value, laid out in another block, has not l
   CHECK(subject.collisions() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a proposal is sent again with growing pauses; one that was not sent is due at once") {
+TEST_CASE_FIXTURE(fixture, "a proposal is retransmitted with backoff, and an unsent proposal is due at once") {
   add(1);
   auto mine = propose();
   CHECK(subject.unsent().size() == 1);
@@ -130,20 +129,20 @@ TEST_CASE_FIXTURE(fixture, "a proposal is sent again with growing pauses; one th
   CHECK(subject.due(now + std::chrono::milliseconds{599}).empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "an empty batch is proposed only to carry the time") {
+TEST_CASE_FIXTURE(fixture, "an empty batch is proposed only to advance log time") {
   CHECK_FALSE(propose());
   auto empty = propose(true);
   REQUIRE(empty);
   CHECK(empty->getValue().getRequests().size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "another leader: slots are free from where it says, and proposals are dropped") {
+TEST_CASE_FIXTURE(fixture, "after a leader change, proposals are dropped and slot_in restarts at the leader's free slot") {
   add(1);
   propose();
   subject.restart(3);
   CHECK(subject.in_flight() == 0);
   requests.queue_all(true);
-  add(1); // Its replica sends it again.
+  add(1); // The forwarding replica sends the request again.
   CHECK(propose()->getSlot() == 3);
 }
 

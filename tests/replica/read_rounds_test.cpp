@@ -17,7 +17,7 @@ struct fixture : actor_world {
   }
   node_set to_ask() { return subject.to_ask(reached, 1, now); }
   static constexpr std::chrono::hours noon{12}; // of the boot clock
-  /// The leader beside it holds the lease for a second, or not at all.
+  /// Reports that the local leader holds a lease for one second, or holds none.
   void lend(slot_number free_slot, uint64_t configuration = 0, bool held = true) {
     builder<schema::Leased> told;
     told->setUntil(held ? std::chrono::nanoseconds{noon + milliseconds{1000}}.count() : 0);
@@ -26,7 +26,7 @@ struct fixture : actor_world {
     subject.on_leased(told.finish());
   }
   void tell(node_id acceptor, slot_number highest) { subject.on_highest(acceptor, subject.round(), highest, 1, now); }
-  /// The number of the next query that is answered; 0: none is.
+  /// Returns the number of the next answerable query, or 0 if there is none.
   uint64_t next(slot_number slot_out) {
     auto found = subject.take(slot_out);
     if (found)
@@ -42,7 +42,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a round asks as few acceptors as make a quorum, the one beside it first; later all of them") {
+TEST_CASE_FIXTURE(fixture, "a round asks a thrifty quorum with the local acceptor, and all acceptors after a timeout") {
   CHECK(to_ask().empty());
   add(1);
   CHECK(to_ask() == node_set{1, 2});
@@ -53,7 +53,7 @@ TEST_CASE_FIXTURE(fixture, "a round asks as few acceptors as make a quorum, the 
   CHECK(to_ask().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "an acceptor that is reached again is asked at once, however long the round was in vain") {
+TEST_CASE_FIXTURE(fixture, "a round is retried at once when an acceptor reconnects") {
   reached = {1};
   add(1);
   to_ask();
@@ -66,11 +66,11 @@ TEST_CASE_FIXTURE(fixture, "an acceptor that is reached again is asked at once, 
   CHECK(to_ask() == reached);
 }
 
-TEST_CASE_FIXTURE(fixture, "a query waits for the highest slot that any of a quorum accepted") {
+TEST_CASE_FIXTURE(fixture, "a query waits for the highest slot that any acceptor of the quorum accepted") {
   add(1);
   to_ask();
   tell(1, 5);
-  tell(1, 6); // The same acceptor is no quorum.
+  tell(1, 6); // Two replies from one acceptor are not a quorum.
   CHECK(next(100) == 0);
   tell(2, 3);
   CHECK(subject.waits_for() == 7);
@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "a query waits for the highest slot that any of a quo
   CHECK(subject.bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "what comes while a round is asked waits for the next one; answers to the one before do not count") {
+TEST_CASE_FIXTURE(fixture, "a query that arrives during a round waits for the replies to the next round") {
   add(1);
   to_ask();
   auto first = subject.round();
@@ -98,7 +98,7 @@ TEST_CASE_FIXTURE(fixture, "what comes while a round is asked waits for the next
   CHECK(next(10) == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "queries take a limited room, and those of a client without room half of it") {
+TEST_CASE_FIXTURE(fixture, "waiting queries have a byte limit, which is halved for a client with held queries") {
   CHECK(add(1, 1500));
   CHECK_FALSE(add(2, 3000));
   to_ask();
@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "queries take a limited room, and those of a client w
   CHECK(add(3, 1000));
 }
 
-TEST_CASE_FIXTURE(fixture, "what is held for a client stays in order, and goes with it") {
+TEST_CASE_FIXTURE(fixture, "held queries stay in order, and are dropped when their client terminates") {
   for (uint64_t number = 1; number <= 3; ++number)
     add(number);
   to_ask();
@@ -131,10 +131,10 @@ TEST_CASE_FIXTURE(fixture, "what is held for a client stays in order, and goes w
   CHECK(subject.bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "where a lease is held queries ask nobody, and wait for what is below the free slot") {
+TEST_CASE_FIXTURE(fixture, "with a lease, a query needs no round and waits for the slots below the free slot") {
   CHECK_FALSE(subject.may_be_leased());
   lend(7);
-  CHECK_FALSE(subject.may_be_leased()); // There are none.
+  CHECK_FALSE(subject.may_be_leased()); // No query is waiting.
   add(1);
   REQUIRE(subject.may_be_leased());
   subject.use_lease(noon);
@@ -146,7 +146,7 @@ TEST_CASE_FIXTURE(fixture, "where a lease is held queries ask nobody, and wait f
   CHECK(subject.bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease is used until it is over, and not when it is given up") {
+TEST_CASE_FIXTURE(fixture, "a lease is used until it expires or is released") {
   lend(7);
   add(1);
   subject.use_lease(noon + milliseconds{1000});
@@ -158,14 +158,14 @@ TEST_CASE_FIXTURE(fixture, "a lease is used until it is over, and not when it is
   CHECK_FALSE(subject.may_be_leased());
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease of other configurations than are known here is of no use") {
+TEST_CASE_FIXTURE(fixture, "a lease for another configuration is not used") {
   lend(7, 1);
   add(1);
   subject.use_lease(noon);
   CHECK(to_ask() == node_set{1, 2});
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease answers those that ask acceptors, too, in their order; these are heard on") {
+TEST_CASE_FIXTURE(fixture, "a lease also serves the queries of rounds in flight, in order, and those rounds still complete") {
   add(1);
   to_ask();
   add(2);
@@ -177,11 +177,11 @@ TEST_CASE_FIXTURE(fixture, "a lease answers those that ask acceptors, too, in th
   tell(2, 9);
   CHECK(subject.waits_for() == 4);
   CHECK(subject.bytes() == 0);
-  add(3); // Without the lease, or behind it.
+  add(3); // This query does not use the lease.
   CHECK(to_ask() == node_set{1, 2});
 }
 
-TEST_CASE_FIXTURE(fixture, "queries that were told to wait by a lease ask again when a configuration was performed meanwhile") {
+TEST_CASE_FIXTURE(fixture, "a query that was indexed by a lease is indexed again after a reconfiguration") {
   lend(7);
   add(1);
   subject.use_lease(noon);
@@ -196,9 +196,7 @@ TEST_CASE_FIXTURE(fixture, "queries that were told to wait by a lease ask again 
   CHECK(next(8) == 1);
 }
 
-namespace {} // namespace
-
-TEST_CASE_FIXTURE(fixture, "a query waits for a round at most max_wait while others are asked") {
+TEST_CASE_FIXTURE(fixture, "a query waits at most max_wait for its round while other rounds are in flight") {
   add(1);
   CHECK(to_ask() == node_set{1, 2});
   CHECK_FALSE(subject.next_begins());
@@ -209,14 +207,14 @@ TEST_CASE_FIXTURE(fixture, "a query waits for a round at most max_wait while oth
   CHECK(to_ask() == node_set{1, 2});
   tell(1, 5);
   CHECK(next(100) == 0);
-  // Whoever answers the later question answers the earlier one, too.
+  // A reply to the later round also counts for the earlier one.
   tell(2, 7);
   CHECK(next(7) == 0);
   CHECK(next(8) == 1);
   CHECK(next(8) == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "what answers an earlier round does not go for a later one") {
+TEST_CASE_FIXTURE(fixture, "a reply to an earlier round does not count for a later one") {
   add(1);
   to_ask();
   auto first = subject.round();
@@ -232,17 +230,17 @@ TEST_CASE_FIXTURE(fixture, "what answers an earlier round does not go for a late
   CHECK(next(10) == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "rounds that follow each other do not put off that everybody is asked") {
+TEST_CASE_FIXTURE(fixture, "new rounds do not postpone the retry of the oldest round") {
   for (int i = 0; i < 50; ++i) {
     add(1, 1);
     CHECK(to_ask() == node_set{1, 2});
     now += milliseconds{2};
   }
-  CHECK(to_ask() == reached); // 100 ms after the first, which nobody has answered.
+  CHECK(to_ask() == reached); // 100 ms after the first round, which got no reply.
   CHECK(to_ask().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "reads that ask again behind a configuration are not overtaken by those that came behind them") {
+TEST_CASE_FIXTURE(fixture, "reads that are repeated after a reconfiguration are not overtaken by later reads") {
   add(1);
   to_ask();
   tell(1, 5);
@@ -257,7 +255,7 @@ TEST_CASE_FIXTURE(fixture, "reads that ask again behind a configuration are not 
   tell(1, 4);
   tell(2, 4);
   add(4);
-  CHECK(next(6) == 0); // All ask again.
+  CHECK(next(6) == 0); // All queries need a new round.
   CHECK(to_ask() == node_set{1, 2});
   tell(1, 6);
   tell(2, 6);
@@ -275,7 +273,7 @@ TEST_CASE_FIXTURE(fixture, "an acceptor that was slow is asked last, until it an
   CHECK(next(1) == 1);
   add(2);
   CHECK(to_ask() == node_set{0, 1});
-  tell(2, 0); // It is there again.
+  tell(2, 0); // The slow acceptor replies in time.
   tell(0, 0);
   CHECK(next(1) == 2);
   add(3);

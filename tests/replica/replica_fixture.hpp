@@ -1,4 +1,4 @@
-// A replica among probes: three acceptors, the leader and the replica of other nodes, a client.
+// A replica whose peers are probes: three acceptors, the local leader, a remote replica and a client.
 #pragma once
 
 #include "fresh_state.hpp"
@@ -14,7 +14,7 @@
 namespace synod::test {
 
 inline constexpr ballot first_ballot{1, 0, 1}, second_ballot{2, 1, 1};
-/// Of the session that a slot's batch opens first.
+/// Returns the id of the session that the first request in `slot` opens.
 constexpr uint64_t session_of(slot_number slot) {
   return slot * max_requests;
 }
@@ -85,7 +85,7 @@ struct replica_fixture : actor_world {
     run();
   }
 
-  /// Answers the read round that was asked of an acceptor.
+  /// Replies to the oldest AskHighest that the acceptor has received.
   void tell_highest(uint32_t acceptor, slot_number slot) {
     auto [asked] = acceptors[acceptor]->take<message<schema::AskHighest>>();
     builder<schema::Highest> answer;

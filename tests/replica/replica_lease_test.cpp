@@ -1,4 +1,4 @@
-// Reads where the leader beside a replica may hold a lease.
+// Reads that use the lease of the local leader.
 #include "replica_fixture.hpp"
 
 namespace synod::replica_lease_test {
@@ -29,7 +29,7 @@ struct fixture : replica_fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "while the leader beside it holds the lease a replica asks nobody, and waits for what is proposed") {
+TEST_CASE_FIXTURE(fixture, "with a local lease, a read asks no acceptor and waits for the proposed slots") {
   lend(milliseconds{1000}, 3);
   query({"GET", "k"});
   CHECK_FALSE(client->has<message<schema::Answers>>());
@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(fixture, "while the leader beside it holds the lease a replica
   CHECK(number("leased read rounds") == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "what its leader proposes later reads wait for that come later") {
+TEST_CASE_FIXTURE(fixture, "a leased read waits for the slots in the latest lease report") {
   lend(milliseconds{1000}, 2);
   query({"GET", "k"});
   answers();
@@ -48,7 +48,7 @@ TEST_CASE_FIXTURE(fixture, "what its leader proposes later reads wait for that c
   CHECK_FALSE(client->has<message<schema::Answers>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "when the lease is over a replica asks acceptors, whatever its timers say") {
+TEST_CASE_FIXTURE(fixture, "a replica asks acceptors once the lease has expired by the boot clock, even if no timer has fired") {
   lend(milliseconds{1000}, 2);
   outside->boot_time += milliseconds{1000};
   query({"GET", "k"});
@@ -60,14 +60,14 @@ TEST_CASE_FIXTURE(fixture, "when the lease is over a replica asks acceptors, wha
   CHECK(number("leased read rounds") == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease that is given up is none") {
+TEST_CASE_FIXTURE(fixture, "a replica does not use a released lease") {
   lend(milliseconds{1000}, 2);
   lend(milliseconds{0}, 0);
   query({"GET", "k"});
   CHECK(asks_acceptors());
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease of another configuration is none") {
+TEST_CASE_FIXTURE(fixture, "a replica does not use a lease for another configuration") {
   lend(milliseconds{1000}, 2, 1);
   query({"GET", "k"});
   CHECK(asks_acceptors());

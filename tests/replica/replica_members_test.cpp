@@ -1,4 +1,4 @@
-// A replica, and configurations that are decided.
+// Reconfiguration at the replica.
 #include "replica_fixture.hpp"
 
 namespace synod::replica_members_test {
@@ -35,7 +35,7 @@ TEST_CASE_FIXTURE(fixture, "an idle replica repeats its report to leaders, becau
 }
 
 TEST_CASE_FIXTURE(fixture,
-                  "a configuration that is decided at slot s rules from s + WINDOW on, and all who count votes are told") {
+                  "a configuration decided in slot s applies from s + WINDOW, and is reported to leaders and acceptors") {
   start();
   decide(1);
   CHECK(number("configuration") == 0);
@@ -52,7 +52,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(configurations_of(durable->getConfigurations()).latest().number() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "one whose number is taken, or that comes before the one before rules, is skipped") {
+TEST_CASE_FIXTURE(fixture, "a configuration is skipped if it is invalid or its predecessor does not apply yet") {
   start();
   decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1)), to_become(nodes_of({0, 1}, 1))});
   decide(2, {to_become(nodes_of({0, 1}, 2))});
@@ -61,7 +61,7 @@ TEST_CASE_FIXTURE(fixture, "one whose number is taken, or that comes before the 
   CHECK(members.latest() == nodes_of({0, 1, 2, 3}, 1));
   for (slot_number slot = 4; slot < 257; ++slot)
     decide(slot);
-  decide(257, {to_become(configuration{2, {}})}); // Nobody would be left.
+  decide(257, {to_become(configuration{2, {}})}); // A configuration without members.
   CHECK(number("configuration") == 1);
   decide(258, {to_become(nodes_of({0, 1}, 2))});
   members = told();
@@ -70,7 +70,7 @@ TEST_CASE_FIXTURE(fixture, "one whose number is taken, or that comes before the 
 }
 
 TEST_CASE_FIXTURE(fixture,
-                  "in idle times no-ops lead up to where it rules, and each proposal names the one that rules its slot") {
+                  "empty batches fill the slots until a configuration applies, and each proposal names its configuration") {
   start();
   leads(first_ballot);
   decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1))});
@@ -103,7 +103,7 @@ TEST_CASE_FIXTURE(fixture, "a configuration that the node requests is proposed o
   CHECK(all[0]->getValue().getRequests().size() == 1);
   decide(all[0]);
   proposals();
-  caf::anon_send(subject, asked); // It is decided.
+  caf::anon_send(subject, asked); // Already decided.
   run();
   for (auto& each : proposals())
     CHECK(each->getValue().getRequests().size() == 0);
@@ -123,11 +123,11 @@ TEST_CASE_FIXTURE(fixture, "a read that learns of a new configuration asks its a
   probe fourth{*this};
   caf::anon_send(subject, peer{3, "acceptor", fourth.ptr()});
   run();
-  decide(2, {to_become(nodes_of({0, 3, 4}, 1))}); // All that was waited for is performed.
+  decide(2, {to_become(nodes_of({0, 3, 4}, 1))}); // The read index is now performed.
   CHECK_FALSE(client->has<message<schema::Answers>>());
   tell_highest(0, 2);
   tell_highest(1, 2);
-  CHECK_FALSE(client->has<message<schema::Answers>>()); // Of the new one's only node 0 has told.
+  CHECK_FALSE(client->has<message<schema::Answers>>()); // Of the new acceptors, only node 0 has replied.
   REQUIRE(fourth->has<message<schema::AskHighest>>());
   auto [asked] = fourth->take<message<schema::AskHighest>>();
   builder<schema::Highest> answer;
@@ -138,7 +138,7 @@ TEST_CASE_FIXTURE(fixture, "a read that learns of a new configuration asks its a
   CHECK(client->has<message<schema::Answers>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "more than WINDOW ahead it is not known whose votes count: nothing is learned there") {
+TEST_CASE_FIXTURE(fixture, "votes of the old acceptors do not count for learning slots of a new configuration") {
   limits.window = 2;
   limits.fresh_state = [] {
     auto state = fresh();
@@ -147,7 +147,7 @@ TEST_CASE_FIXTURE(fixture, "more than WINDOW ahead it is not known whose votes c
   };
   start();
   std::vector<message<schema::Pvalue>> accepted;
-  for (slot_number slot = 1; slot <= 6; ++slot) // The first one changes who chooses from slot 3 on.
+  for (slot_number slot = 1; slot <= 6; ++slot) // Slot 1 changes the acceptors from slot 3 on.
     accepted.push_back(pvalue_of(
       first_ballot, slot, slot == 1 ? std::vector{to_become(nodes_of({2, 7, 8}, 1))} : std::vector<message<schema::Request>>{}));
   tell_learned(0, 1, accepted, true, 7);
@@ -155,7 +155,7 @@ TEST_CASE_FIXTURE(fixture, "more than WINDOW ahead it is not known whose votes c
   CHECK(number("slot_out") == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that joins fetches a snapshot, and knows then who the members are") {
+TEST_CASE_FIXTURE(fixture, "a joining replica requests a snapshot, and neither proposes nor learns") {
   limits.fresh_state = [] {
     auto state = fresh();
     state.members = {};
@@ -167,6 +167,7 @@ TEST_CASE_FIXTURE(fixture, "one that joins fetches a snapshot, and knows then wh
   CHECK_FALSE(has_proposal());
   CHECK_FALSE(acceptors[0]->has<message<schema::Learn>>());
   CHECK(other->has<message<schema::AskSnapshot>>());
+  CHECK(outside->reported("replica is now looking for a snapshot: it is joining"));
 }
 
 } // namespace synod::replica_members_test

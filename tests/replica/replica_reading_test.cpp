@@ -1,4 +1,4 @@
-// Reads, what was missed, who follows.
+// Reads, catching up, and followers.
 #include "replica_fixture.hpp"
 
 namespace synod::replica_reading_test {
@@ -6,7 +6,7 @@ namespace synod::replica_reading_test {
 using namespace synod::test;
 
 TEST_CASE_FIXTURE(replica_fixture,
-                  "a read waits until the highest accepted slot of a majority is performed; one round serves all that wait") {
+                  "a read waits until a majority's highest accepted slot is performed; waiting reads share a round") {
   start();
   leads(first_ballot);
   open();
@@ -36,8 +36,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a read that gets no majority asks all accept
   CHECK(acceptors[2]->has<message<schema::AskHighest>>());
 }
 
-TEST_CASE_FIXTURE(replica_fixture,
-                  "what was missed is learned from acceptors: chosen is what a majority accepted under one ballot") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica learns a missed value that a majority accepted under one ballot") {
   start();
   auto opening = pvalue_of(first_ballot, 1, {open_request(77)});
   auto second = pvalue_of(first_ballot, 2, {request_of(session, 1, {{"INCR", "n"}})});
@@ -48,17 +47,19 @@ TEST_CASE_FIXTURE(replica_fixture,
   CHECK(number("slot_out") == 2);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what acceptors alone cannot tell the leader decides again") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica sends DecideAgain if it cannot learn from the acceptors") {
   start();
   leads(first_ballot, 5, 5);
   pass(std::chrono::milliseconds{1500});
-  CHECK(acceptors[0]->count<message<schema::Learn>>() < 8); // With growing pauses.
+  CHECK(acceptors[0]->count<message<schema::Learn>>() < 8); // Retries back off.
   auto [asked] = leader->take<message<schema::DecideAgain>>();
   CHECK(asked->getFirstSlot() == 1);
   CHECK(asked->getEndSlot() == 5);
+  CHECK(outside->reported("replica is now catching up by Learn: decisions are missing"));
+  CHECK(outside->reported("replica is now catching up by DecideAgain"));
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what a leader with a small WINDOW decides again is asked for without a pause") {
+TEST_CASE_FIXTURE(replica_fixture, "with a small WINDOW, the next DecideAgain follows without a pause") {
   limits.window = 2;
   start();
   leads(first_ballot, 9, 9);
@@ -75,7 +76,7 @@ TEST_CASE_FIXTURE(replica_fixture, "what a leader with a small WINDOW decides ag
   CHECK(told == 3);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a follower is sent decisions in order, as long as it returns their marks") {
+TEST_CASE_FIXTURE(replica_fixture, "a follower receives decisions in order while it acknowledges them") {
   start();
   probe follower{*this};
   follower.send(subject, follow_atom_v, uint64_t{4096});
@@ -95,7 +96,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a follower is sent decisions in order, as lo
   follow();
   CHECK(next > 10);
   CHECK(next < 50);
-  CHECK(ack_offset <= 4096 + 512); // And one that looks whether it is there.
+  CHECK(ack_offset <= 4096 + 512); // The window plus one probe.
   builder<schema::Received> received;
   received->setAckOffset(ack_offset);
   follower.send(subject, received.finish());
@@ -105,7 +106,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a follower is sent decisions in order, as lo
   CHECK(next > 60);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a follower that has no handler for decisions does not end a replica") {
+TEST_CASE_FIXTURE(replica_fixture, "a follower without a handler for decisions does not terminate the replica") {
   start();
   auto answers_with_errors = [](caf::event_based_actor* self, int) -> caf::behavior {
     self->set_default_handler(caf::drop);
@@ -120,7 +121,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a follower that has no handler for decisions
   end(follower);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a client's reads wait while it owes marks, and go on when they come back") {
+TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many unacknowledged bytes, and resume on an ack") {
   limits.peer_limit_bytes = 4 << 20;
   start();
   leads(first_ballot);
@@ -144,6 +145,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a client's reads wait while it owes marks, a
   };
   take();
   CHECK(replies == 2);
+  CHECK(outside->reported("replica delayed Query: the client must acknowledge"));
   builder<schema::Received> received;
   received->setAckOffset(ack_offset);
   client.send(subject, received.finish());
@@ -152,7 +154,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a client's reads wait while it owes marks, a
   CHECK(replies == 4);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "the leader beside it hears how far it is, when that has changed") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica reports slot_out to the local leader when it changes") {
   start();
   auto told = [&] {
     slot_number below = 0;
@@ -170,7 +172,7 @@ TEST_CASE_FIXTURE(replica_fixture, "the leader beside it hears how far it is, wh
   CHECK(told() == 3);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a piece with more than may be kept is performed as it is taken") {
+TEST_CASE_FIXTURE(replica_fixture, "a Learned with more values than can be stored is performed completely") {
   limits.window = 1; // 64 slots are kept ahead.
   start();
   leads(first_ballot, 301, 301);
@@ -183,34 +185,36 @@ TEST_CASE_FIXTURE(replica_fixture, "a piece with more than may be kept is perfor
   CHECK(number("slot_out") == 301);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a request that no batch could carry is refused") {
+TEST_CASE_FIXTURE(replica_fixture, "an oversized request is refused") {
   start();
   leads(first_ballot);
   open();
   client->inbox.clear();
   ask(1, {{"SET", "k", std::string(request_limit_bytes, 'x')}});
   CHECK(response()->getRefused());
+  CHECK(outside->reported("replica refused request: it is too large"));
   ask(1, {{"SET", "k", "x"}});
   CHECK(has_proposal());
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "late answers to a round of reads are none to the next one") {
+TEST_CASE_FIXTURE(replica_fixture, "late replies to a read round do not count for the next round") {
   start();
   query({"GET", "k"}, 1);
-  pass(std::chrono::milliseconds{200}); // All are asked again.
+  pass(std::chrono::milliseconds{200}); // The round is retried with all acceptors.
   tell_highest(0, 0);
   tell_highest(1, 0);
   CHECK(answers()->getNumber() == 1);
   query({"GET", "k"}, 2);
-  tell_highest(0, 0); // To the second question of the first round.
+  tell_highest(0, 0); // Replies to the retry of the first round.
   tell_highest(1, 0);
   tell_highest(2, 0);
   CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK(outside->reported("replica ignored Highest: its round is not in flight"));
 }
 
 namespace {
 
-/// One whose acceptors have told that nothing was decided so far.
+/// A replica to which an acceptor has reported that no slot is decided.
 struct informed_fixture : replica_fixture {
   informed_fixture() {
     limits.window = 1; // 64 slots are kept ahead.
@@ -224,19 +228,20 @@ struct informed_fixture : replica_fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(informed_fixture, "a decision that is too far ahead to be kept tells that there is something to learn") {
+TEST_CASE_FIXTURE(informed_fixture, "a decision that is too far ahead to be stored makes the replica catch up") {
   decide(100);
+  CHECK(outside->reported("replica ignored decision: it exceeds the limits"));
   pass(std::chrono::milliseconds{200});
   CHECK(asked()->getFirstSlot() == 1);
 }
 
-TEST_CASE_FIXTURE(informed_fixture, "what a decision tells to be decided below a slot is learned") {
+TEST_CASE_FIXTURE(informed_fixture, "a replica catches up to the decided_below of a decision") {
   decide(value_of(first_ballot, 1, 0, 5));
   pass(std::chrono::milliseconds{200});
   CHECK(asked()->getFirstSlot() == 2);
 }
 
-TEST_CASE_FIXTURE(informed_fixture, "who learns returns the mark of the last piece with the next question") {
+TEST_CASE_FIXTURE(informed_fixture, "a Learn carries the ack offset of the last Learned") {
   decide(3);
   pass(std::chrono::milliseconds{200});
   CHECK(asked()->getAckOffset() == 77);

@@ -1,17 +1,18 @@
-// On the way to whoever proposes, and back.
+// Forwarding, flow control and refusal of requests.
 #include "replica_fixture.hpp"
 
 namespace synod::replica_routing_test {
 
 using namespace synod::test;
 
-TEST_CASE_FIXTURE(replica_fixture, "colocation: requests go to the replica beside the active leader, which proposes them") {
+TEST_CASE_FIXTURE(replica_fixture, "colocation: the replica on the active leader's node proposes all requests") {
   start();
   leads(second_ballot);
   ask(1, {{"INCR", "n"}});
   CHECK_FALSE(has_proposal());
   CHECK(other->has<forward_atom, message<schema::Request>, uint64_t>());
-  // And the other way round.
+  CHECK(outside->reported("replica is now forwarding"));
+  // Now the local leader becomes active.
   leads({3, 0, 1});
   decide(proposal());
   other.send(subject, forward_atom_v, request_of(session, 9, {{"INCR", "n"}}), uint64_t{4});
@@ -20,7 +21,7 @@ TEST_CASE_FIXTURE(replica_fixture, "colocation: requests go to the replica besid
 }
 
 TEST_CASE_FIXTURE(replica_fixture,
-                  "requests outstanding go to the new leader's replica, in order, and again with growing pauses") {
+                  "pending requests are forwarded to the new leader's replica in order, and retried with backoff") {
   start();
   leads(first_ballot);
   ask(1, {{"INCR", "n"}});
@@ -34,7 +35,7 @@ TEST_CASE_FIXTURE(replica_fixture,
   CHECK(other->count<forward_atom, message<schema::Request>, uint64_t>() <= 14);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a decision under an earlier ballot tells nothing of who leads") {
+TEST_CASE_FIXTURE(replica_fixture, "a decision under a lower ballot does not change the active leader") {
   start();
   leads(second_ballot);
   decide(1, {open_request(77)}, 0, first_ballot);
@@ -43,7 +44,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a decision under an earlier ballot tells not
   CHECK(other->has<forward_atom, message<schema::Request>, uint64_t>());
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what waits is limited, and refused above") {
+TEST_CASE_FIXTURE(replica_fixture, "requests above the waiting limit are refused") {
   limits.waiting_limit_bytes = 4000;
   start();
   for (uint64_t cid = 1; cid <= 20; ++cid)
@@ -51,9 +52,10 @@ TEST_CASE_FIXTURE(replica_fixture, "what waits is limited, and refused above") {
   CHECK(number("bytes outstanding") <= 4000);
   auto answer = response();
   CHECK(answer->getRefused());
+  CHECK(outside->reported("replica refused request: too many bytes of requests are waiting"));
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what other replicas send on leaves room for own clients") {
+TEST_CASE_FIXTURE(replica_fixture, "forwarded requests do not use up the limit for the replica's own clients") {
   limits.waiting_limit_bytes = 4000;
   start();
   leads(first_ballot);
@@ -69,16 +71,17 @@ TEST_CASE_FIXTURE(replica_fixture, "what other replicas send on leaves room for 
   CHECK(number("requests waiting") == waiting + 1);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what another replica sends on and no batch could carry is not proposed") {
+TEST_CASE_FIXTURE(replica_fixture, "an oversized forwarded request is not proposed") {
   start();
   leads(first_ballot);
   open();
   other.send(subject, forward_atom_v, request_of(session, 1, {{"SET", "k", std::string(request_limit_bytes, 'x')}}), uint64_t{0});
   run();
   CHECK_FALSE(has_proposal());
+  CHECK(outside->reported("replica ignored forwarded request: it is too large"));
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what comes behind a refused request is refused too, until that one comes again") {
+TEST_CASE_FIXTURE(replica_fixture, "after a refusal, later requests are refused until the refused one is repeated") {
   limits.waiting_limit_bytes = 4000;
   start();
   open();
@@ -96,7 +99,7 @@ TEST_CASE_FIXTURE(replica_fixture, "what comes behind a refused request is refus
   CHECK_FALSE(client->has<message<schema::Responses>>());
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a request that is asked again is proposed once, and answered at the handle that asked last") {
+TEST_CASE_FIXTURE(replica_fixture, "a repeated request is proposed once, and answered to its last sender") {
   start();
   leads(first_ballot);
   open();
@@ -112,18 +115,18 @@ TEST_CASE_FIXTURE(replica_fixture, "a request that is asked again is proposed on
   CHECK(again->count<message<schema::Responses>>() == 1);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a session and an opening are sent again by their own clocks, whatever others get done") {
+TEST_CASE_FIXTURE(replica_fixture, "the progress of one session does not postpone the retries of another") {
   start();
   open();
   decide(2, {open_request(78)});
   leads(second_ballot);
-  other.send(subject, forward_atom_v, open_request(1), uint64_t{0}); // Somebody else's, which is not proposed here.
+  other.send(subject, forward_atom_v, open_request(1), uint64_t{0}); // Dropped, because this replica does not propose.
   ask(1, {{"INCR", "n"}});
   client.send(subject, request_of(session_of(2), 1, {{"INCR", "m"}}));
   run();
   auto forwarded = [&] { return other->count<forward_atom, message<schema::Request>, uint64_t>(); };
   CHECK(forwarded() == 2);
-  // Every 100 ms the second session gets something done.
+  // The second session makes progress every 100 ms.
   for (slot_number slot = 3; slot < 8; ++slot) {
     decide(slot, {request_of(session_of(2), slot - 2, {{"INCR", "m"}})}, 0, second_ballot);
     client.send(subject, request_of(session_of(2), slot - 1, {{"INCR", "m"}}));
@@ -132,10 +135,10 @@ TEST_CASE_FIXTURE(replica_fixture, "a session and an opening are sent again by t
   size_t again = 0;
   while (other->has<forward_atom, message<schema::Request>, uint64_t>())
     again += std::get<1>(other->take<forward_atom, message<schema::Request>, uint64_t>())->getCommands().getSession() == session;
-  CHECK(again == 2); // The first session's was sent again after 300 ms.
+  CHECK(again == 2); // The first session's request was retried after 300 ms.
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "credit of the replica that requests go to sends at once what waited for it, in order") {
+TEST_CASE_FIXTURE(replica_fixture, "an ack from the proposing replica releases waiting requests at once, in order") {
   limits.peer_limit_bytes = 2000;
   start();
   open();
@@ -166,14 +169,14 @@ TEST_CASE_FIXTURE(replica_fixture, "credit of the replica that requests go to se
   CHECK(cids == std::vector<uint64_t>{1, 2, 3, 4, 5});
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "credit of a leader on another host sends at once what waited for it, oldest slot first") {
+TEST_CASE_FIXTURE(replica_fixture, "an ack from a remote leader releases waiting proposals at once, in slot order") {
   limits.peer_limit_bytes = 2000;
   limits.batch_limit_bytes = 1;
   limits.fresh_state = [] {
     auto state = fresh();
     state.members = configurations{configuration{node_set{0}, node_set{7}, node_set{0, 1, 2}}};
     return state;
-  }; // Nobody beside the leader: this one proposes.
+  }; // The leader's node has no replica, so this replica proposes.
   start();
   caf::anon_send(subject, peer{0, "leader", nullptr});
   caf::anon_send(subject, peer{7, "leader", leader.ptr()});
@@ -208,7 +211,7 @@ TEST_CASE_FIXTURE(replica_fixture, "credit of a leader on another host sends at 
 
 namespace {
 
-/// As the active leader tells it while acceptors 1 and 2 have no room, or none is full.
+/// Sends a heartbeat which reports that the disks of acceptors 1 and 2 are full, or that none is.
 void tell_full(replica_fixture& x, bool full, ballot active = first_ballot) {
   builder<schema::Leading> leading;
   write(active, leading->initBallot());
@@ -223,12 +226,13 @@ void tell_full(replica_fixture& x, bool full, ballot active = first_ballot) {
 
 } // namespace
 
-TEST_CASE_FIXTURE(replica_fixture, "while disks are full new requests are refused with the reason, and reads go on") {
+TEST_CASE_FIXTURE(replica_fixture, "while disks are full, new requests are refused with the reason and reads still work") {
   start();
   leads(first_ballot);
   open();
   ask(1, {{"SET", "k", "1"}});
   tell_full(*this, true);
+  CHECK(outside->reported("replica is now refusing writes"));
   ask(2, {{"SET", "k", "2"}});
   auto answer = response();
   CHECK(answer->getRefused());
@@ -241,7 +245,7 @@ TEST_CASE_FIXTURE(replica_fixture, "while disks are full new requests are refuse
   auto opened = std::get<0>(client->take<message<schema::Opened>>());
   CHECK(opened->isRefused());
   CHECK(std::string{opened->getWhy().cStr()} == why);
-  ask(1, {{"SET", "k", "1"}}); // What is under way already goes on.
+  ask(1, {{"SET", "k", "1"}}); // A request that was accepted earlier is not refused.
   decide(2, {request_of(session, 1, {{"SET", "k", "1"}})});
   CHECK(response()->getAnswered() == 1);
   query({"GET", "k"});
@@ -250,7 +254,7 @@ TEST_CASE_FIXTURE(replica_fixture, "while disks are full new requests are refuse
   CHECK(bulk(answers()) == "1");
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "who opened a session before disks were known to be full is told when it asks again") {
+TEST_CASE_FIXTURE(replica_fixture, "a repeated open request is refused if disks have become full in the meantime") {
   start();
   leads(first_ballot);
   client.send(subject, open_request(78));
@@ -267,19 +271,19 @@ TEST_CASE_FIXTURE(replica_fixture, "who opened a session before disks were known
   CHECK(opened() > 0);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "requests are taken again when the leader says so, and when none is heard of any more") {
+TEST_CASE_FIXTURE(replica_fixture, "requests are accepted again when the report of full disks is withdrawn or expires") {
   start();
   leads(first_ballot);
   open();
   tell_full(*this, true);
-  SUBCASE("the leader") {
+  SUBCASE("the leader withdraws the report") {
     tell_full(*this, false);
   }
-  SUBCASE("another leader") {
+  SUBCASE("a new leader reports no full disks") {
     tell_full(*this, false, second_ballot);
-    tell_full(*this, true); // The former one.
+    tell_full(*this, true); // From the previous leader.
   }
-  SUBCASE("none") {
+  SUBCASE("the report expires") {
     pass(std::chrono::milliseconds{5100});
   }
   ask(1, {{"SET", "k", "1"}});

@@ -1,4 +1,4 @@
-// Exactly once, in order.
+// Sessions: commands are performed exactly once and in order.
 #include "replica_fixture.hpp"
 
 namespace synod::replica_sessions_test {
@@ -25,7 +25,7 @@ TEST_CASE_FIXTURE(replica_fixture, "in order: a command that comes before its pr
   ask(1, {{"APPEND", "k", "a"}});
   auto lost = proposal();
   ask(2, {{"APPEND", "k", "b"}});
-  decide(lost->getSlot()); // Somebody else's value took the slot.
+  decide(lost->getSlot()); // Another value wins the slot.
   CHECK(number("slot collisions") == 1);
   auto next = proposal();
   REQUIRE(next->getValue().getRequests().size() == 2);
@@ -38,11 +38,12 @@ TEST_CASE_FIXTURE(replica_fixture, "in order: a command that comes before its pr
   CHECK(response()->getReplies().size() >= 1);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a command takes no slot before its predecessor has come, and then goes with it") {
+TEST_CASE_FIXTURE(replica_fixture, "an early command waits for its predecessor, and is then proposed with it") {
   start();
   leads(first_ballot);
   open();
   ask(3, {{"INCR", "n"}});
+  CHECK(outside->reported("replica delayed request: an earlier request of its session is missing"));
   pass(std::chrono::milliseconds{1000});
   CHECK_FALSE(has_proposal());
   ask(1, {{"INCR", "n"}, {"INCR", "n"}});
@@ -52,17 +53,17 @@ TEST_CASE_FIXTURE(replica_fixture, "a command takes no slot before its predecess
   CHECK_FALSE(has_proposal());
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a command does not count as sent before its predecessor has come") {
+TEST_CASE_FIXTURE(replica_fixture, "an early command is queued as soon as its predecessor arrives") {
   start();
   leads(first_ballot);
   open();
   ask(2, {{"INCR", "n"}});
-  ask(1, {{"INCR", "n"}}); // Before a tick looks at the other one again.
+  ask(1, {{"INCR", "n"}}); // No tick occurs in between.
   decide(proposal());
   CHECK(number("commands performed") == 2);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "behind what an earlier leader had under way any command may be the next") {
+TEST_CASE_FIXTURE(replica_fixture, "a command that seems early is proposed while an earlier leader's slots are undecided") {
   start();
   leads(second_ballot, 1, 1);
   open();
@@ -75,7 +76,7 @@ TEST_CASE_FIXTURE(replica_fixture, "behind what an earlier leader had under way 
   CHECK(number("commands performed") == 1);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what is sent again takes no room and no slot") {
+TEST_CASE_FIXTURE(replica_fixture, "a request that is forwarded repeatedly is stored and proposed once") {
   start();
   leads(first_ballot);
   open();
@@ -92,7 +93,7 @@ TEST_CASE_FIXTURE(replica_fixture, "what is sent again takes no room and no slot
   CHECK(proposal()->getValue().getRequests().size() == 1);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a session is opened once for one number, however often it is asked for") {
+TEST_CASE_FIXTURE(replica_fixture, "repeated open requests with one number open one session") {
   start();
   leads(first_ballot);
   decide(1, {open_request(77), open_request(77)});
@@ -108,8 +109,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a session is opened once for one number, how
   CHECK(number("commands performed") == 1);
 }
 
-TEST_CASE_FIXTURE(replica_fixture,
-                  "what waits of a session that is replaced takes up no slot, and its client is told that it has ended") {
+TEST_CASE_FIXTURE(replica_fixture, "the waiting requests of a replaced session are dropped, and its client is notified") {
   start();
   leads(first_ballot);
   open();
@@ -127,7 +127,7 @@ TEST_CASE_FIXTURE(replica_fixture,
   CHECK(number("commands performed") == 0);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a command of a session that is not known is answered so, and not performed") {
+TEST_CASE_FIXTURE(replica_fixture, "a command of an unknown session is not performed, and its client is notified") {
   start();
   leads(first_ballot);
   ask(1, {{"INCR", "n"}});
@@ -136,7 +136,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a command of a session that is not known is 
   CHECK(number("commands performed") == 0);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what follows a session's end in the same request is not performed") {
+TEST_CASE_FIXTURE(replica_fixture, "commands after a close in the same request are not performed") {
   start();
   leads(first_ballot);
   open();
@@ -170,7 +170,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a session that keeps results answers a retry
   CHECK(response()->getReplies()[0].getInteger() == 3);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "sessions end by log time") {
+TEST_CASE_FIXTURE(replica_fixture, "sessions expire by log time") {
   session_lifetime_ms = 1000;
   start();
   leads(first_ballot);
@@ -183,8 +183,7 @@ TEST_CASE_FIXTURE(replica_fixture, "sessions end by log time") {
   CHECK(number("sessions") == 0);
 }
 
-TEST_CASE_FIXTURE(replica_fixture,
-                  "a request whose session's turn a replica does not know yet is proposed when it has caught up") {
+TEST_CASE_FIXTURE(replica_fixture, "an early request is proposed once the replica has performed its predecessor") {
   start();
   decide(1, {open_request(77)}, 0, second_ballot);
   ask(2, {{"INCR", "n"}}); // Forwarded.
@@ -195,7 +194,7 @@ TEST_CASE_FIXTURE(replica_fixture,
   CHECK(proposal()->getSlot() == 3);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a request that was performed while it waited a second time takes no slot") {
+TEST_CASE_FIXTURE(replica_fixture, "a duplicate of a request in flight takes no second slot") {
   start();
   leads(first_ballot);
   open();
@@ -210,7 +209,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a request that was performed while it waited
   CHECK(number("requests waiting") == 0);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "who lacks many slots for some time sends new clients to another replica") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica that keeps lagging redirects new sessions to another replica") {
   start();
   leads(first_ballot, limits.window + 1);
   pass(std::chrono::seconds{3});
@@ -223,6 +222,7 @@ TEST_CASE_FIXTURE(replica_fixture, "who lacks many slots for some time sends new
   auto [opened] = client->take<message<schema::Opened>>();
   CHECK(opened->isBehind());
   CHECK(opened->getNumber() == 2);
+  CHECK(outside->reported("replica refused request: this replica is lagging"));
 }
 
 } // namespace synod::replica_sessions_test

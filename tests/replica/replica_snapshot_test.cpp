@@ -1,4 +1,4 @@
-// A replica takes snapshots, tells how far they reach, fetches one, and gives them.
+// A replica takes, reports, serves and fetches snapshots.
 #include "replica_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -20,7 +20,7 @@ struct snapshot_fixture : replica_fixture {
     limits.snapshot_chunk_bytes = 1024;
   }
 
-  /// Decides slots with a kilobyte each, one below `end` last.
+  /// Decides all remaining slots below `end`, with a kilobyte each.
   void decide_below(slot_number end) {
     for (; next < end; ++next)
       next == 1 ? open(true) : decide(next, {set_request(next - 1, "k" + std::to_string(next % 3), std::string(1000, 'x'))});
@@ -46,7 +46,7 @@ struct snapshot_fixture : replica_fixture {
   slot_number next = 1;
 };
 
-/// Two replicas: what the one lacks was collected, and the other one has it.
+/// The subject is an empty replica. A second replica has performed the slots below 60 and has snapshots.
 struct two_replicas : snapshot_fixture {
   two_replicas() {
     start();
@@ -66,7 +66,7 @@ struct two_replicas : snapshot_fixture {
     leads(first_ballot, 60);
   }
 
-  /// An acceptor that has collected: it tells of slots from `first_kept` on.
+  /// Sends a Learned from an acceptor that has truncated the slots below `first_kept`.
   void tell_collected(slot_number first_kept) {
     builder<schema::Learned> told;
     told->setAcceptor(1);
@@ -85,7 +85,7 @@ struct two_replicas : snapshot_fixture {
 } // namespace
 
 TEST_CASE_FIXTURE(snapshot_fixture,
-                  "it takes snapshots by what was performed, and tells acceptors how far the one before the last reaches") {
+                  "a replica takes snapshots by performed bytes, and reports the second newest one as durable") {
   start();
   leads(first_ballot);
   CHECK(last_durable(acceptors[0])->getBelow() == 1);
@@ -104,7 +104,7 @@ TEST_CASE_FIXTURE(snapshot_fixture,
   CHECK(disk.files().list("/data/replica")->size() == 2);
 }
 
-TEST_CASE_FIXTURE(snapshot_fixture, "commands go on while the disk takes its time, one piece after the other") {
+TEST_CASE_FIXTURE(snapshot_fixture, "a slow disk does not block commands, and gets one snapshot job at a time") {
   start();
   leads(first_ballot);
   disk.waits = true;
@@ -121,7 +121,7 @@ TEST_CASE_FIXTURE(snapshot_fixture, "commands go on while the disk takes its tim
   CHECK(number("snapshots taken") >= 1);
 }
 
-TEST_CASE_FIXTURE(snapshot_fixture, "acceptors are told again every second, and when they are reached") {
+TEST_CASE_FIXTURE(snapshot_fixture, "Durable is repeated every second, and sent when an acceptor connects") {
   start();
   for (auto& each : acceptors)
     last_durable(each);
@@ -135,22 +135,23 @@ TEST_CASE_FIXTURE(snapshot_fixture, "acceptors are told again every second, and 
   CHECK(acceptors[0]->has<message<schema::Durable>>());
 }
 
-TEST_CASE_FIXTURE(snapshot_fixture, "a disk that takes no snapshot is told, and commands go on") {
+TEST_CASE_FIXTURE(snapshot_fixture, "a failed snapshot is logged and retried, and commands continue") {
   start();
   leads(first_ballot);
   disk.platter.behaviour().error_per_million = 1'000'000;
   decide_below(20);
   CHECK(number("slot_out") == 20);
-  CHECK(outside->logged().find("no snapshot can be written") != std::string::npos);
+  CHECK(outside->logged().find("cannot write a snapshot") != std::string::npos);
   CHECK(outside->ended.empty());
   disk.platter.behaviour().error_per_million = 0;
   pass(milliseconds{2000});
   CHECK(number("snapshots taken") == 1);
 }
 
-TEST_CASE_FIXTURE(snapshot_fixture, "it gives what it has, and says where it has nothing") {
+TEST_CASE_FIXTURE(snapshot_fixture, "a replica serves snapshot chunks, or an empty reply if it has no suitable snapshot") {
   start();
   CHECK(ask_for(other, 1, 0, 0)->getToken() == 0);
+  CHECK(outside->reported("replica refused AskSnapshot: this replica has no snapshot"));
   leads(first_ballot);
   decide_below(10);
   auto first = ask_for(other, 1, 0, 0);
@@ -163,23 +164,25 @@ TEST_CASE_FIXTURE(snapshot_fixture, "it gives what it has, and says where it has
   CHECK(ask_for(other, first->getSlotOut(), 0, 0)->getToken() == 0);
 }
 
-TEST_CASE_FIXTURE(two_replicas, "what was collected comes as a snapshot, and the rest is learned behind it") {
+TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slots, and learns the later slots") {
   CHECK(number("slot_out") == 1);
   tell_collected(40);
   pass(milliseconds{2000});
   auto reached = number("slot_out");
   INFO(other_outside->logged());
   CHECK(reached > 40);
-  CHECK(other_outside->logged().find("goes on from a snapshot of slot " + std::to_string(reached)) != std::string::npos);
+  CHECK(other_outside->logged().find("installed a snapshot of slot " + std::to_string(reached)) != std::string::npos);
   CHECK(number("sessions") == 1);
-  auto goes_on_from = [&](slot_number slot) { // The other one asks, too, for what comes next.
+  CHECK(other_outside->reported("replica is now looking for a snapshot: the missing slots were truncated"));
+  CHECK(other_outside->reported("replica is now continuing from a snapshot"));
+  auto goes_on_from = [&](slot_number slot) { // The second replica also sends Learn to this probe.
     auto asked = false;
     while (acceptors[2]->has<message<schema::Learn>>())
       asked |= std::get<0>(acceptors[2]->take<message<schema::Learn>>())->getFirstSlot() == slot;
     return asked;
   };
   CHECK(goes_on_from(static_cast<slot_number>(reached)));
-  // Decisions go on from there, and the session with them.
+  // The session continues with the decisions after the snapshot.
   next = static_cast<slot_number>(reached);
   decide_below(60);
   CHECK(number("slot_out") == 60);
@@ -190,8 +193,7 @@ TEST_CASE_FIXTURE(two_replicas, "what was collected comes as a snapshot, and the
   CHECK(bulk(answers()) == std::string(1000, 'x'));
 }
 
-TEST_CASE_FIXTURE(two_replicas,
-                  "while it fetches one acceptors are told what they should keep, and clients to ask another replica") {
+TEST_CASE_FIXTURE(two_replicas, "during a fetch, a replica asks acceptors to keep the later slots and redirects new sessions") {
   other_disk->waits = true;
   tell_collected(40);
   pass(milliseconds{200});
@@ -213,17 +215,17 @@ TEST_CASE_FIXTURE(two_replicas,
   pass(milliseconds{1000});
   CHECK(number("slot_out") == static_cast<int64_t>(slot));
   next = slot;
-  decide_below(60); // Level with the others.
+  decide_below(60); // The replica has caught up.
   pass(milliseconds{1000});
   CHECK(last_durable(acceptors[0])->getKeepFrom() == 0);
   CHECK_FALSE(sends_elsewhere(124));
 }
 
-TEST_CASE_FIXTURE(two_replicas, "clients whose commands were performed meanwhile are answered, those of ended sessions, too") {
+TEST_CASE_FIXTURE(two_replicas, "installing a snapshot answers performed requests and those of ended sessions") {
   ask(5, {{"SET", "k", "v"}}); // Performed, its result is kept.
   client.send(subject, request_of(99, 1, {{"SET", "k", "v"}}));
   client.send(subject, open_request(77, true));
-  ask(1000, {{"SET", "k", "v"}}); // Not yet.
+  ask(1000, {{"SET", "k", "v"}}); // Not performed.
   tell_collected(40);
   pass(milliseconds{2000});
   std::map<uint64_t, message<schema::Responses>> answered;
@@ -239,7 +241,7 @@ TEST_CASE_FIXTURE(two_replicas, "clients whose commands were performed meanwhile
   CHECK(opened() == session);
 }
 
-TEST_CASE_FIXTURE(two_replicas, "what comes by decisions before the snapshot is there is not undone by it") {
+TEST_CASE_FIXTURE(two_replicas, "R4: a snapshot that arrives late does not undo performed slots") {
   other_disk->waits = true;
   tell_collected(40);
   pass(milliseconds{200});

@@ -7,18 +7,19 @@ namespace synod::replica_test {
 
 using namespace synod::test;
 
-TEST_CASE_FIXTURE(replica_fixture,
-                  "a request is proposed in the first free slot when its leader leads, and answered when it is performed") {
+TEST_CASE_FIXTURE(replica_fixture, "a request is proposed once the local leader is active, and answered when it is performed") {
   start();
   client.send(subject, open_request(5));
   run();
   CHECK_FALSE(has_proposal());
+  CHECK(outside->reported("replica delayed request: no active leader is known; open=5"));
   leads(first_ballot);
   auto opening = proposal();
   CHECK(opening->getSlot() == 1);
   CHECK(ballot_of(opening->getBallot()) == first_ballot);
   decide(opening);
   CHECK(opened() == session);
+  outside->events.clear();
   ask(1, {{"SET", "k", "v"}, {"GET", "k"}});
   auto pvalue = proposal();
   CHECK(pvalue->getSlot() == 2);
@@ -27,9 +28,10 @@ TEST_CASE_FIXTURE(replica_fixture,
   auto answer = response();
   CHECK(std::string{answer->getReplies()[0].getStatus().cStr()} == "OK");
   CHECK(bulk(answer, 1) == "v");
+  CHECK(outside->events.empty()); // The normal path of a command reports no events.
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what waits while a slot is in flight becomes the next batch") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica batches the requests that arrive while a slot is in flight") {
   start();
   leads(first_ballot);
   open();
@@ -54,7 +56,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a proposal without a decision is sent again,
   CHECK(sent() == 2);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "marks go back to the leader with the next tick") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica acknowledges decisions with the next tick") {
   start();
   leader.send(subject, decision_atom_v, pvalue_of(first_ballot, 1), uint64_t{500});
   run();
@@ -86,6 +88,7 @@ TEST_CASE_FIXTURE(replica_fixture, "R2, R3: decisions are performed in slot orde
   leads(first_ballot);
   open();
   decide(3, {request_of(session, 2, {{"APPEND", "k", "b"}})});
+  CHECK(outside->reported("replica delayed decision: an earlier decision is missing; slot=3 slot_out=2"));
   CHECK(number("slot_out") == 2);
   CHECK(number("commands performed") == 0);
   decide(2, {request_of(session, 1, {{"APPEND", "k", "a"}})});
@@ -96,7 +99,7 @@ TEST_CASE_FIXTURE(replica_fixture, "R2, R3: decisions are performed in slot orde
   CHECK(bulk(answers()) == "ab");
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "R4: a decision for a slot that is performed changes nothing; the same one again neither") {
+TEST_CASE_FIXTURE(replica_fixture, "R4: a decision for a performed slot and a repeated decision change nothing") {
   start();
   leads(first_ballot);
   open();
@@ -105,6 +108,8 @@ TEST_CASE_FIXTURE(replica_fixture, "R4: a decision for a slot that is performed 
   CHECK(number("slot_out") == 3);
   decide(4, {request_of(session, 2, {{"SET", "k", "third"}})});
   decide(4, {request_of(session, 2, {{"SET", "k", "third"}})}, 0, second_ballot);
+  CHECK(outside->reported("replica ignored decision: the slot was already performed; slot=2"));
+  CHECK(outside->reported("replica ignored decision: it is already stored; slot=4"));
   decide(3);
   query({"GET", "k"});
   tell_highest(0, 4);
@@ -112,7 +117,7 @@ TEST_CASE_FIXTURE(replica_fixture, "R4: a decision for a slot that is performed 
   CHECK(bulk(answers()) == "third");
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "R1: a second, different decision for a slot ends the process") {
+TEST_CASE_FIXTURE(replica_fixture, "R1: a second, different decision for a slot stops the process") {
   start();
   leads(first_ballot);
   std::string found;
@@ -160,7 +165,7 @@ TEST_CASE_FIXTURE(replica_fixture, "log time never goes back, and expiry depends
   CHECK_FALSE(there());
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what is proposed has no earlier time than what was decided before") {
+TEST_CASE_FIXTURE(replica_fixture, "the time of a proposal is never below the log time of a performed batch") {
   start();
   leads(first_ballot);
   decide(1, {open_request(77)}, wall_clock + 10'000);
@@ -168,7 +173,7 @@ TEST_CASE_FIXTURE(replica_fixture, "what is proposed has no earlier time than wh
   CHECK(proposal()->getValue().getTime() >= wall_clock + 10'000);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "when nothing else carries the time, the proposer does at the next deadline") {
+TEST_CASE_FIXTURE(replica_fixture, "an idle replica proposes an empty batch at the state machine's next deadline") {
   start();
   leads(first_ballot);
   decide(1, {open_request(77)}, wall_clock);
@@ -182,7 +187,7 @@ TEST_CASE_FIXTURE(replica_fixture, "when nothing else carries the time, the prop
   CHECK(empty->getValue().getTime() <= wall_clock + 110);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a transaction is performed whole if no watched key changed, or not at all") {
+TEST_CASE_FIXTURE(replica_fixture, "a transaction is performed completely if no watched key changed, or not at all") {
   start();
   leads(first_ballot);
   open();
@@ -201,7 +206,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a transaction is performed whole if no watch
   CHECK(done->getReplies()[0].getArray()[1].getInteger() == 3);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a leader that calls itself active is told of a higher ballot that slots were decided under") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica answers a stale leader's heartbeat with the higher ballot") {
   start();
   leads(first_ballot);
   CHECK_FALSE(leader->has<message<schema::HigherBallot>>());
@@ -209,23 +214,24 @@ TEST_CASE_FIXTURE(replica_fixture, "a leader that calls itself active is told of
   leads(first_ballot);
   auto [told] = leader->take<message<schema::HigherBallot>>();
   CHECK(ballot_of(told->getBallot()) == second_ballot);
+  CHECK(outside->reported("replica refused heartbeat: a higher ballot is active"));
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "slots that an earlier leader had proposals for, and the new one has not, are free again") {
+TEST_CASE_FIXTURE(replica_fixture, "a slot is free again if the new leader has not adopted a proposal for it") {
   limits.window = 1;
   start();
   decide(1, {open_request(5)});
-  leads(second_ballot, 2, 3); // Nobody ever hears of its proposal for slot 2 again.
+  leads(second_ballot, 2, 3); // This leader's proposal for slot 2 gets lost.
   ask(1, {{"SET", "k", "v"}});
   CHECK_FALSE(has_proposal());
   leads({3, 0, 1}, 2, 2);
   CHECK(proposal()->getSlot() == 2);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "what another role sends wrongly does not end a replica, nor make it send errors") {
+TEST_CASE_FIXTURE(replica_fixture, "unexpected messages neither terminate a replica nor make it send errors") {
   start();
   probe wrong{*this};
-  wrong.send(subject, std::string{"what no role understands"});
+  wrong.send(subject, std::string{"an unexpected message"});
   wrong.send(subject, caf::make_error(caf::sec::unexpected_message));
   caf::send_as(wrong.as<caf::actor>(), caf::actor_cast<caf::actor>(subject),
                caf::exit_msg{caf::actor_cast<caf::actor_addr>(wrong.ptr()), caf::exit_reason::unknown});
@@ -234,14 +240,14 @@ TEST_CASE_FIXTURE(replica_fixture, "what another role sends wrongly does not end
   CHECK(wrong->inbox.empty());
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a replica tells when it heard a decision, and when it performed it") {
+TEST_CASE_FIXTURE(replica_fixture, "a replica explains when it received a decision and when it performed it") {
   start();
   leads(first_ballot);
   wall_clock = 5000;
   decide(2, {open_request(78)});
   CHECK(explained(*this, subject, 2) == "replica: decision heard at ms 5000, slot_out 1");
   wall_clock = 6000;
-  decide(2, {open_request(78)}); // Once more.
+  decide(2, {open_request(78)}); // A duplicate.
   open();
   auto text = explained(*this, subject, 2);
   CHECK(text.starts_with("replica: decision heard at ms 5000, performed at ms 6000, ballot "));

@@ -30,7 +30,7 @@ struct fixture : actor_world {
   }
   void forward(const message<schema::Request>& x, bool turns_known = true) { subject.add(x, nullptr, true, turns_known); }
 
-  /// Takes everything that is queued. Returns the first cids, 0 for an opening.
+  /// Dequeues up to `max_count` requests. Returns their first cids, or 0 for an open request.
   std::vector<uint64_t> take(slot_number slot = 0, size_t most = SIZE_MAX) {
     std::vector<uint64_t> cids;
     for (; subject.next() && most > 0; --most) {
@@ -63,7 +63,7 @@ message<schema::Pvalue> proposal_of(slot_number slot, std::vector<message<schema
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a request is in the table until it is performed, and its bytes count as long") {
+TEST_CASE_FIXTURE(fixture, "a request and its bytes stay in the table until it is performed") {
   auto x = commands(1);
   CHECK(add(x) == outcome::taken);
   CHECK(subject.bytes() == x.size_bytes());
@@ -80,13 +80,13 @@ TEST_CASE_FIXTURE(fixture, "a request that is performed while it is queued leave
   add(commands(1));
   add(commands(2, 70, 2));
   perform(70, 2);
-  CHECK(subject.queued() == 1); // Not all of the second one.
+  CHECK(subject.queued() == 1); // The second request is only partly performed.
   perform(70);
   CHECK(subject.queued() == 0);
   CHECK(subject.queued_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is asked again is answered to the client that asked last") {
+TEST_CASE_FIXTURE(fixture, "the results of a repeated request go to its last sender") {
   add(commands(1));
   probe other{*this};
   CHECK(subject.add(commands(1), other.ptr(), true, true) == outcome::repeated);
@@ -119,21 +119,21 @@ TEST_CASE_FIXTURE(fixture, "while turns are not known, any request of a session 
   add(commands(3), true, false);
   add(commands(5), true, false);
   CHECK(take() == cids{3});
-  add(commands(5, 99)); // So it is with a session that is not known.
+  add(commands(5, 99)); // The same holds for an unknown session.
   CHECK(take() == cids{5});
 }
 
-TEST_CASE_FIXTURE(fixture, "forwarded requests are dropped when they are early or have no room") {
+TEST_CASE_FIXTURE(fixture, "forwarded requests are dropped if they are early or exceed the limit") {
   forward(commands(2));
   CHECK(subject.bytes() == 0);
   forward(commands(1));
   perform(70);
   forward(large(2));
   forward(large(3));
-  // Clients here have room left.
+  // The replica's own clients have a separate limit.
   CHECK(add(request_of(80, 1, {{"SET", "k", std::string(3000, 'x')}})) == outcome::taken);
   CHECK(take(3) == cids{2, 1});
-  forward(large(3)); // Requests that were sent leave room for others.
+  forward(large(3)); // Sent requests do not count against the limit of the queue.
   CHECK(take(4) == cids{3});
   CHECK(subject.client_of(70) == nullptr);
 }
@@ -145,14 +145,14 @@ TEST_CASE_FIXTURE(fixture, "requests whose proposal lost its slot are the first 
   CHECK(take(3) == cids{1, 1, 0});
   add(commands(2));
   auto lost = proposal_of(3, {commands(1), commands(1, 80), open_request(5)});
-  perform(80); // By way of the slot's value.
+  perform(80); // The winning value contained this request.
   subject.on_lost(lost);
   CHECK(take(4) == cids{1, 0, 2});
   subject.on_lost(lost); // They are in another proposal.
   CHECK(subject.queued() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a request that was decided before its turn is queued behind the one before it") {
+TEST_CASE_FIXTURE(fixture, "a request that was decided before its turn is queued after its predecessor") {
   add(commands(1));
   take(3);
   add(commands(2));
@@ -177,8 +177,7 @@ TEST_CASE_FIXTURE(fixture, "a request that was decided before its turn waits, an
   CHECK(take(4) == cids{2});
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "what was forwarded is sent again by its session's own clock, which another's progress does not reset") {
+TEST_CASE_FIXTURE(fixture, "each session has its own retry timer, which the progress of other sessions does not reset") {
   add(commands(1, 70));
   add(commands(1, 80));
   add(commands(2, 80));
@@ -195,7 +194,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(again() == cids{1});
 }
 
-TEST_CASE_FIXTURE(fixture, "later requests do not put off the first one of their session") {
+TEST_CASE_FIXTURE(fixture, "later requests do not postpone the retry of their session's first request") {
   for (uint64_t cid = 1; cid <= 6; ++cid) {
     add(commands(cid));
     take();
@@ -204,7 +203,7 @@ TEST_CASE_FIXTURE(fixture, "later requests do not put off the first one of their
   CHECK(again() == cids{1, 2, 3, 4, 5, 6});
 }
 
-TEST_CASE_FIXTURE(fixture, "an opening is sent again by its own clock") {
+TEST_CASE_FIXTURE(fixture, "an open request has its own retry timer") {
   add(open_request(5));
   take();
   now += milliseconds{299};
@@ -213,15 +212,15 @@ TEST_CASE_FIXTURE(fixture, "an opening is sent again by its own clock") {
   CHECK(again() == cids{0});
 }
 
-TEST_CASE_FIXTURE(fixture, "what this replica proposes itself is not sent again") {
+TEST_CASE_FIXTURE(fixture, "the table does not retry requests that this replica has proposed") {
   add(commands(1));
   take(3);
   now += milliseconds{10000};
   CHECK(again(true).empty());
-  CHECK(again(false) == cids{1}); // Another one proposes by now.
+  CHECK(again(false) == cids{1}); // Another replica proposes now.
 }
 
-TEST_CASE_FIXTURE(fixture, "another proposer is sent all requests of own clients, and no forwarded ones") {
+TEST_CASE_FIXTURE(fixture, "a new proposer gets the requests of this replica's clients, but not those of other replicas") {
   add(commands(1));
   take(3);
   add(commands(2));
@@ -232,8 +231,7 @@ TEST_CASE_FIXTURE(fixture, "another proposer is sent all requests of own clients
   CHECK(subject.bytes() == 2 * commands(1).size_bytes() + commands(5, 80).size_bytes());
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "requests that were performed by way of a snapshot are returned, and those of sessions that it lacks") {
+TEST_CASE_FIXTURE(fixture, "after a snapshot, queue_all returns the performed requests and those of ended sessions") {
   performed.state().slot_out = 5;
   auto ended = commands(1, 4 * max_requests), opened_later = commands(1, 5 * max_requests);
   add(ended);
@@ -260,19 +258,19 @@ TEST_CASE_FIXTURE(fixture, "above the limit requests are refused, and so are lat
   CHECK(add(commands(3)) == outcome::taken);
 }
 
-TEST_CASE_FIXTURE(fixture, "a client without room for replies is refused new requests only") {
+TEST_CASE_FIXTURE(fixture, "if new requests cannot be accepted, repeated ones are still recognized") {
   add(commands(1));
   CHECK(add(commands(2), false) == outcome::refused);
   CHECK(add(commands(1), false) == outcome::repeated);
 }
 
-TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when the session has gone on by way of another replica") {
+TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when the session has advanced through another replica") {
   CHECK(add(commands(1), false) == outcome::refused);
   CHECK(add(commands(3)) == outcome::refused);
   SUBCASE("slot by slot") {
     perform(70, 2);
   }
-  SUBCASE("by way of a snapshot") {
+  SUBCASE("through a snapshot") {
     sessions().advance(70, 0);
     sessions().advance(70, 0);
     subject.queue_all(true);
@@ -288,7 +286,7 @@ TEST_CASE_FIXTURE(fixture, "a forwarded request that a client repeats here count
   subject.queue_all(true);
   CHECK(take() == cids{1});
   forward(commands(1, 80));
-  CHECK(add(commands(1, 80), false) == outcome::refused); // There is no room to keep it for the client.
+  CHECK(add(commands(1, 80), false) == outcome::refused); // The table may not take it over for the client.
   CHECK(subject.queued() == 1);
 }
 

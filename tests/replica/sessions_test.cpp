@@ -18,7 +18,7 @@ message<schema::Reply> result_of(size_t bytes) {
 
 } // namespace
 
-TEST_CASE("all sessions together keep so many bytes of results; one that would pass that keeps fewer of its own") {
+TEST_CASE("a session drops its own results if the results of all sessions exceed their limit") {
   session_table subject{1000, 11'000};
   for (uint64_t id : {1, 2, 3})
     subject.open(id, id, true, 0);
@@ -30,10 +30,10 @@ TEST_CASE("all sessions together keep so many bytes of results; one that would p
   CHECK(subject.result(2, 2));
   subject.keep(3, 1, result_of(5000));
   CHECK_FALSE(subject.result(3, 1));
-  SUBCASE("what a session that is closed kept is room for others") {
+  SUBCASE("closing a session frees its bytes") {
     subject.close(1);
   }
-  SUBCASE("so is that of one that ends") {
+  SUBCASE("expiring a session frees its bytes") {
     subject.advance(2, 900);
     subject.advance(3, 900);
     subject.expire(1100);
@@ -44,7 +44,7 @@ TEST_CASE("all sessions together keep so many bytes of results; one that would p
 
 namespace {
 
-/// All that a table holds, in words, as a moment tells it.
+/// Returns the remaining sessions of a view as text.
 std::string told(session_table::moment& of) {
   std::map<uint64_t, std::string> all;
   while (auto next = of.next()) {
@@ -67,7 +67,7 @@ std::string told(session_table& of) {
 
 } // namespace
 
-TEST_CASE("a moment tells sessions as they were, whatever becomes of them") {
+TEST_CASE("a snapshot view returns the sessions as they were at its creation") {
   session_table subject{1000};
   for (uint64_t id = 10; id < 20; ++id) {
     subject.open(100 + id, id, true, 0);
@@ -77,8 +77,8 @@ TEST_CASE("a moment tells sessions as they were, whatever becomes of them") {
   auto then = told(subject);
   session_table::moment moment{subject};
   std::string first;
-  SUBCASE("before any was told") {}
-  SUBCASE("when some were told") {
+  SUBCASE("changes before the first session is read") {}
+  SUBCASE("changes after a session was read") {
     auto one = moment.next();
     REQUIRE(one);
     CHECK(one->first == 10);
@@ -96,7 +96,7 @@ TEST_CASE("a moment tells sessions as they were, whatever becomes of them") {
   CHECK(first + told(moment) == then);
 }
 
-TEST_CASE("a table is restored from what a moment told") {
+TEST_CASE("a session table can be restored from a snapshot view") {
   session_table subject{1000}, other{1000};
   subject.open(7, 10, true, 3);
   subject.open(8, 20, false, 4);
@@ -119,7 +119,7 @@ TEST_CASE("a table is restored from what a moment told") {
   CHECK_FALSE(other.restore(30, again));
 }
 
-TEST_CASE("what restored sessions keep counts") {
+TEST_CASE("the results of restored sessions count against the limit") {
   session_table subject{1000, 11'000};
   session_table::session x;
   x.number = 1;

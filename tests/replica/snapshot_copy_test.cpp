@@ -1,4 +1,4 @@
-// One replica gives a snapshot, another one fetches it.
+// Snapshot transfers between snapshot_serving and snapshot_copy.
 #include "fresh_state.hpp"
 #include "harness.hpp"
 #include "platter.hpp"
@@ -22,7 +22,7 @@ struct fixture : actor_world {
     take(100);
   }
 
-  /// Another snapshot there.
+  /// Takes a snapshot at the serving replica.
   void take(slot_number slot_out) {
     state.slot_out = slot_out;
     have.performed(1 << 20);
@@ -43,7 +43,7 @@ struct fixture : actor_world {
     return built.finish();
   }
 
-  /// What the other one answers.
+  /// Returns the serving replica's reply.
   message<schema::SnapshotChunk> answer(const snapshot_copy::question& x, probe& from) {
     auto work = serving.on_ask(from.ptr(), *as_message(x), have, now);
     if (!work)
@@ -52,7 +52,7 @@ struct fixture : actor_world {
   }
   message<schema::SnapshotChunk> answer(const snapshot_copy::question& x) { return answer(x, asker); }
 
-  /// Takes a piece; none: it was of no use.
+  /// Delivers and writes a chunk. Returns `nullopt` if it is ignored.
   std::optional<snapshot_copy::outcome> take(const message<schema::SnapshotChunk>& chunk) {
     auto work = subject.on_chunk(*chunk);
     if (!work)
@@ -60,7 +60,7 @@ struct fixture : actor_world {
     return subject.done(work->run(), now);
   }
 
-  /// Asks and takes until something else than the next piece is to be done.
+  /// Fetches chunks until the download is complete or has failed.
   snapshot_copy::outcome fetch() {
     for (;;) {
       auto question = to_ask();
@@ -92,7 +92,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a snapshot comes piece by piece, and is there as a file and as a state") {
+TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a file and a state") {
   CHECK_FALSE(to_ask());
   subject.want(7);
   CHECK(fetch() == snapshot_copy::outcome::complete);
@@ -106,12 +106,12 @@ TEST_CASE_FIXTURE(fixture, "a snapshot comes piece by piece, and is there as a f
   CHECK(*check_snapshot(*files_here, snapshot_path("/h", 100), whose) == what);
   CHECK_FALSE(subject.wanted());
   CHECK_FALSE(to_ask());
-  subject.want(100); // Again, later.
+  subject.want(100); // A second download.
   now += milliseconds{5000};
   CHECK(to_ask()->above == 100);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is lost is asked for again; what comes twice, damaged or of another place is not taken") {
+TEST_CASE_FIXTURE(fixture, "a lost chunk is requested again; repeated, damaged and misplaced chunks are ignored") {
   subject.want(7);
   auto first = to_ask();
   REQUIRE(first);
@@ -134,6 +134,7 @@ TEST_CASE_FIXTURE(fixture, "what is lost is asked for again; what comes twice, d
     return other.finish();
   };
   CHECK_FALSE(take(damaged([](auto& x) { x.getBytes()[500] ^= 1; })));
+  CHECK(std::string_view{subject.ignore_reason()}.starts_with("its size or checksum is wrong"));
   CHECK_FALSE(take(damaged([](auto& x) { x.setOffset(1000); })));
   CHECK_FALSE(take(damaged([](auto& x) { x.setNode(2); })));
   CHECK_FALSE(take(damaged([](auto& x) { x.setSlotOut(7); })));
@@ -146,11 +147,11 @@ TEST_CASE_FIXTURE(fixture, "what is lost is asked for again; what comes twice, d
   CHECK(take(answer(*next)) == snapshot_copy::outcome::goes_on);
 }
 
-TEST_CASE_FIXTURE(fixture, "who does not answer, or has nothing, is left for the next one; beside the active leader last") {
+TEST_CASE_FIXTURE(fixture, "a silent or empty source is replaced, and the active leader's node is asked last") {
   subject.want(7);
   auto first = to_ask({1, 2}, 1);
   CHECK(first->replica == 2);
-  CHECK_FALSE(take(serving.nothing())); // Not asked.
+  CHECK_FALSE(take(serving.nothing())); // From a replica that was not asked.
   builder<schema::SnapshotChunk> none;
   none->setNode(2);
   CHECK_FALSE(take(none.finish()));
@@ -163,19 +164,19 @@ TEST_CASE_FIXTURE(fixture, "who does not answer, or has nothing, is left for the
   }
   now += milliseconds{5000};
   CHECK(to_ask({1, 2}, 1)->replica == 2);
-  SUBCASE("at once, when it is not reached any more and has given nothing") {
+  SUBCASE("a disconnected source that has sent nothing is replaced at once") {
     now += milliseconds{5000};
     CHECK(to_ask({1}, 1)->replica == 1);
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "a broken connection costs a piece, not the others; one that stays away costs all") {
+TEST_CASE_FIXTURE(fixture, "a download resumes after a short disconnection, and restarts elsewhere after a long one") {
   subject.want(7);
   take(answer(*to_ask({1})));
   auto lost = to_ask({1});
   CHECK(lost->offset == 1000);
   now += milliseconds{1000};
-  CHECK_FALSE(to_ask({2})); // It may come back.
+  CHECK_FALSE(to_ask({2})); // The source may reconnect.
   now += milliseconds{2000};
   auto again = to_ask({1, 2});
   REQUIRE(again);
@@ -190,8 +191,7 @@ TEST_CASE_FIXTURE(fixture, "a broken connection costs a piece, not the others; o
   CHECK(other->offset == 0);
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "who has begun with one gets that one to the end; when it is gone after all, another one from the start") {
+TEST_CASE_FIXTURE(fixture, "a transfer keeps its snapshot, and restarts with the latest one if that snapshot is removed") {
   subject.want(7);
   take(answer(*to_ask()));
   take(200);
@@ -212,7 +212,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(subject.take().state.slot_out == 300);
 }
 
-TEST_CASE_FIXTURE(fixture, "a snapshot that turns out to be damaged is not used; the next one is asked") {
+TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replica is asked") {
   std::byte wrong[]{std::byte{0xff}};
   std::span<const std::byte> part{wrong};
   REQUIRE(!(*files_there->open(have.path_of(*have.latest())))->write(500, {&part, 1}));
@@ -232,7 +232,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that turns out to be damaged is not used;
   CHECK(next->token == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is not needed any more is given up, and leaves no file") {
+TEST_CASE_FIXTURE(fixture, "a cancelled download leaves no file") {
   subject.want(7);
   take(answer(*to_ask()));
   CHECK(files_here->list("/h")->size() == 1);
@@ -246,7 +246,7 @@ TEST_CASE_FIXTURE(fixture, "what is not needed any more is given up, and leaves 
   CHECK(to_ask()->token == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a copy and a snapshot of the same slot do not share a file") {
+TEST_CASE_FIXTURE(fixture, "a download and a local snapshot of the same slot do not share a file") {
   subject.want(7);
   take(answer(*to_ask()));
   snapshots own{*files_here, {"/h", whose, 1000}, {}, 1};
@@ -259,7 +259,7 @@ TEST_CASE_FIXTURE(fixture, "a copy and a snapshot of the same slot do not share 
   CHECK(subject.take().what.token == 101);
 }
 
-TEST_CASE_FIXTURE(fixture, "so many bytes a second, and no more") {
+TEST_CASE_FIXTURE(fixture, "a download obeys its rate limit") {
   snapshot_copy slow{*files_here, {"/h", whose, 2000}};
   slow.want(7);
   uint64_t bytes = 0;
@@ -271,10 +271,10 @@ TEST_CASE_FIXTURE(fixture, "so many bytes a second, and no more") {
     bytes = slow.bytes_there();
   }
   CHECK(bytes >= 3000);
-  CHECK(bytes <= 5200); // Of two seconds, and the last piece, whatever its size.
+  CHECK(bytes <= 5200); // Two seconds at the rate, plus the last chunk.
 }
 
-TEST_CASE_FIXTURE(fixture, "who gives serves two at a time, each a piece, and nobody with what does not help") {
+TEST_CASE_FIXTURE(fixture, "a replica serves two transfers at a time, one chunk each, and no snapshot that is too old") {
   auto useless = as_message({1, 100, 0, 0});
   CHECK(serving.on_ask(asker.ptr(), *useless, have, now) == std::nullopt);
   auto useful = as_message({1, 7, 0, 0});
@@ -293,7 +293,7 @@ TEST_CASE_FIXTURE(fixture, "who gives serves two at a time, each a piece, and no
   CHECK(serving.on_ask(third.ptr(), ask, have, now));
 }
 
-TEST_CASE_FIXTURE(fixture, "a disk that fails here is told, and the copy begins anew") {
+TEST_CASE_FIXTURE(fixture, "a local disk error is reported, and the download restarts") {
   subject.want(7);
   auto chunk = answer(*to_ask());
   here.behaviour().error_per_million = 1'000'000;
@@ -303,7 +303,7 @@ TEST_CASE_FIXTURE(fixture, "a disk that fails here is told, and the copy begins 
   CHECK(to_ask()->offset == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "as long as there is no room for a snapshot's beginning it is tried every few seconds") {
+TEST_CASE_FIXTURE(fixture, "while the disk is too full for the first chunk, the download is retried every few seconds") {
   subject.want(1);
   for (int i = 0; i < 10; ++i) {
     auto before = now;

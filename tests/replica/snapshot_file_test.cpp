@@ -21,7 +21,7 @@ struct fixture {
     state.machine->apply(command, reply{});
   }
 
-  /// Writes all of a snapshot.
+  /// Writes a complete snapshot.
   void write(slot_number slot_out = 7) {
     state.slot_out = slot_out;
     state_snapshot source{state, whose, 99};
@@ -70,9 +70,9 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a snapshot brings back machine, sessions with their results, log time and slot") {
+TEST_CASE_FIXTURE(fixture, "a snapshot restores the state machine, the sessions with their results, log time and slot_out") {
   set("k", "v");
-  set("large", std::string(3u << 20, 'x')); // More than a record takes.
+  set("large", std::string(3u << 20, 'x')); // Larger than one record.
   state.sessions.open(5, 65536, true, 3);
   builder<schema::Reply> kept;
   kept->setBulk(as_data("result"));
@@ -96,7 +96,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot brings back machine, sessions with their 
   CHECK(*look_at_snapshot(*files, path, whose) == *found);
 }
 
-TEST_CASE_FIXTURE(fixture, "an empty state has a snapshot, too; one with many sessions has several records of them") {
+TEST_CASE_FIXTURE(fixture, "snapshots work for an empty state and for more sessions than fit into one record") {
   write();
   CHECK(problem().empty());
   for (uint64_t i = 1; i <= 3000; ++i)
@@ -107,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "an empty state has a snapshot, too; one with many se
   CHECK(into.sessions.size() == 3000);
 }
 
-TEST_CASE_FIXTURE(fixture, "a flipped bit anywhere is found, with file and offset") {
+TEST_CASE_FIXTURE(fixture, "a flipped bit at any position is reported with file and offset") {
   set("k", "v");
   state.sessions.open(5, 65536, true, 3);
   write();
@@ -121,7 +121,7 @@ TEST_CASE_FIXTURE(fixture, "a flipped bit anywhere is found, with file and offse
   CHECK(problem().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is cut short anywhere is found, and one that goes on behind its end") {
+TEST_CASE_FIXTURE(fixture, "a truncated snapshot and one with trailing bytes are reported as damaged") {
   set("k", "v");
   write();
   auto whole = content();
@@ -135,7 +135,7 @@ TEST_CASE_FIXTURE(fixture, "one that is cut short anywhere is found, and one tha
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "records of another snapshot do not fit") {
+TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage") {
   set("k", "v");
   write();
   auto whole = content();
@@ -154,16 +154,16 @@ TEST_CASE_FIXTURE(fixture, "records of another snapshot do not fit") {
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "another cluster's, another machine's and another version's are refused with both names") {
+TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is refused with both names") {
   write();
   whose.cluster = "other";
-  CHECK(problem().find("is of cluster 'test' with state machine 'key-value', not of 'other' with 'key-value'")
+  CHECK(problem().find("belongs to cluster 'test' with state machine 'key-value', expected 'other' with 'key-value'")
         != std::string::npos);
   whose = {"test", "bank"};
-  CHECK(problem().find("not of 'test' with 'bank'") != std::string::npos);
+  CHECK(problem().find("expected 'test' with 'bank'") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a state machine need not ask for the end of its pieces, but for all before it") {
+TEST_CASE_FIXTURE(fixture, "a state machine must read all its pieces, but need not read past the last one") {
   struct reads : state_machine {
     explicit reads(int pieces) : pieces_{pieces} {}
     std::span<const command_spec> commands() const override { return {}; }
@@ -186,7 +186,7 @@ TEST_CASE_FIXTURE(fixture, "a state machine need not ask for the end of its piec
   }
 }
 
-TEST_CASE("snapshots are found by their names") {
+TEST_CASE("a snapshot's file name encodes its slot") {
   CHECK(snapshot_path("/s", 7).filename() == "00000000000000000007.snapshot");
   CHECK(snapshot_slot("00000000000000000007.snapshot") == 7);
   CHECK(snapshot_slot("7.snapshot") == 7);
@@ -194,7 +194,7 @@ TEST_CASE("snapshots are found by their names") {
     CHECK_FALSE(snapshot_slot(name));
 }
 
-TEST_CASE_FIXTURE(fixture, "how far the reading of a snapshot is, is told") {
+TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
   for (int i = 0; i < 100; ++i)
     set("key" + std::to_string(i), std::string(1000, 'x'));
   write();

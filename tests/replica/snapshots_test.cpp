@@ -15,7 +15,7 @@ namespace {
 struct fixture {
   fixture() { begin(); }
 
-  /// As a start does.
+  /// Simulates a start of the replica.
   void begin() {
     subject.reset();
     files = on.plug();
@@ -36,7 +36,7 @@ struct fixture {
     return found ? std::string{found->value()} : "";
   }
 
-  /// Performs slots below this one, and begins a snapshot.
+  /// Advances the state to `slot_out` and starts a snapshot.
   void begin_at(slot_number slot_out) {
     state->slot_out = slot_out;
     subject->performed(2000);
@@ -44,7 +44,7 @@ struct fixture {
     subject->begin(std::make_unique<state_snapshot>(*state, whose, slot_out * 10));
   }
 
-  /// Has one work done; false: there is none.
+  /// Runs the next disk job. Returns false if there is none.
   bool work() {
     auto next = subject->next_work();
     if (!next)
@@ -89,10 +89,11 @@ std::string name_of(slot_number slot) {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "one is due by what was performed since the last one, and by a quarter of what that one takes") {
+TEST_CASE_FIXTURE(fixture,
+                  "a snapshot is due after after_bytes, or after a quarter of the last snapshot's size if that is more") {
   subject->performed(999);
   CHECK_FALSE(subject->due(1, now));
-  subject->performed(251); // With the random part at most.
+  subject->performed(251); // Covers the largest jitter.
   CHECK(subject->due(1, now));
   set("large", std::string(100'000, 'x'));
   take(5);
@@ -102,7 +103,7 @@ TEST_CASE_FIXTURE(fixture, "one is due by what was performed since the last one,
   CHECK(subject->due(1, now));
 }
 
-TEST_CASE_FIXTURE(fixture, "the latest is restored at a start; what counts as durable is the one before it") {
+TEST_CASE_FIXTURE(fixture, "a start restores the newest snapshot, and the second newest counts as durable") {
   CHECK(subject->durable_below() == 1);
   set("k", "1");
   take(5);
@@ -120,7 +121,7 @@ TEST_CASE_FIXTURE(fixture, "the latest is restored at a start; what counts as du
   CHECK_FALSE(subject->find(7));
 }
 
-TEST_CASE_FIXTURE(fixture, "two are kept, and those that somebody is given") {
+TEST_CASE_FIXTURE(fixture, "the two newest snapshots and the pinned ones are kept") {
   take(5);
   take(9);
   take(12);
@@ -136,7 +137,7 @@ TEST_CASE_FIXTURE(fixture, "two are kept, and those that somebody is given") {
   CHECK(names() == std::vector<std::string>{name_of(12), name_of(15)});
 }
 
-TEST_CASE_FIXTURE(fixture, "a damaged one is refused, and the one before it is used; it goes when there is a further one") {
+TEST_CASE_FIXTURE(fixture, "a damaged snapshot is skipped at the start, and removed after the next snapshot") {
   set("k", "1");
   take(5);
   set("k", "2");
@@ -159,7 +160,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged one is refused, and the one before it is u
   CHECK(get("k").empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "wherever the power goes while one is taken, a whole one is found, and nothing is left over") {
+TEST_CASE_FIXTURE(fixture, "a power failure at any point of a snapshot leaves an intact snapshot and no unfinished file") {
   set("k", "1");
   take(5);
   for (uint64_t operations = 0; operations < 20; ++operations) {
@@ -170,7 +171,7 @@ TEST_CASE_FIXTURE(fixture, "wherever the power goes while one is taken, a whole 
     }
     on.cut_power();
     begin();
-    INFO("power goes after ", operations);
+    INFO("disk operations before the power failure: ", operations);
     CHECK(problems.empty());
     CHECK((state->slot_out == 5 || state->slot_out == 9));
     CHECK(get("k") == (state->slot_out == 5 ? "1" : "2"));
@@ -179,15 +180,15 @@ TEST_CASE_FIXTURE(fixture, "wherever the power goes while one is taken, a whole 
     if (state->slot_out == 9)
       return;
   }
-  FAIL("it is never there");
+  FAIL("the new snapshot was never completed");
 }
 
-TEST_CASE_FIXTURE(fixture, "one that cannot be written is given up, told, and tried again after a pause") {
+TEST_CASE_FIXTURE(fixture, "a snapshot that cannot be written is aborted, reported, and retried after a pause") {
   take(5);
   begin_at(9);
   on.behaviour().error_per_million = 1'000'000;
   CHECK(work());
-  CHECK(told.find("no snapshot can be written: ") != std::string::npos);
+  CHECK(told.find("cannot write a snapshot: ") != std::string::npos);
   CHECK_FALSE(subject->taking());
   CHECK_FALSE(subject->due(1, now));
   on.behaviour().error_per_million = 0;
@@ -201,7 +202,7 @@ TEST_CASE_FIXTURE(fixture, "one that cannot be written is given up, told, and tr
   CHECK(subject->durable_below() == 5);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is given up while it is written leaves nothing") {
+TEST_CASE_FIXTURE(fixture, "a snapshot that is aborted during a write leaves no file") {
   begin_at(9);
   auto first = subject->next_work();
   subject->give_up(now);
@@ -211,7 +212,7 @@ TEST_CASE_FIXTURE(fixture, "one that is given up while it is written leaves noth
   CHECK(names().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is given up as it is finished leaves nothing, either") {
+TEST_CASE_FIXTURE(fixture, "a snapshot that is aborted during its final rename leaves no file") {
   begin_at(9);
   std::optional<disk_work> last;
   for (auto next = subject->next_work(); next; next = subject->next_work()) {
@@ -229,7 +230,7 @@ TEST_CASE_FIXTURE(fixture, "one that is given up as it is finished leaves nothin
   CHECK(subject->latest() == nullptr);
 }
 
-TEST_CASE_FIXTURE(fixture, "what takes the place of a refused file is not removed with it") {
+TEST_CASE_FIXTURE(fixture, "a snapshot that overwrites a damaged file is not removed") {
   take(9);
   damage(9);
   begin();
@@ -241,7 +242,7 @@ TEST_CASE_FIXTURE(fixture, "what takes the place of a refused file is not remove
   CHECK(state->slot_out == 9);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that came from another replica is kept in its place") {
+TEST_CASE_FIXTURE(fixture, "a fetched snapshot is inserted in slot order") {
   take(9);
   subject->add({5, 7, 100});
   CHECK(subject->latest()->slot_out == 9);
@@ -251,7 +252,7 @@ TEST_CASE_FIXTURE(fixture, "one that came from another replica is kept in its pl
   CHECK(subject->durable_below() == 9);
 }
 
-TEST_CASE_FIXTURE(fixture, "while one is taken what is held for it counts") {
+TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot counts against a limit") {
   std::string large(1u << 20, 'x');
   auto bounds = key_value::machine::limits{};
   state->machine = std::make_unique<key_value::machine>(bounds, 1);

@@ -1,0 +1,54 @@
+// Part of class replica: obtains missed decisions from the acceptors (Learn) or the leader (DecideAgain).
+#include "synod/actors/replica/replica.hpp"
+
+namespace synod {
+
+void replica::ask(const catch_up::questions& what) {
+  if (auto* leader = what.leader ? leader_to_ask() : nullptr) {
+    builder<schema::DecideAgain> again;
+    again->setFirstSlot(slot_out());
+    auto again_below = target();
+    again->setEndSlot(again_below);
+    send(leader->handle, again.finish());
+    events_.changed("catching up by DecideAgain", "the acceptors did not prove a value chosen",
+                    {{"leader", node_ref{leader->node}}, {"slot_out", slot_out()}, {"target", again_below}});
+  } else if (what.leader) {
+    events_.delayed("DecideAgain", "no leader is connected", {{"slot_out", slot_out()}});
+  }
+  for (auto& each : what.acceptors)
+    if (auto* to = acceptors_.find(each.acceptor)) {
+      builder<schema::Learn> learn;
+      learn->setFirstSlot(slot_out());
+      learn->setWithValues(each.with_values);
+      learn->setAckOffset(each.ack_offset);
+      send(to->handle, learn.finish());
+      if (each.with_values && events_.enabled())
+        events_.changed("catching up by Learn", missing_slots() > 0 ? "decisions are missing" : "it has just started",
+                        {{"values_from", node_ref{each.acceptor}}, {"slot_out", slot_out()}, {"target", target()}});
+    }
+}
+
+/// A reply may contain more values than `decisions_` can store, so they are performed in between.
+void replica::on_learned(const message<schema::Learned>& answer) {
+  auto before = slot_out();
+  auto from = before;
+  for (auto chosen = catch_up_.on_learned(answer); !chosen.empty();) {
+    for (auto& pvalue : chosen) {
+      if (decisions_.has(slot_out()) && !decisions_.has_room_for(pvalue, slot_out()))
+        perform_decided();
+      take_decision(pvalue);
+    }
+    perform_decided();
+    chosen.clear();
+    if (slot_out() > std::exchange(from, slot_out()))
+      chosen = catch_up_.next_chosen(slot_out()); // The configuration of the next WINDOW slots is known only now.
+  }
+  if (slot_out() > before && missing_slots() == 0)
+    events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
+  if (catch_up_.needs_snapshot(slot_out()))
+    return fetch_snapshot();
+  ask(slot_out() > before ? catch_up_.on_progress(slot_out(), target(), reached_, clock().now())
+                          : catch_up_.on_no_progress(slot_out(), target(), reached_));
+}
+
+} // namespace synod
