@@ -27,64 +27,66 @@ public:
   using client = caf::strong_actor_ptr; ///< used as a key; this class sends nothing
   using time_point = caf::actor_clock::time_point;
 
-  static constexpr size_t most = 4096;
+  static constexpr size_t max_clients = 4096;
 
   explicit clients(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
-  bool has_room_for_answers(const client& whom, time_point now) const {
-    if (is_owed_below(whom, limit_bytes_))
+  bool can_send_answers(const client& handle, time_point now) const {
+    if (is_below(handle, limit_bytes_))
       return true;
-    auto known = all_.find(whom);
-    return known != all_.end() && now - known->second.last >= probe_interval;
+    auto known = all_.find(handle);
+    return known != all_.end() && now - known->second.last_send >= probe_interval;
   }
   /// Returns whether `bytes` fit into a follower's window, or a probe is due. The window is capped at half of `limit_bytes`, so
   /// that following does not delay replies or slots.
-  bool has_room_for(const client& whom, uint64_t bytes, uint64_t window_bytes, time_point now) const {
-    auto known = all_.find(whom);
+  bool fits_window(const client& handle, uint64_t bytes, uint64_t window_bytes, time_point now) const {
+    auto known = all_.find(handle);
     if (known == all_.end())
-      return all_.size() < most;
-    auto owed = known->second.owed();
-    return owed == 0 || owed + bytes <= std::min(window_bytes, limit_bytes_ / 2) || now - known->second.last >= probe_interval;
+      return all_.size() < max_clients;
+    auto unacknowledged = known->second.unacknowledged();
+    return unacknowledged == 0 || unacknowledged + bytes <= std::min(window_bytes, limit_bytes_ / 2)
+           || now - known->second.last_send >= probe_interval;
   }
-  bool has_room_for_responses(const client& whom) const { return is_owed_below(whom, 8 * limit_bytes_); }
-  bool has_room_for_refusals(const client& whom) const { return is_owed_below(whom, 10 * limit_bytes_); }
+  bool can_send_responses(const client& handle) const { return is_below(handle, 8 * limit_bytes_); }
+  bool can_send_refusals(const client& handle) const { return is_below(handle, 10 * limit_bytes_); }
 
   /// Returns true if the replica should pause for a client that is over the limit but is acknowledging.
-  bool catches_up(time_point now) const {
+  bool should_pause(time_point now) const {
     return std::any_of(all_.begin(), all_.end(), [&](auto& x) {
-      return x.second.owed() >= limit_bytes_ && now - x.second.taking < taking_interval && now - x.second.much_since < max_pause;
+      return x.second.unacknowledged() >= limit_bytes_ && now - x.second.last_ack < ack_timeout
+             && now - x.second.last_below_limit < max_pause;
     });
   }
   static constexpr std::chrono::seconds max_pause{2};
 
-  struct sending {
+  struct send_result {
     uint64_t ack_offset;
     bool fresh; ///< the client is new: call `forget` when it terminates
   };
   /// Counts a message of `bytes`. Returns the ack offset to put into it.
-  sending sent(const client& whom, uint64_t bytes, time_point now) {
-    auto known = all_.find(whom);
-    auto fresh = known == all_.end() && all_.size() < most;
+  send_result sent(const client& handle, uint64_t bytes, time_point now) {
+    auto known = all_.find(handle);
+    auto fresh = known == all_.end() && all_.size() < max_clients;
     if (fresh)
-      known = all_.emplace(whom, entry{}).first;
+      known = all_.emplace(handle, entry{}).first;
     if (known == all_.end())
       return {0, false}; // The table is full, so this message is not counted.
     known->second.used = true;
-    known->second.last = now;
-    if (known->second.owed() == 0)
-      known->second.taking = now;
-    if (known->second.owed() < limit_bytes_)
-      known->second.much_since = now;
+    known->second.last_send = now;
+    if (known->second.unacknowledged() == 0)
+      known->second.last_ack = now;
+    if (known->second.unacknowledged() < limit_bytes_)
+      known->second.last_below_limit = now;
     return {known->second.sent += bytes, fresh};
   }
 
   /// Records that the client has received everything up to `ack_offset`. Ignores old and impossible offsets.
-  void received(const client& whom, uint64_t ack_offset, time_point now) {
-    auto known = all_.find(whom);
+  void received(const client& handle, uint64_t ack_offset, time_point now) {
+    auto known = all_.find(handle);
     if (known == all_.end() || ack_offset > known->second.sent || ack_offset <= known->second.received)
       return;
     known->second.received = ack_offset;
-    known->second.taking = now;
+    known->second.last_ack = now;
   }
 
   void forget(const caf::actor_addr& ended) {
@@ -95,7 +97,7 @@ public:
   std::vector<client> forget_idle() {
     std::vector<client> idle;
     for (auto each = all_.begin(); each != all_.end();) {
-      auto keep = std::exchange(each->second.used, false) || each->second.owed() > 0;
+      auto keep = std::exchange(each->second.used, false) || each->second.unacknowledged() > 0;
       if (!keep)
         idle.push_back(each->first);
       each = keep ? std::next(each) : all_.erase(each);
@@ -103,33 +105,33 @@ public:
     return idle;
   }
 
-  bool knows(const client& whom) const { return all_.contains(whom); }
+  bool knows(const client& handle) const { return all_.contains(handle); }
   size_t size() const { return all_.size(); }
   uint64_t max_unacknowledged_bytes() const {
-    uint64_t found = 0;
-    for (auto& [whom, x] : all_)
-      found = std::max(found, x.owed());
-    return found;
+    uint64_t largest = 0;
+    for (auto& [handle, x] : all_)
+      largest = std::max(largest, x.unacknowledged());
+    return largest;
   }
   void clear() { all_.clear(); }
 
 private:
   static constexpr std::chrono::seconds probe_interval{1};
-  static constexpr std::chrono::milliseconds taking_interval{250}; // a few ticks; a healthy client acknowledges on each tick
+  static constexpr std::chrono::milliseconds ack_timeout{250}; // a few ticks; a healthy client acknowledges on each tick
 
-  bool is_owed_below(const client& whom, uint64_t bytes) const {
-    auto known = all_.find(whom);
-    return known == all_.end() ? all_.size() < most : known->second.owed() < bytes;
+  bool is_below(const client& handle, uint64_t bytes) const {
+    auto known = all_.find(handle);
+    return known == all_.end() ? all_.size() < max_clients : known->second.unacknowledged() < bytes;
   }
 
   struct entry {
     uint64_t sent = 0;
     uint64_t received = 0;
-    time_point last{};
-    time_point taking{};     // the last ack, or the first send after everything was acknowledged
-    time_point much_since{}; // the last send that started below the limit
-    bool used = false;       // since the last `forget_idle`
-    uint64_t owed() const { return sent - received; }
+    time_point last_send{};
+    time_point last_ack{};         // the last ack, or the first send after everything was acknowledged
+    time_point last_below_limit{}; // the last send that started below the limit
+    bool used = false;             // since the last `forget_idle`
+    uint64_t unacknowledged() const { return sent - received; }
   };
   uint64_t limit_bytes_;
   std::unordered_map<client, entry> all_;

@@ -16,7 +16,7 @@ bool decisions::take(const message<schema::Pvalue>& pvalue, slot_number slot_out
                       to_string(ballot_of(known->second->getBallot())), to_string(ballot_of(pvalue->getBallot())));
     return true;
   }
-  if (!has_room_for(pvalue, slot_out))
+  if (!can_store(pvalue, slot_out))
     return false;
   bytes_ += pvalue.size_bytes();
   all_.emplace(slot, pvalue);
@@ -27,18 +27,18 @@ message<schema::Pvalue> decisions::next(slot_number slot_out) {
   auto found = all_.find(slot_out);
   auto decided = std::move(found->second);
   all_.erase(found);
-  left(decided);
+  subtract_bytes(decided);
   return decided;
 }
 
 void decisions::skip_to(slot_number slot_out) {
   auto end = all_.lower_bound(slot_out);
   for (auto each = all_.begin(); each != end; ++each)
-    left(each->second);
+    subtract_bytes(each->second);
   all_.erase(all_.begin(), end);
 }
 
-void decisions::left(const message<schema::Pvalue>& x) {
+void decisions::subtract_bytes(const message<schema::Pvalue>& x) {
   check_invariant(bytes_ >= x.size_bytes(), "bytes of decisions", "byte count underflow: counted={} removed={}", bytes_,
                   x.size_bytes());
   bytes_ -= x.size_bytes();

@@ -18,13 +18,13 @@ public:
     size_t bytes;
   };
 
-  explicit decisions(limits most) : limits_{most} {}
+  explicit decisions(limits bounds) : limits_{bounds} {}
 
   /// Stores a decision unless its slot was performed. A duplicate must have the same value (R1). Returns false if the decision is
   /// dropped because of the bounds.
   bool take(const message<schema::Pvalue>& pvalue, slot_number slot_out);
 
-  bool has_room_for(const message<schema::Pvalue>& pvalue, slot_number slot_out) const {
+  bool can_store(const message<schema::Pvalue>& pvalue, slot_number slot_out) const {
     auto slot = pvalue->getSlot();
     return slot == slot_out || (slot < slot_out + limits_.slots && bytes_ + pvalue.size_bytes() <= limits_.bytes);
   }
@@ -39,7 +39,7 @@ public:
   size_t bytes() const { return bytes_; }
 
 private:
-  void left(const message<schema::Pvalue>& x);
+  void subtract_bytes(const message<schema::Pvalue>& x);
 
   limits limits_;
   pvalue_map all_;

@@ -15,13 +15,13 @@ namespace synod {
 namespace {
 
 // Reading ahead stops at this number of arguments. An operation with as many frees its buffer after use.
-constexpr size_t many_texts = 4096;
+constexpr size_t max_read_ahead_arguments = 4096;
 
-constexpr const char* ends_everywhere =
+constexpr const char* restore_hint =
   " (if this stops every replica, use synod-ctl restore --fail-slot to create a cluster in which the command has failed)";
 
 /// Copies a reply, which drops the unreachable bytes that a command wrote before it failed.
-message<schema::Reply> without_remains(schema::Reply::Reader x) {
+message<schema::Reply> compact_copy(schema::Reply::Reader x) {
   builder<schema::Reply> clean;
   reply{*clean}.copy(x);
   return clean.finish();
@@ -101,9 +101,9 @@ void execution::perform_commands(schema::Commands::Reader x, replies& to, std::v
   skipped_ += skip;
   if (skip == count)
     return outcomes.push_back({outcome::kind::performed, session, next});
-  if (auto whose = sessions.turn_of(session, first + skip); whose != turn::now) {
+  if (auto position = sessions.turn_of(session, first + skip); position != turn::now) {
     skipped_ += count - skip;
-    return outcomes.push_back({whose == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
+    return outcomes.push_back({position == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
   }
   auto keep_results = sessions.keeps_results(session);
   auto cid = first + skip;
@@ -135,7 +135,8 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
   for (auto more = true; more;) {
     size_t count = 0;
     prefetched_.clear();
-    for (auto texts = size_t{0}; texts < many_texts && count < ahead_.size() && (more = from.next(ahead_[count])); ++count) {
+    for (auto texts = size_t{0}; texts < max_read_ahead_arguments && count < ahead_.size() && (more = from.next(ahead_[count]));
+         ++count) {
       auto& each = ahead_[count];
       texts += each.texts().size();
       if (each.what() == operation::kind::command)
@@ -146,7 +147,7 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
     for (size_t i = 0; i < count; ++i) {
       if (!use(ahead_[i]))
         return;
-      if (ahead_[i].texts().size() >= many_texts)
+      if (ahead_[i].texts().size() >= max_read_ahead_arguments)
         ahead_[i] = {};
     }
   }
@@ -160,15 +161,15 @@ void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
     return apply_operation(session, x, answer);
   // A result that is too large to keep is built only if a client waits here. All replicas measure it, so they keep the same
   // results.
-  reply_budget room{answer.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
+  reply_budget budget{answer.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
   builder<schema::Reply> built;
   auto failed_before = state_.commands_failed;
-  apply_operation(session, x, reply{*built, room});
-  if (room.exceeded())
+  apply_operation(session, x, reply{*built, budget});
+  if (budget.exceeded())
     return answer.error(commands_format::too_large);
-  auto result = state_.commands_failed == failed_before ? built.finish() : without_remains(built->asReader());
+  auto result = state_.commands_failed == failed_before ? built.finish() : compact_copy(built->asReader());
   answer.copy(*result);
-  if (room.taken() <= session_table::result_limit_bytes)
+  if (budget.taken() <= session_table::result_limit_bytes)
     state_.sessions.keep(session, cid, std::move(result), rules_ == 0 ? session_table::former_results_limit : SIZE_MAX);
 }
 
@@ -184,11 +185,11 @@ void execution::apply_operation(uint64_t session, const operation& x, reply answ
     case operation::kind::keep_alive:
       return answer.status("OK");
     case operation::kind::versions:
-      return tell_versions(x.texts(), answer);
+      return write_versions(x.texts(), answer);
   }
 }
 
-void execution::tell_versions(arguments keys, reply answer) const {
+void execution::write_versions(arguments keys, reply answer) const {
   answer.array(keys.size());
   for (size_t i = 0; i < keys.size(); ++i)
     answer.element(i).integer(static_cast<int64_t>(state_.machine->version(keys[i])));
@@ -237,15 +238,15 @@ bool execution::succeeds(arguments command, reply answer, Perform perform) const
     perform();
     return true;
   } catch (const std::bad_alloc& why) {
-    throw std::runtime_error{describe(why.what()) + ends_everywhere};
+    throw std::runtime_error{describe(why.what()) + restore_hint};
   } catch (const std::system_error& why) {
-    throw std::runtime_error{describe(why.what()) + ends_everywhere};
+    throw std::runtime_error{describe(why.what()) + restore_hint};
   } catch (const std::exception& why) {
     answer.replace_by_error(redis::errors::failed, taken);
     if (on_failed)
       on_failed(describe(why.what()));
   } catch (...) {
-    throw std::runtime_error{describe("an exception that is not a std::exception") + ends_everywhere};
+    throw std::runtime_error{describe("an exception that is not a std::exception") + restore_hint};
   }
   return false;
 }
@@ -261,7 +262,7 @@ unsigned execution::answer(schema::Query::Reader asked, unsigned first, reply_si
   for_each(asked.getOperations(), first, [&](auto& next) {
     if (answers.at_boundary() && !whole) {
       answers.finish();
-      if (!sink.has_room())
+      if (!sink.can_send())
         return false;
     }
     answer_operation(next, answers.next());
@@ -280,7 +281,7 @@ void execution::answer_operation(const operation& x, reply answer) const {
     else
       succeeds(x.texts(), answer, [&] { state_.machine->query(x.texts(), answer); });
   } else if (x.what() == operation::kind::versions) {
-    tell_versions(x.texts(), answer);
+    write_versions(x.texts(), answer);
   } else {
     answer.error("ERR only single commands can be read");
   }

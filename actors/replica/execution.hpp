@@ -109,7 +109,7 @@ private:
   void apply_command(arguments command, reply answer);
   template <class Perform>
   bool succeeds(arguments command, reply answer, Perform perform) const;
-  void tell_versions(arguments keys, reply answer) const;
+  void write_versions(arguments keys, reply answer) const;
   void answer_operation(const operation& x, reply answer) const;
 
   replicated_state state_;

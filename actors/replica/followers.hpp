@@ -22,29 +22,29 @@ public:
   using follower = clients::client;
   using time_point = clients::time_point;
 
-  static constexpr size_t most = 64;
+  static constexpr size_t max_followers = 64;
 
   explicit followers(clients& counted) : clients_{counted} {}
 
   /// Adds a follower or updates its window. Returns true if it was added; call `forget` when it terminates.
-  bool follow(const follower& whom, uint64_t window_bytes) {
-    auto known = std::find_if(all_.begin(), all_.end(), [&](auto& each) { return each.whom == whom; });
+  bool follow(const follower& handle, uint64_t window_bytes) {
+    auto known = std::find_if(all_.begin(), all_.end(), [&](auto& each) { return each.handle == handle; });
     auto fresh = known == all_.end();
-    if (fresh && all_.size() == most)
+    if (fresh && all_.size() == max_followers)
       return false;
     if (fresh)
-      all_.push_back({whom, window_bytes});
+      all_.push_back({handle, window_bytes});
     else
       known->window_bytes = window_bytes;
     return fresh;
   }
 
-  bool has(const follower& whom) const {
-    return std::any_of(all_.begin(), all_.end(), [&](auto& each) { return each.whom == whom; });
+  bool has(const follower& handle) const {
+    return std::any_of(all_.begin(), all_.end(), [&](auto& each) { return each.handle == handle; });
   }
 
   void forget(const caf::actor_addr& ended) {
-    std::erase_if(all_, [&](auto& each) { return each.whom->address() == ended; });
+    std::erase_if(all_, [&](auto& each) { return each.handle->address() == ended; });
   }
 
   /// Calls `send(follower, ack_offset)` for each follower whose window allows `bytes` more. Returns the number of skipped
@@ -53,8 +53,8 @@ public:
   size_t next(uint64_t bytes, time_point now, Send send) {
     size_t skipped = 0;
     for (auto& each : all_)
-      if (clients_.has_room_for(each.whom, bytes, each.window_bytes, now))
-        send(each.whom, clients_.sent(each.whom, bytes, now).ack_offset);
+      if (clients_.fits_window(each.handle, bytes, each.window_bytes, now))
+        send(each.handle, clients_.sent(each.handle, bytes, now).ack_offset);
       else
         ++skipped;
     return skipped;
@@ -65,7 +65,7 @@ public:
 
 private:
   struct entry {
-    follower whom;
+    follower handle;
     uint64_t window_bytes;
   };
 

@@ -14,20 +14,20 @@ class full_disks {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  static constexpr std::chrono::seconds believed_for{5};
+  static constexpr std::chrono::seconds report_lifetime{5};
 
-  void told(capnp::List<uint32_t>::Reader nodes, time_point now) {
+  void on_report(capnp::List<uint32_t>::Reader nodes, time_point now) {
     nodes_.clear();
     for (auto each : nodes)
       nodes_.insert(each);
-    until_ = now + believed_for;
+    until_ = now + report_lifetime;
   }
 
-  bool refuse(time_point now) const { return !nodes_.empty() && now < until_; }
+  bool refuses_writes(time_point now) const { return !nodes_.empty() && now < until_; }
 
   /// Returns the explanation for a refused client. `name_of` maps a node id to its name.
   template <class NameOf>
-  std::string why(NameOf name_of) const {
+  std::string explanation(NameOf name_of) const {
     std::string names;
     for (auto each : nodes_)
       names += (names.empty() ? "" : ", ") + name_of(each);

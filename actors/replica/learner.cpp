@@ -6,27 +6,27 @@ namespace synod {
 
 void learner::begin(slot_number first) {
   first_ = first;
-  for (auto& [acceptor, each] : told_)
+  for (auto& [acceptor, each] : reports_)
     each.ballots.erase(each.ballots.begin(), each.ballots.lower_bound(first_));
   values_.erase(values_.begin(), values_.lower_bound(first_));
 }
 
 void learner::forget() {
-  told_.clear();
+  reports_.clear();
   values_.clear();
 }
 
 bool learner::needs_ballots(node_id acceptor) const {
-  auto found = told_.find(acceptor);
-  return found == told_.end() || found->second.next_slot <= first_;
+  auto found = reports_.find(acceptor);
+  return found == reports_.end() || found->second.next_slot <= first_;
 }
 
-bool learner::is_in_vain(const node_set& asked) const {
+bool learner::is_inconclusive(const node_set& asked) const {
   std::map<ballot, node_set> accepted;
   for (auto node : asked) {
     if (needs_ballots(node))
       return false;
-    auto& ballots = told_.find(node)->second.ballots;
+    auto& ballots = reports_.find(node)->second.ballots;
     if (auto found = ballots.find(first_); found != ballots.end())
       accepted[found->second].insert(node);
   }
@@ -35,7 +35,7 @@ bool learner::is_in_vain(const node_set& asked) const {
 }
 
 void learner::on_learned(const message<schema::Learned>& answer) {
-  auto& from = told_[answer->getAcceptor()];
+  auto& from = reports_[answer->getAcceptor()];
   from.next_slot = std::max(from.next_slot, answer->getNextSlot());
   for (auto x : answer->getAccepted())
     if (x.getSlot() >= first_)
@@ -53,7 +53,7 @@ std::vector<message<schema::Pvalue>> learner::chosen() const {
     auto& [slot, pvalue] = *next;
     auto under = ballot_of(pvalue->getBallot());
     node_set same;
-    for (auto& [acceptor, each] : told_)
+    for (auto& [acceptor, each] : reports_)
       if (auto found = each.ballots.find(slot); found != each.ballots.end() && found->second == under)
         same.insert(acceptor);
     if (members_.quorum(phase::accept, slot).satisfied_by(same))

@@ -30,7 +30,7 @@ public:
 
   /// Returns true if all of `asked` have reported on the first wanted slot, and no quorum accepted it under one ballot. Asking
   /// them again would not help.
-  bool is_in_vain(const node_set& asked) const;
+  bool is_inconclusive(const node_set& asked) const;
 
   void on_learned(const message<schema::Learned>& answer);
   /// Returns the wanted pvalues that are known to be chosen, in slot order. Stops after WINDOW slots, because the configuration
@@ -38,7 +38,7 @@ public:
   std::vector<message<schema::Pvalue>> chosen() const;
 
 private:
-  struct told {
+  struct report {
     slot_number next_slot = 0; ///< the acceptor has reported on the slots below this one
     std::map<slot_number, ballot> ballots;
   };
@@ -46,7 +46,7 @@ private:
   configurations members_;
   uint64_t window_;
   slot_number first_ = 0;
-  std::map<node_id, told> told_; // per acceptor
+  std::map<node_id, report> reports_; // per acceptor
   pvalue_map values_;
 };
 

@@ -6,36 +6,36 @@
 
 namespace synod {
 
-void log_clock::carry_on(int64_t now_us) {
+void log_clock::advance(int64_t now_us) {
   auto elapsed = at_us_ == 0 ? 0 : std::max<int64_t>(0, now_us - at_us_);
   at_us_ = std::max(at_us_, now_us);
   log_us_ += elapsed;
   if (!cluster_)
     return;
-  auto behind = std::max<int64_t>(0, cluster_->at_least_us + at_us_ - log_us_);
+  auto lag = std::max<int64_t>(0, cluster_->at_least_us + at_us_ - log_us_);
   auto ahead = std::max<int64_t>(0, log_us_ - cluster_->at_most_us - at_us_);
   // Carry fractions of a microsecond over. Otherwise frequent calls would round every correction down to zero.
-  auto may_draw = elapsed * drawn_per_thousand + undrawn_;
-  undrawn_ = may_draw % 1000;
-  auto drawn = may_draw / 1000;
-  log_us_ += behind > std::chrono::microseconds{leap}.count() ? behind : std::clamp(behind - ahead, -drawn, drawn);
+  auto slew_budget = elapsed * slew_per_thousand + slew_remainder_;
+  slew_remainder_ = slew_budget % 1000;
+  auto max_slew = slew_budget / 1000;
+  log_us_ += lag > std::chrono::microseconds{jump_threshold}.count() ? lag : std::clamp(lag - ahead, -max_slew, max_slew);
 }
 
-void log_clock::saw(int64_t log_time, time_point now) {
-  carry_on(us(now));
+void log_clock::on_log_time(int64_t log_time, time_point now) {
+  advance(us(now));
   log_time = bounded_time(log_time);
   log_us_ = std::max(log_us_, log_time * 1000);
 }
 
-void log_clock::told(int64_t at_least, int64_t at_most, time_point now) {
-  carry_on(us(now));
+void log_clock::on_cluster_time(int64_t at_least, int64_t at_most, time_point now) {
+  advance(us(now));
   at_least = bounded_time(at_least);
   at_most = bounded_time(at_most);
   cluster_ = offsets{at_least * 1000 - us(now), at_most * 1000 - us(now)};
 }
 
 std::optional<int64_t> log_clock::read(time_point now) {
-  carry_on(us(now));
+  advance(us(now));
   return cluster_ ? std::optional{log_us_ / 1000} : std::nullopt;
 }
 

@@ -19,14 +19,14 @@ public:
   using time_point = caf::actor_clock::time_point;
 
   /// Log time jumps if it lags by more than `jump_threshold`. Otherwise the correction is limited to a share of the elapsed time.
-  static constexpr std::chrono::milliseconds leap{500};
-  static constexpr int64_t drawn_per_thousand = 20;
+  static constexpr std::chrono::milliseconds jump_threshold{500};
+  static constexpr int64_t slew_per_thousand = 20;
 
   /// Raises the clock to the log time of a performed batch.
-  void saw(int64_t log_time, time_point now);
+  void on_log_time(int64_t log_time, time_point now);
   /// Sets cluster time as the interval between the median wall clocks, one of which may be wrong. Log time inside this interval
   /// is not corrected.
-  void told(int64_t at_least, int64_t at_most, time_point now);
+  void on_cluster_time(int64_t at_least, int64_t at_most, time_point now);
 
   bool has_cluster_time() const { return cluster_.has_value(); }
 
@@ -37,7 +37,7 @@ public:
 private:
   static int64_t us(time_point x) { return std::chrono::duration_cast<std::chrono::microseconds>(x.time_since_epoch()).count(); }
 
-  void carry_on(int64_t now_us);
+  void advance(int64_t now_us);
 
   struct offsets {
     int64_t at_least_us;
@@ -46,7 +46,7 @@ private:
 
   int64_t log_us_ = 0;             // log time at at_us_
   int64_t at_us_ = 0;              // by the steady clock
-  int64_t undrawn_ = 0;            // thousandths of a microsecond
+  int64_t slew_remainder_ = 0;     // thousandths of a microsecond
   std::optional<offsets> cluster_; // cluster time minus the steady clock
 };
 

@@ -13,9 +13,9 @@ namespace synod {
 class performed_history {
 public:
   /// Records the arrival of the first decision for `slot`.
-  void heard(slot_number slot, int64_t now_ms) {
-    if (auto* x = slots_.at(slot); x && x->heard_ms == 0)
-      x->heard_ms = now_ms;
+  void received(slot_number slot, int64_t now_ms) {
+    if (auto* x = slots_.at(slot); x && x->received_ms == 0)
+      x->received_ms = now_ms;
   }
   void performed(const message<schema::Pvalue>& decided, int64_t now_ms) {
     auto* x = slots_.at(decided->getSlot());
@@ -33,8 +33,8 @@ public:
     if (!x)
       return {};
     std::vector<status_entry> all;
-    if (x->heard_ms != 0)
-      add(all, "decision heard at ms", x->heard_ms);
+    if (x->received_ms != 0)
+      add(all, "decision heard at ms", x->received_ms);
     if (x->performed_ms == 0)
       return all;
     add(all, "performed at ms", x->performed_ms);
@@ -51,7 +51,7 @@ private:
     node_id proposer = 0;
     uint32_t requests = 0;
     uint64_t bytes = 0;
-    int64_t heard_ms = 0;     // 0: the value was learned from acceptors
+    int64_t received_ms = 0;  // 0: the value was learned from acceptors
     int64_t performed_ms = 0; // 0: not performed
   };
   recent_slots<entry> slots_;

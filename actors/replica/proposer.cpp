@@ -32,33 +32,33 @@ bool proposer::may_propose(time_point now) const {
   return requests_.queued_bytes() >= std::min(large_batch_bytes, limits_.batch_limit_bytes) || now - proposed_ >= max_wait;
 }
 
-std::optional<proposer::time_point> proposer::next_proposes() const {
+std::optional<proposer::time_point> proposer::next_proposal_time() const {
   if (requests_.queued() == 0 || in_flight() == 0 || in_flight() >= limits_.window)
     return std::nullopt;
   return proposed_ + max_wait;
 }
 
-message<schema::Pvalue> proposer::propose(const situation& present, bool even_empty) {
-  auto slot_out = present.performed.slot_out();
-  auto& members = present.performed.members();
-  skip_to(std::max(slot_out, present.decided_below));
+message<schema::Pvalue> proposer::propose(const replica_view& current, bool even_empty) {
+  auto slot_out = current.performed.slot_out();
+  auto& members = current.performed.members();
+  skip_to(std::max(slot_out, current.decided_below));
   auto fills = slot_in_ < members.latest_from();
   even_empty |= fills;
-  if ((requests_.queued() == 0 && !even_empty) || (!may_propose(present.now) && !fills))
+  if ((requests_.queued() == 0 && !even_empty) || (!may_propose(current.now) && !fills))
     return {};
-  while (present.decisions.contains(slot_in_) || proposals_.contains(slot_in_))
+  while (current.decisions.contains(slot_in_) || proposals_.contains(slot_in_))
     ++slot_in_;
   if (slot_in_ >= slot_out + limits_.window)
     return {};
-  auto batch = take_batch(present.now);
+  auto batch = take_batch(current.now);
   if (batch.empty() && !even_empty)
     return {};
-  auto pvalue = form_batch(batch, present);
-  proposals_.insert_or_assign(slot_in_, proposal{pvalue, present.now, backoff{first_proposal_pause, last_proposal_pause}, false});
+  auto pvalue = form_batch(batch, current);
+  proposals_.insert_or_assign(slot_in_, proposal{pvalue, current.now, backoff{first_proposal_pause, last_proposal_pause}, false});
   check_invariant(last_proposed() < slot_out + limits_.window, "R5", "slot {} is proposed with slot_out {} and WINDOW {}",
                   last_proposed(), slot_out, limits_.window);
   ++slot_in_;
-  proposed_ = present.now;
+  proposed_ = current.now;
   return pvalue;
 }
 
@@ -77,19 +77,19 @@ std::vector<proposer::request> proposer::take_batch(time_point now) {
 }
 
 /// Builds the pvalue for slot_in. An empty batch only advances log time or fills a slot.
-message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, const situation& present) const {
+message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, const replica_view& current) const {
   auto bytes = pvalue_bytes;
   for (auto& each : batch)
     bytes += each.size_bytes() + pointer_bytes;
   builder<schema::Pvalue> pvalue{bytes};
-  write(present.active, pvalue->initBallot()); // With its own ballot in place, the leader need not copy the message.
+  write(current.active, pvalue->initBallot()); // With its own ballot in place, the leader need not copy the message.
   pvalue->setSlot(slot_in_);
-  pvalue->setDecidedBelow(present.performed.slot_out()); // R2
-  pvalue->setConfiguration(present.performed.members().for_slot(slot_in_).number());
-  pvalue->setProposer(present.self);
+  pvalue->setDecidedBelow(current.performed.slot_out()); // R2
+  pvalue->setConfiguration(current.performed.members().for_slot(slot_in_).number());
+  pvalue->setProposer(current.self);
   auto value = pvalue->initValue();
-  value.setTime(present.time);
-  value.setRules(present.rules);
+  value.setTime(current.time);
+  value.setRules(current.rules);
   auto list = value.initRequests(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     list.setWithCaveats(i, *batch[i]);
@@ -100,25 +100,25 @@ void proposer::sent(slot_number slot, time_point now) {
   if (auto mine = proposals_.find(slot); mine != proposals_.end()) {
     mine->second.sent = true;
     mine->second.since = now; // Measure from the last send, so that a lost message does not distort the decision time.
-    mine->second.again.tried(now);
+    mine->second.retry.tried(now);
   }
 }
 
-template <class Which>
-std::vector<message<schema::Pvalue>> proposer::those(Which which) const {
+template <class Predicate>
+std::vector<message<schema::Pvalue>> proposer::select_proposals(Predicate matches) const {
   std::vector<message<schema::Pvalue>> found;
   for (auto& [slot, x] : proposals_)
-    if (which(x))
+    if (matches(x))
       found.push_back(x.pvalue);
   return found;
 }
 
 std::vector<message<schema::Pvalue>> proposer::unsent() const {
-  return those([](auto& x) { return !x.sent; });
+  return select_proposals([](auto& x) { return !x.sent; });
 }
 
 std::vector<message<schema::Pvalue>> proposer::due(time_point now) const {
-  return those([now](auto& x) { return x.again.due(now); });
+  return select_proposals([now](auto& x) { return x.retry.due(now); });
 }
 
 void proposer::on_decided(const message<schema::Pvalue>& decided, time_point now) {

@@ -34,7 +34,7 @@ public:
   static constexpr std::chrono::microseconds max_wait{1000}; ///< the longest batching delay while the window is not full
 
   /// The replica's state that `propose` needs.
-  struct situation {
+  struct replica_view {
     ballot active;             ///< the active leader's ballot
     slot_number decided_below; ///< every slot below is decided
     const pvalue_map& decisions;
@@ -46,14 +46,14 @@ public:
   };
 
   /// `requests` must outlive the proposer.
-  proposer(limits most, request_table& requests) : limits_{most}, requests_{requests} {}
+  proposer(limits bounds, request_table& requests) : limits_{bounds}, requests_{requests} {}
 
   /// One iteration of the paper's propose(). Returns a proposal for the next free slot, or null if there is nothing to propose
   /// now. The caller sends it to the leader. `even_empty` allows an empty batch, to advance log time. The slots before a new
   /// configuration applies are filled as fast as the window allows (section 2.1).
-  message<schema::Pvalue> propose(const situation& present, bool even_empty);
+  message<schema::Pvalue> propose(const replica_view& current, bool even_empty);
   /// Returns when the batching delay ends, or `nullopt` if no request waits for it.
-  std::optional<time_point> next_proposes() const;
+  std::optional<time_point> next_proposal_time() const;
   /// Records that the proposal for `slot` was sent, and starts its retransmission timer.
   void sent(slot_number slot, time_point now);
   /// Returns the proposals that were never sent, in slot order.
@@ -83,15 +83,15 @@ private:
   struct proposal {
     message<schema::Pvalue> pvalue;
     time_point since;
-    backoff again;
+    backoff retry;
     bool sent = false;
   };
 
   bool may_propose(time_point now) const;
   std::vector<request> take_batch(time_point now);
-  message<schema::Pvalue> form_batch(const std::vector<request>& batch, const situation& present) const;
-  template <class Which>
-  std::vector<message<schema::Pvalue>> those(Which which) const;
+  message<schema::Pvalue> form_batch(const std::vector<request>& batch, const replica_view& current) const;
+  template <class Predicate>
+  std::vector<message<schema::Pvalue>> select_proposals(Predicate matches) const;
 
   limits limits_;
   request_table& requests_;

@@ -27,45 +27,46 @@ bool read_rounds::add(const message<schema::Query>& asked, const client& from) {
 }
 
 bool read_rounds::complete(const asked_round& x, slot_number slot_out) const {
-  return members_.promised(slot_out, configurations::no_end, x.told);
+  return members_.promised(slot_out, configurations::no_end, x.replied);
 }
 
 // -- asking -----------------------------------------------------------------------
 
-bool read_rounds::may_begin(time_point now) const {
-  return rounds_.empty() || (now - began_ >= max_wait && rounds_.size() < max_rounds);
+bool read_rounds::may_start_round(time_point now) const {
+  return rounds_.empty() || (now - last_start_ >= max_wait && rounds_.size() < max_rounds);
 }
 
-std::optional<read_rounds::time_point> read_rounds::next_begins() const {
-  return waiting_.empty() || rounds_.empty() || rounds_.size() >= max_rounds ? std::nullopt : std::optional{began_ + max_wait};
+std::optional<read_rounds::time_point> read_rounds::next_round_time() const {
+  return waiting_.empty() || rounds_.empty() || rounds_.size() >= max_rounds ? std::nullopt
+                                                                             : std::optional{last_start_ + max_wait};
 }
 
-node_set read_rounds::to_ask(const node_set& reached, slot_number slot_out, time_point now) {
-  if (!waiting_.empty() && may_begin(now)) {
+node_set read_rounds::to_ask(const node_set& connected, slot_number slot_out, time_point now) {
+  if (!waiting_.empty() && may_start_round(now)) {
     if (rounds_.empty()) {
-      again_.reset();
-      again_.tried(now);
+      retry_.reset();
+      retry_.tried(now);
     }
     rounds_.push_back({++round_, std::exchange(waiting_, {})});
-    began_ = now;
+    last_start_ = now;
     if (!complete(rounds_.back(), slot_out))
-      return enough(reached, slot_out);
+      return thrifty_quorum(connected, slot_out);
     while (!rounds_.empty()) // The round is complete without any reply.
       index_first(now);
     return {};
   }
-  if (rounds_.empty() || !again_.due(now))
+  if (rounds_.empty() || !retry_.due(now))
     return {};
-  again_.tried(now);
-  for (auto each : reached)
-    if (!rounds_.front().told.contains(each))
+  retry_.tried(now);
+  for (auto each : connected)
+    if (!rounds_.front().replied.contains(each))
       slow_.insert(each);
-  return reached;
+  return connected;
 }
 
 /// Returns a thrifty quorum. Starts at the local node and continues by node id, which spreads the load. Slow acceptors come last.
-node_set read_rounds::enough(const node_set& reached, slot_number slot_out) const {
-  std::vector<node_id> order{reached.begin(), reached.end()};
+node_set read_rounds::thrifty_quorum(const node_set& connected, slot_number slot_out) const {
+  std::vector<node_id> order{connected.begin(), connected.end()};
   std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), here_), order.end());
   std::stable_partition(order.begin(), order.end(), [this](auto each) { return !slow_.contains(each); });
   auto members = members_.acceptors(slot_out, configurations::no_end);
@@ -86,7 +87,7 @@ bool read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highe
     slow_.erase(acceptor);
   for (auto& each : rounds_)
     if (each.number <= round && round <= round_) {
-      each.told.insert(acceptor);
+      each.replied.insert(acceptor);
       each.highest = std::max(each.highest, highest);
     }
   while (!rounds_.empty() && complete(rounds_.front(), slot_out))
@@ -109,8 +110,8 @@ void read_rounds::use_lease(std::chrono::nanoseconds boot_clock) {
 void read_rounds::index_first(time_point now) {
   auto first = std::move(rounds_.front());
   rounds_.pop_front();
-  again_.reset();
-  again_.tried(now);
+  retry_.reset();
+  retry_.tried(now);
   index(first.highest, std::move(first.reads));
 }
 

@@ -15,8 +15,7 @@ namespace synod {
 
 /// Holds queries until the replica's state is recent enough to answer them (PMMC section 4.5). A query passes these stages:
 ///
-/// 1. Waiting for a round. A round starts when none is in flight, or `max_wait` after the last one, and serves all waiting
-/// queries.
+/// 1. Waiting. One round serves all waiting queries. It starts when none is in flight, or `max_wait` after the last one.
 /// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After a timeout, all acceptors are asked.
 /// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
 /// 4. Held, only if flow control blocks the answer. The held queries of a client stay in order.
@@ -47,17 +46,17 @@ public:
 
   /// Starts or retries a round if one is due. Returns the acceptors that should receive AskHighest with the number `round()`.
   /// Call after `add` and `on_highest`, at `next_round_time`, and periodically.
-  node_set to_ask(const node_set& reached, slot_number slot_out, time_point now);
+  node_set to_ask(const node_set& connected, slot_number slot_out, time_point now);
   uint64_t round() const { return round_; }
   /// Returns when the next round starts, or `nullopt` if no query waits for the batching delay.
-  std::optional<time_point> next_begins() const;
+  std::optional<time_point> next_round_time() const;
   /// Makes a retry due at once, because a newly connected acceptor may complete the quorum.
-  void on_acceptor() { again_ = backoff{first_pause, last_pause}; }
+  void on_acceptor() { retry_ = backoff{first_pause, last_pause}; }
   /// Records an acceptor's reply. Returns false if it counts for no round in flight.
   bool on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now);
 
   /// Stores the local leader's latest lease report.
-  void on_leased(message<schema::Leased> told) { leased_ = std::move(told); }
+  void on_leased(message<schema::Leased> lease) { leased_ = std::move(lease); }
   /// Returns whether `use_lease` could have an effect. Saves reading the boot clock otherwise.
   bool may_be_leased() const { return leased_ && leased_->getUntil() > 0 && (!waiting_.empty() || !rounds_.empty()); }
   /// Indexes all pending queries without a round, if the lease is valid for the latest configuration.
@@ -91,7 +90,7 @@ private:
   struct asked_round {
     uint64_t number;
     std::vector<read> reads;
-    node_set told{};
+    node_set replied{};
     slot_number highest = 0; // among the replies
   };
 
@@ -103,8 +102,8 @@ private:
   };
 
   bool complete(const asked_round& x, slot_number slot_out) const;
-  bool may_begin(time_point now) const;
-  node_set enough(const node_set& reached, slot_number slot_out) const;
+  bool may_start_round(time_point now) const;
+  node_set thrifty_quorum(const node_set& connected, slot_number slot_out) const;
   void ask_again();
   void index_first(time_point now);
   void index(slot_number highest, std::vector<read> reads);
@@ -122,9 +121,9 @@ private:
   message<schema::Leased> leased_; // null before the first report
   uint64_t round_ = 0;
   uint64_t leased_rounds_ = 0;
-  time_point began_{};     // start of the last round
-  std::set<node_id> slow_; // acceptors that did not answer in time
-  backoff again_{first_pause, last_pause};
+  time_point last_start_{}; // start of the last round
+  std::set<node_id> slow_;  // acceptors that did not answer in time
+  backoff retry_{first_pause, last_pause};
   slot_number waits_for_ = 0;
 };
 

@@ -12,7 +12,7 @@ namespace synod {
 
 // -- setup --------------------------------------------------------------------
 
-replica::replica(caf::actor_config& config, environment_ptr environment, memory before, options opts)
+replica::replica(caf::actor_config& config, environment_ptr environment, recovered before, options opts)
   : replica_actor::base{config},
     execution_{std::move(before.performed)},
     requests_{*execution_, opts.waiting_limit_bytes},
@@ -28,13 +28,13 @@ replica::replica(caf::actor_config& config, environment_ptr environment, memory 
     catch_up_{execution_->members(), options_.window, options_.node},
     followers_{clients_},
     snapshots_{environment_->files(), options_.snapshots, std::move(before.snapshots), environment_->random()},
-    copy_{environment_->files(), {options_.snapshots.directory, options_.snapshots.whose, options_.snapshot_bytes_per_second}},
+    copy_{environment_->files(), {options_.snapshots.directory, options_.snapshots.origin, options_.snapshot_bytes_per_second}},
     serving_{environment_->files(), options_.node, options_.snapshot_chunk_bytes} {}
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
   execution_->on_failed = [this](const std::string& text) {
-    if (auto line = failed_told_.line(text, clock().now()))
+    if (auto line = failure_log_.line(text, clock().now()))
       environment_->log().error("replica: {}", *line);
   };
   set_down_handler([this](const caf::down_msg& x) { on_down(x); });
@@ -60,7 +60,7 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::Leading>& leading) { on_leading(leading); },
     [this](const message<schema::Received>& received) { on_received(received); },
     [this](const message<schema::Highest>& answer) { on_highest(answer); },
-    [this](const message<schema::Leased>& told) { on_leased(told); },
+    [this](const message<schema::Leased>& lease) { on_leased(lease); },
     [this](const message<schema::Learned>& answer) { on_learned(answer); },
     [this](const message<schema::AskSnapshot>& asked) { on_ask_snapshot(asked); },
     [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
@@ -100,9 +100,9 @@ void replica::on_request(const request& x) {
     return report_request(event_kind::ignored, x, "it has no sender");
   if (x->isCommands() && (x->getCommands().getOperations().getCount() == 0 || x->getCommands().getSession() == 0))
     return report_request(event_kind::ignored, x, "it has no commands or no session");
-  if (answer_again(x, client))
+  if (answer_if_performed(x, client))
     return; // The request was already performed.
-  if (send_elsewhere(x, client))
+  if (redirect_if_lagging(x, client))
     return report_request(event_kind::refused, x, "this replica is lagging, so new sessions should use another one");
   // The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
   auto* obstacle = cannot_accept_now(x, client);
@@ -129,16 +129,16 @@ void replica::propose() {
     return; // The leader's heartbeat will bring cluster time.
   auto deadline = execution_->state().machine->next_deadline();
   auto rules = rules_.choose(execution_->members().latest().replicas(), execution_->rules());
-  const proposer::situation present{
+  const proposer::replica_view current{
     *active_, catch_up_.decided_below(), decisions_.all(), *execution_, *log_time, now, options_.node, rules};
   while (true) {
     auto time_is_due = deadline && *deadline <= *log_time && proposer_.in_flight() == 0;
-    auto pvalue = proposer_.propose(present, time_is_due);
+    auto pvalue = proposer_.propose(current, time_is_due);
     if (!pvalue)
       break;
     send_proposals({pvalue});
   }
-  if (auto next = proposer_.next_proposes())
+  if (auto next = proposer_.next_proposal_time())
     wake_at(*next);
 }
 
@@ -146,8 +146,8 @@ void replica::propose() {
 void replica::on_decision(const message<schema::Pvalue>& pvalue) {
   on_ballot(ballot_of(pvalue->getBallot()), 0);
   if (pvalue->getSlot() >= slot_out())
-    history_.heard(pvalue->getSlot(), environment_->wall_clock_ms());
-  take_decision(pvalue);
+    history_.received(pvalue->getSlot(), environment_->wall_clock_ms());
+  store_decision(pvalue);
   perform_decided();
   if (events_.enabled())
     report_waiting_decision(pvalue->getSlot());
@@ -170,10 +170,10 @@ void replica::perform_decided() {
 
 // perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
 void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
-  replying to{*this};
-  settle(execution_->perform(decided, to), decided->getSlot());
+  response_sink to{*this};
+  update_requests(execution_->perform(decided, to), decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
-  look_at_configuration();
+  announce_configuration();
   snapshots_.performed(decided.size_bytes());
   auto skipped = followers_.next(decided.size_bytes(), now, [&](auto& each, uint64_t ack_offset) {
     send(caf::actor_cast<follower_actor>(each), decision_atom_v, decided, ack_offset);
@@ -222,12 +222,12 @@ void replica::send_proposals(const std::vector<message<schema::Pvalue>>& pvalues
 
 // -- decisions ----------------------------------------------------------------
 
-void replica::take_decision(const message<schema::Pvalue>& pvalue) {
-  catch_up_.told_decided_below(pvalue->getDecidedBelow());
+void replica::store_decision(const message<schema::Pvalue>& pvalue) {
+  catch_up_.note_decided_below(pvalue->getDecidedBelow());
   auto slot = pvalue->getSlot();
   auto stored_before = decisions_.all().size();
   if (!decisions_.take(pvalue, slot_out())) {
-    catch_up_.saw(slot);
+    catch_up_.note_dropped_decision(slot);
     events_.ignored("decision", "it exceeds the limits for stored decisions and will be learned later",
                     {{"slot", slot}, {"slot_out", slot_out()}, {"stored_bytes", decisions_.bytes()}});
   } else if (decisions_.all().size() == stored_before) {
@@ -239,7 +239,7 @@ void replica::take_decision(const message<schema::Pvalue>& pvalue) {
 const char* replica::cannot_perform_now(time_point now) const {
   if (execution_->members().empty())
     return "a joining replica needs a snapshot first";
-  if (clients_.catches_up(now))
+  if (clients_.should_pause(now))
     return "a client must acknowledge earlier replies first";
   return nullptr;
 }
@@ -253,25 +253,25 @@ void replica::report_waiting_decision(slot_number slot) {
 
 /// Resumes everything that waits for slot_out to advance.
 void replica::after_performing() {
-  log_clock_.saw(execution_->state().log_time, clock().now());
+  log_clock_.on_log_time(execution_->state().log_time, clock().now());
   send_requests();
   serve_reads();
   schedule_expiry();
   take_snapshot();
-  if (catch_up_.is_through_with_leader(slot_out())) {
-    tell_performed(); // The leader needs the new slot_out before it can decide the next range.
-    ask(catch_up_.go_on_with_leader(slot_out(), target()));
+  if (catch_up_.is_leader_range_done(slot_out())) {
+    report_performed(); // The leader needs the new slot_out before it can decide the next range.
+    ask(catch_up_.continue_with_leader(slot_out(), target()));
   }
 }
 
 /// Updates the table of requests after a slot was performed, and answers clients whose replies are not results of commands.
-void replica::settle(const std::vector<execution::outcome>& outcomes, slot_number slot) {
+void replica::update_requests(const std::vector<execution::outcome>& outcomes, slot_number slot) {
   using kind = execution::outcome::kind;
   for (auto& [what, session, number] : outcomes)
     switch (what) {
       case kind::opened:
         if (auto client = requests_.on_opened(number))
-          send(caf::actor_cast<client_actor>(client), opened_as(number, session));
+          send(caf::actor_cast<client_actor>(client), opened_reply(number, session));
         break;
       case kind::configured:
         requests_.on_configured();
@@ -307,7 +307,7 @@ void replica::schedule_expiry() {
 // -- reconfiguration ----------------------------------------------------------
 
 /// Passes a newly decided configuration to all parts and roles that count votes or query acceptors (section 2.1).
-void replica::look_at_configuration() {
+void replica::announce_configuration() {
   auto& members = execution_->members();
   if (members.empty() || members.latest().number() == configured_)
     return;
@@ -318,10 +318,10 @@ void replica::look_at_configuration() {
   reads_.reconfigure(members);
   catch_up_.reconfigure(members);
   snapshots_.want(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
-  told_slot_out_ = 0;
-  tell_performed();
-  told_durable_ = {};
-  tell_durable();
+  reported_slot_out_ = 0;
+  report_performed();
+  reported_durable_ = {};
+  report_durable();
 }
 
 // -- the active leader --------------------------------------------------------
@@ -337,16 +337,16 @@ void replica::on_leading(const message<schema::Leading>& leading) {
     }
     return events_.refused("heartbeat", "a higher ballot is active", {{"ballot", announced}, {"active", *active_}});
   }
-  catch_up_.told_decided_below(leading->getDecidedBelow());
-  full_.told(leading->getFull(), clock().now());
+  catch_up_.note_decided_below(leading->getDecidedBelow());
+  full_.on_report(leading->getFull(), clock().now());
   report_full_disks();
   if (auto time = leading->getClusterTime(); time.getAtLeast() > 0)
-    log_clock_.told(time.getAtLeast(), time.getAtMost(), clock().now());
+    log_clock_.on_cluster_time(time.getAtLeast(), time.getAtMost(), clock().now());
   on_ballot(announced, leading->getFreeSlot());
 }
 
 void replica::report_full_disks() {
-  auto full = events_.enabled() && full_.refuse(clock().now());
+  auto full = events_.enabled() && full_.refuses_writes(clock().now());
   if (std::exchange(reported_full_, full) != full)
     events_.changed(full ? "refusing writes" : "accepting writes",
                     full ? "the leader reports full disks" : "no leader reports full disks");

@@ -81,12 +81,12 @@ public:
   };
 
   /// The state that was recovered from snapshots before the actor starts.
-  struct memory {
+  struct recovered {
     std::unique_ptr<execution> performed;
-    synod::snapshots::found snapshots;
+    synod::snapshots::inventory snapshots;
   };
 
-  replica(caf::actor_config& config, environment_ptr environment, memory before, options opts);
+  replica(caf::actor_config& config, environment_ptr environment, recovered before, options opts);
 
   behavior_type make_behavior() override;
   void on_exit() override;
@@ -104,25 +104,25 @@ public:
     return std::max(replicas_.max_unacknowledged_bytes(), leaders_.max_unacknowledged_bytes());
   }
   const synod::snapshots& snapshots() const { return snapshots_; }
-  uint64_t max_owed_to_a_client() const { return clients_.max_unacknowledged_bytes(); }
+  uint64_t max_unacknowledged_client_bytes() const { return clients_.max_unacknowledged_bytes(); }
   const options& limits() const { return options_; }
 
 private:
   using request = message<schema::Request>;
   using time_point = caf::actor_clock::time_point;
-  class answering;
+  class answer_sink;
 
   /// Sends replies to commands to the client that waits for them.
-  class replying : public execution::replies {
+  class response_sink : public execution::replies {
   public:
-    explicit replying(replica& self, caf::strong_actor_ptr client = nullptr) : self_{self}, client_{std::move(client)} {}
+    explicit response_sink(replica& self, caf::strong_actor_ptr client = nullptr) : self_{self}, client_{std::move(client)} {}
 
     bool wanted(uint64_t session) override {
       client_ = self_.requests_.client_of(session);
       return client_ != nullptr;
     }
-    bool has_room() override { return self_.clients_.has_room_for_responses(client_); }
-    void send(builder<schema::Responses>& part) override { self_.send_marked(client_, part); }
+    bool can_send() override { return self_.clients_.can_send_responses(client_); }
+    void send(builder<schema::Responses>& part) override { self_.send_to_client(client_, part); }
 
   private:
     replica& self_;
@@ -130,7 +130,7 @@ private:
   };
 
   static constexpr std::chrono::milliseconds tick_interval{50};
-  static constexpr std::chrono::milliseconds tell_interval{1000};
+  static constexpr std::chrono::milliseconds report_interval{1000};
 
   // -- the paper's handlers (figure 1)
 
@@ -149,16 +149,16 @@ private:
 
   // -- decisions
 
-  void take_decision(const message<schema::Pvalue>& pvalue);
+  void store_decision(const message<schema::Pvalue>& pvalue);
   const char* cannot_perform_now(time_point now) const;
   void report_waiting_decision(slot_number slot);
-  void settle(const std::vector<execution::outcome>& outcomes, slot_number slot);
+  void update_requests(const std::vector<execution::outcome>& outcomes, slot_number slot);
   void after_performing();
 
   // -- log time, reconfiguration, the active leader
 
   void schedule_expiry();
-  void look_at_configuration();
+  void announce_configuration();
   void on_leading(const message<schema::Leading>& leading);
   void report_full_disks();
   void on_ballot(ballot active, slot_number free_slot);
@@ -172,11 +172,11 @@ private:
   bool turns_known() const;
   void send_requests();
   bool forward(const request& x);
-  bool send_elsewhere(const request& x, const caf::strong_actor_ptr& client);
-  bool answer_again(const request& x, const caf::strong_actor_ptr& client);
+  bool redirect_if_lagging(const request& x, const caf::strong_actor_ptr& client);
+  bool answer_if_performed(const request& x, const caf::strong_actor_ptr& client);
   void refuse(const request& x, const caf::strong_actor_ptr& client, const char* reason);
   /// Builds the reply to an open request. `session` is 0 if the session table is full.
-  static message<schema::Opened> opened_as(uint64_t number, uint64_t session);
+  static message<schema::Opened> opened_reply(uint64_t number, uint64_t session);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
   void resend_requests();
   const char* cannot_send_requests_now() const;
@@ -186,7 +186,7 @@ private:
 
   void on_query(const message<schema::Query>& x);
   void on_highest(const message<schema::Highest>& answer);
-  void on_leased(const message<schema::Leased>& told);
+  void on_leased(const message<schema::Leased>& lease);
   void refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason);
   void serve_reads();
   void answer(read_rounds::read x);
@@ -199,7 +199,7 @@ private:
   /// Returns the slot_out that this replica has to reach.
   slot_number target() const { return catch_up_.target(decisions_.all(), reads_.waits_for()); }
   slot_number missing_slots() const { return target() - std::min(target(), slot_out()); }
-  void ask(const catch_up::questions& what);
+  void ask(const catch_up::plan& what);
 
   // -- snapshots
 
@@ -211,8 +211,8 @@ private:
   void fetch_snapshot();
   void install(snapshot_copy::restored x);
   void dispose(replicated_state x);
-  slot_number needs_from();
-  void tell_durable();
+  slot_number first_needed_slot();
+  void report_durable();
 
   // -- peers and timer
 
@@ -221,12 +221,12 @@ private:
   void on_received(const message<schema::Received>& received);
   void on_down(const caf::down_msg& x);
   void on_tick();
-  void tell_performed();
-  bool hears_of_performed(const peers<leader_actor>::entry& x) const;
+  void report_performed();
+  bool gets_progress_reports(const peers<leader_actor>::entry& x) const;
 
   /// Sends a reply with an ack offset, and counts it for flow control.
   template <class Schema>
-  void send_marked(const caf::strong_actor_ptr& client, builder<Schema>& what) {
+  void send_to_client(const caf::strong_actor_ptr& client, builder<Schema>& what) {
     auto [ack_offset, fresh] = clients_.sent(client, what.sizeInWords() * sizeof(capnp::word), clock().now());
     if (fresh && !followers_.has(client)) // Otherwise it is monitored already.
       monitor(client);
@@ -253,7 +253,7 @@ private:
   event_reporter events_{*environment_, "replica"};
   options options_;
   peers<acceptor_actor> acceptors_;
-  node_set reached_; // the nodes of `acceptors_`
+  node_set connected_acceptors_; // the nodes of `acceptors_`
   peers<replica_actor> replicas_;
   clients clients_;
 
@@ -265,20 +265,20 @@ private:
   synod::snapshots snapshots_;
   snapshot_copy copy_;
   snapshot_serving serving_;
-  backoff tell_durable_{tell_interval, tell_interval};
-  std::pair<slot_number, slot_number> told_durable_; // at the last report: durable_below, slot of the fetched snapshot
+  backoff repeat_durable_{report_interval, report_interval};
+  std::pair<slot_number, slot_number> reported_durable_; // at the last report: durable_below, slot of the fetched snapshot
   log_clock log_clock_;
   full_disks full_;
-  bool reported_full_ = false;                 // in the last event
-  pending_acks acks_;                          // to be sent
-  std::optional<uint64_t> configured_;         // number of the latest configuration that the parts know
-  std::optional<uint64_t> told_configuration_; // to all connected leaders
-  slot_number told_slot_out_ = 0;              // to leaders and the node actor; 0 forces a report
-  bool told_far_behind_ = false;
-  backoff repeat_performed_{tell_interval, tell_interval};
+  bool reported_full_ = false;                     // in the last event
+  pending_acks acks_;                              // to be sent
+  std::optional<uint64_t> configured_;             // number of the latest configuration that the parts know
+  std::optional<uint64_t> reported_configuration_; // to all connected leaders
+  slot_number reported_slot_out_ = 0;              // to leaders and the node actor; 0 forces a report
+  bool reported_lagging_ = false;
+  backoff repeat_performed_{report_interval, report_interval};
   node_actor node_;
   performed_history history_;
-  log_throttle failed_told_;
+  log_throttle failure_log_;
   time_point wakes_at_{}; // when the next wake_atom arrives
 };
 

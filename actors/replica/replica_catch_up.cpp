@@ -3,7 +3,7 @@
 
 namespace synod {
 
-void replica::ask(const catch_up::questions& what) {
+void replica::ask(const catch_up::plan& what) {
   if (auto* leader = what.leader ? leader_to_ask() : nullptr) {
     builder<schema::DecideAgain> again;
     again->setFirstSlot(slot_out());
@@ -34,9 +34,9 @@ void replica::on_learned(const message<schema::Learned>& answer) {
   auto from = before;
   for (auto chosen = catch_up_.on_learned(answer); !chosen.empty();) {
     for (auto& pvalue : chosen) {
-      if (decisions_.has(slot_out()) && !decisions_.has_room_for(pvalue, slot_out()))
+      if (decisions_.has(slot_out()) && !decisions_.can_store(pvalue, slot_out()))
         perform_decided();
-      take_decision(pvalue);
+      store_decision(pvalue);
     }
     perform_decided();
     chosen.clear();
@@ -47,8 +47,8 @@ void replica::on_learned(const message<schema::Learned>& answer) {
     events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
   if (catch_up_.needs_snapshot(slot_out()))
     return fetch_snapshot();
-  ask(slot_out() > before ? catch_up_.on_progress(slot_out(), target(), reached_, clock().now())
-                          : catch_up_.on_no_progress(slot_out(), target(), reached_));
+  ask(slot_out() > before ? catch_up_.on_progress(slot_out(), target(), connected_acceptors_, clock().now())
+                          : catch_up_.on_no_progress(slot_out(), target(), connected_acceptors_));
 }
 
 } // namespace synod

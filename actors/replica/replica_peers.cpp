@@ -12,19 +12,19 @@ void replica::on_peer(const peer& x) {
     x.handle ? rules_.on_connected(x.node, x.rules) : rules_.on_disconnected(x.node);
   if (x.role == "leader") {
     leaders_.renew(x);
-    told_slot_out_ = 0; // Force a report to the new peer.
-    told_configuration_.reset();
-    tell_performed();
+    reported_slot_out_ = 0; // Force a report to the new peer.
+    reported_configuration_.reset();
+    report_performed();
   } else if (x.role == "node" && x.node == options_.node) {
     node_ = caf::actor_cast<node_actor>(x.handle);
-    told_slot_out_ = 0;
-    tell_performed();
+    reported_slot_out_ = 0;
+    report_performed();
   } else if (x.role == "acceptor") {
     acceptors_.renew(x);
-    reached_ = acceptors_.nodes();
-    told_durable_ = {}; // Force a report to the new peer.
-    tell_durable();
-    ask(catch_up_.on_acceptor(x.node, slot_out(), reached_));
+    connected_acceptors_ = acceptors_.nodes();
+    reported_durable_ = {}; // Force a report to the new peer.
+    report_durable();
+    ask(catch_up_.on_acceptor(x.node, slot_out(), connected_acceptors_));
     reads_.on_acceptor();
     serve_reads();
   } else if (x.role == "replica" && x.node != options_.node) {
@@ -89,50 +89,50 @@ void replica::on_tick() {
   for (auto& idle : clients_.forget_idle())
     if (!followers_.has(idle))
       demonitor(idle->address());
-  ask(catch_up_.look(slot_out(), target(), reached_, now));
-  tell_performed();
+  ask(catch_up_.on_tick(slot_out(), target(), connected_acceptors_, now));
+  report_performed();
   take_snapshot();
   fetch_snapshot();
-  tell_durable();
+  report_durable();
   report_full_disks();
 }
 
 /// Reports slot_out and the configurations to leaders and the node actor. A leader needs the configurations to count votes. It
 /// should also not stay active for long while its local replica lags too far to propose.
-void replica::tell_performed() {
+void replica::report_performed() {
   auto& members = execution_->members();
   auto missing = missing_slots();
-  auto is_far_behind = missing >= options_.window;
+  auto lags = missing >= options_.window;
   if (auto now = clock().now(); repeat_performed_.due(now)) { // A lost report would leave a leader in an old configuration.
     repeat_performed_.tried(now);
-    told_slot_out_ = 0;
-    told_configuration_.reset();
+    reported_slot_out_ = 0;
+    reported_configuration_.reset();
   }
-  if ((told_slot_out_ == slot_out() && told_far_behind_ == is_far_behind) || members.empty())
+  if ((reported_slot_out_ == slot_out() && reported_lagging_ == lags) || members.empty())
     return;
-  told_slot_out_ = slot_out();
-  if (told_far_behind_ != is_far_behind)
-    events_.changed(is_far_behind ? "lagging" : "within the window",
-                    is_far_behind ? "at least WINDOW slots are missing" : "fewer than WINDOW slots are missing",
+  reported_slot_out_ = slot_out();
+  if (reported_lagging_ != lags)
+    events_.changed(lags ? "lagging" : "within the window",
+                    lags ? "at least WINDOW slots are missing" : "fewer than WINDOW slots are missing",
                     {{"slot_out", slot_out()}, {"missing", missing}});
-  told_far_behind_ = is_far_behind;
+  reported_lagging_ = lags;
   builder<schema::Performed> performed;
   performed->setNode(options_.node);
   performed->setBelow(slot_out());
   performed->setMissing(missing);
   write(members, performed->initConfigurations());
-  auto told = performed.finish();
+  auto report = performed.finish();
   // Every leader gets a new configuration, because its local replica may be lagging.
-  auto all = std::exchange(told_configuration_, configured_) != configured_;
+  auto all = std::exchange(reported_configuration_, configured_) != configured_;
   for (auto& to : leaders_)
-    if (all || hears_of_performed(to))
-      send(to.handle, told);
+    if (all || gets_progress_reports(to))
+      send(to.handle, report);
   if (node_)
-    send(node_, told);
+    send(node_, report);
 }
 
 /// A leader gets progress reports from its local replica, or from all replicas if it has none.
-bool replica::hears_of_performed(const peers<leader_actor>::entry& x) const {
+bool replica::gets_progress_reports(const peers<leader_actor>::entry& x) const {
   return x.node == options_.node || !execution_->members().latest().replicas().contains(x.node);
 }
 
@@ -160,12 +160,12 @@ message<schema::RoleStatus> replica::status() const {
                       {"commands failed", number(execution_->state().commands_failed)},
                       {"slot collisions", number(collisions)},
                       {"collisions per 10000 commands", performed ? number(collisions * 10000 / performed) : int64_t{0}},
-                      {"refuses for want of room", std::string{full_.refuse(clock().now()) ? "yes" : "no"}},
+                      {"refuses for want of room", std::string{full_.refuses_writes(clock().now()) ? "yes" : "no"}},
                       {"sessions", number(execution_->sessions().size())},
                       {"requests waiting", number(requests_.queued())},
                       {"bytes outstanding", number(requests_.client_bytes())},
                       {"most bytes owed to a peer", number(max_unacknowledged_bytes())},
-                      {"most bytes owed to a client", number(max_owed_to_a_client())},
+                      {"most bytes owed to a client", number(max_unacknowledged_client_bytes())},
                       {"reads", number(execution_->reads())},
                       {"read rounds", number(reads_.round())},
                       {"leased read rounds", number(reads_.leased_rounds())},
@@ -173,10 +173,10 @@ message<schema::RoleStatus> replica::status() const {
                       {"snapshots taken", number(snapshots_.taken())},
                       {"snapshot bytes", number(snapshots_.bytes())},
                       {"snapshot bytes held", number(snapshots_.held_bytes())},
-                      {"longest stop for a snapshot us", snapshots_.max_stop().count()},
-                      {"snapshot bytes fetched", number(copy_.bytes_there())},
+                      {"longest stop for a snapshot us", snapshots_.max_stall().count()},
+                      {"snapshot bytes fetched", number(copy_.fetched_bytes())},
                       {"snapshot bytes to fetch", number(copy_.bytes())},
-                      {"snapshots fetched without catching up", number(copy_.in_vain())},
+                      {"snapshots fetched without catching up", number(copy_.repeated_installs())},
                       {"decision time us", proposer_.decision_time().count()},
                       {"log time", execution_->state().log_time}});
 }

@@ -4,11 +4,11 @@
 namespace synod {
 
 /// Sends the answers to a query to its client.
-class replica::answering : public reply_sink<query_format> {
+class replica::answer_sink : public reply_sink<query_format> {
 public:
-  answering(replica& self, const caf::strong_actor_ptr& client) : self_{self}, client_{client} {}
-  bool has_room() override { return self_.clients_.has_room_for_answers(client_, self_.clock().now()); }
-  void send(builder<schema::Answers>& part) override { self_.send_marked(client_, part); }
+  answer_sink(replica& self, const caf::strong_actor_ptr& client) : self_{self}, client_{client} {}
+  bool can_send() override { return self_.clients_.can_send_answers(client_, self_.clock().now()); }
+  void send(builder<schema::Answers>& part) override { self_.send_to_client(client_, part); }
 
 private:
   replica& self_;
@@ -28,13 +28,13 @@ void replica::on_query(const message<schema::Query>& x) {
 }
 
 void replica::refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason) {
-  if (!clients_.has_room_for_refusals(client))
+  if (!clients_.can_send_refusals(client))
     return events_.ignored("Query", "flow control allows no reply to this client", {{"number", number}});
   events_.refused("Query", reason, {{"number", number}, {"waiting_bytes", reads_.bytes()}});
   builder<schema::Answers> answer;
   answer->setNumber(number);
   answer->setRefused(true);
-  send_marked(client, answer);
+  send_to_client(client, answer);
 }
 
 void replica::on_highest(const message<schema::Highest>& answer) {
@@ -45,11 +45,11 @@ void replica::on_highest(const message<schema::Highest>& answer) {
 }
 
 // Leased: the local leader reports until when it holds a lease, by this host's boot clock, and which slots may be decided.
-void replica::on_leased(const message<schema::Leased>& told) {
-  auto* beside = leaders_.find(options_.node);
-  if (!beside || caf::actor_cast<caf::strong_actor_ptr>(beside->handle) != current_sender())
+void replica::on_leased(const message<schema::Leased>& lease) {
+  auto* local = leaders_.find(options_.node);
+  if (!local || caf::actor_cast<caf::strong_actor_ptr>(local->handle) != current_sender())
     return events_.ignored("Leased", "the sender is not the local leader");
-  reads_.on_leased(told);
+  reads_.on_leased(lease);
 }
 
 /// Starts or retries a read round if one is due, and answers the queries that are ready.
@@ -58,12 +58,12 @@ void replica::serve_reads() {
   auto ask = [this, now] {
     if (reads_.may_be_leased())
       reads_.use_lease(environment_->boot_clock());
-    auto asked = reads_.to_ask(reached_, slot_out(), now);
+    auto asked = reads_.to_ask(connected_acceptors_, slot_out(), now);
     if (asked.empty())
       return;
-    builder<schema::AskHighest> question;
-    question->setRound(reads_.round());
-    auto built = question.finish();
+    builder<schema::AskHighest> ask_highest;
+    ask_highest->setRound(reads_.round());
+    auto built = ask_highest.finish();
     for (auto node : asked)
       if (auto* to = acceptors_.find(node))
         send(to->handle, built);
@@ -72,12 +72,12 @@ void replica::serve_reads() {
   while (auto next = reads_.take(slot_out()))
     reads_.holds(next->from) ? hold(std::move(*next)) : answer(std::move(*next));
   ask(); // After a reconfiguration, `take` may have sent queries back for another round.
-  if (auto next = reads_.next_begins())
+  if (auto next = reads_.next_round_time())
     wake_at(*next);
 }
 
 void replica::answer(read_rounds::read x) {
-  answering sink{*this, x.from};
+  answer_sink sink{*this, x.from};
   x.first = execution_->answer(*x.asked, x.first, sink);
   x.first < x.asked->getOperations().getCount() ? hold(std::move(x)) : reads_.done(x);
 }
@@ -90,7 +90,7 @@ void replica::hold(read_rounds::read x) {
 
 /// Answers a client's held queries while flow control allows.
 void replica::serve_held(const caf::strong_actor_ptr& client) {
-  while (clients_.has_room_for_answers(client, clock().now())) {
+  while (clients_.can_send_answers(client, clock().now())) {
     auto next = reads_.take_held(client);
     if (!next)
       return;

@@ -17,41 +17,41 @@ bool is_too_large(const message<schema::Request>& x) {
 
 /// Returns why a new request of this client must be refused, or null. The request table has further limits.
 const char* replica::cannot_accept_now(const request& x, const caf::strong_actor_ptr& client) {
-  if (full_.refuse(clock().now()))
+  if (full_.refuses_writes(clock().now()))
     return "the disks of too many acceptors are full";
   if (is_too_large(x))
     return "it is too large";
-  if (!clients_.has_room_for_responses(client))
+  if (!clients_.can_send_responses(client))
     return "the client has too many unacknowledged bytes";
   return nullptr;
 }
 
 /// A request that is already in the table is answered once, to the client that sent it last.
 void replica::on_repeated(const request& x, const caf::strong_actor_ptr& client) {
-  if (x->isOpen() && full_.refuse(clock().now()))
+  if (x->isOpen() && full_.refuses_writes(clock().now()))
     return refuse(x, client, "disks have become full since the first attempt");
   report_request(event_kind::ignored, x, "it is already in progress");
 }
 
 /// Returns true if the request was already performed, and then replies with the kept results. Clients repeat requests when they
 /// switch replicas.
-bool replica::answer_again(const request& x, const caf::strong_actor_ptr& client) {
+bool replica::answer_if_performed(const request& x, const caf::strong_actor_ptr& client) {
   if (!execution_->is_performed(*x))
     return false;
   auto& sessions = execution_->sessions();
   if (x->isOpen()) {
     auto number = x->getOpen().getNumber();
-    send(caf::actor_cast<client_actor>(client), opened_as(number, *sessions.opened_by(number)));
+    send(caf::actor_cast<client_actor>(client), opened_reply(number, *sessions.opened_by(number)));
     return true;
   }
-  if (!clients_.has_room_for_refusals(client)) {
+  if (!clients_.can_send_refusals(client)) {
     report_request(event_kind::ignored, x, "it was already performed, and flow control allows no reply to this client");
     return true;
   }
   auto commands = x->getCommands();
   auto session = commands.getSession(), first = commands.getFirstCid();
   auto count = commands.getOperations().getCount();
-  replying to{*this, client};
+  response_sink to{*this, client};
   response_writer<commands_format> answers{{session, first}, 0, count, to};
   for (unsigned i = 0; i < count; ++i) {
     auto answer = answers.next();
@@ -66,9 +66,9 @@ bool replica::answer_again(const request& x, const caf::strong_actor_ptr& client
 
 /// Redirects a new session to another replica while this one is lagging, because its replies would be late. Returns true if it
 /// did.
-bool replica::send_elsewhere(const request& x, const caf::strong_actor_ptr& client) {
-  auto is_behind = copy_.wanted() || copy_.catching_up() || catch_up_.is_long_behind(clock().now());
-  if (!x->isOpen() || replicas_.empty() || !is_behind)
+bool replica::redirect_if_lagging(const request& x, const caf::strong_actor_ptr& client) {
+  auto lags = copy_.wanted() || copy_.catching_up() || catch_up_.is_lagging(clock().now());
+  if (!x->isOpen() || replicas_.empty() || !lags)
     return false;
   builder<schema::Opened> answer;
   answer->setNumber(x->getOpen().getNumber());
@@ -77,7 +77,7 @@ bool replica::send_elsewhere(const request& x, const caf::strong_actor_ptr& clie
   return true;
 }
 
-message<schema::Opened> replica::opened_as(uint64_t number, uint64_t session) {
+message<schema::Opened> replica::opened_reply(uint64_t number, uint64_t session) {
   builder<schema::Opened> answer;
   answer->setNumber(number);
   session != 0 ? answer->setSession(session) : answer->setTooMany();
@@ -89,16 +89,16 @@ void replica::send_session_ended(uint64_t session, const caf::strong_actor_ptr& 
   builder<schema::Responses> answer;
   answer->setSession(session);
   answer->setSessionEnded(true);
-  send_marked(client, answer);
+  send_to_client(client, answer);
 }
 
 void replica::refuse(const request& x, const caf::strong_actor_ptr& client, const char* reason) {
-  if (!clients_.has_room_for_refusals(client))
+  if (!clients_.can_send_refusals(client))
     return report_request(event_kind::ignored, x, "flow control allows no reply to this client");
   report_request(event_kind::refused, x, reason);
   std::string why;
-  if (full_.refuse(clock().now()))
-    why = full_.why([this](node_id node) { return name_of(node); });
+  if (full_.refuses_writes(clock().now()))
+    why = full_.explanation([this](node_id node) { return name_of(node); });
   if (x->isOpen()) {
     builder<schema::Opened> answer;
     answer->setNumber(x->getOpen().getNumber());
@@ -111,7 +111,7 @@ void replica::refuse(const request& x, const caf::strong_actor_ptr& client, cons
   answer->setFirstCid(x->getCommands().getFirstCid());
   answer->setRefused(true);
   answer->setWhy(why);
-  send_marked(client, answer);
+  send_to_client(client, answer);
 }
 
 /// Reports that a request was ignored, refused or delayed, with the fields that identify it.
@@ -205,7 +205,7 @@ bool replica::forward(const request& x) {
 /// Sends all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
 void replica::resend_requests() {
   for (auto& [asked, client] : requests_.queue_all(turns_known()))
-    if (!answer_again(asked, client))
+    if (!answer_if_performed(asked, client))
       send_session_ended(asked->getCommands().getSession(), client);
   send_requests();
 }

@@ -21,15 +21,15 @@ replica::options replica_options(const role_context& context) {
           own.bytes("snapshot-rate"),
           own.bytes("snapshot-chunk"),
           // A weak pointer avoids a cycle: the environment owns the replica, which owns this function.
-          [here = std::weak_ptr{context.environment}, lifetime = own.duration("session-lifetime"), members = config.initial_members(),
-           window = static_cast<uint64_t>(own.number("window"))] {
+          [here = std::weak_ptr{context.environment}, lifetime = own.duration("session-lifetime"),
+           members = config.initial_members(), window = static_cast<uint64_t>(own.number("window"))] {
             return replicated_state{here.lock()->make_state_machine(), session_table{lifetime.count()}, 0, 1, members, window};
           }};
 }
 
 caf::expected<restored_snapshots> restored_state(const role_context& context, const replica::options& options) {
   auto& here = *context.environment;
-  auto restored = restore_latest(here.files(), options.snapshots.directory, options.snapshots.whose, options.fresh_state,
+  auto restored = restore_latest(here.files(), options.snapshots.directory, options.snapshots.origin, options.fresh_state,
                                  log_progress(here, "replica: restoring its snapshot"));
   if (!restored)
     return restored;
@@ -62,8 +62,8 @@ void verify_snapshots(const stored_context& stored) {
       continue;
     auto found = check_snapshot(stored.files, directory / name, {stored.cluster, {}}, stored.reading("replica: " + name));
     stored.report(found ? finding{"replica", name + " is intact: " + std::to_string(found->bytes) + " bytes, every slot below "
-                                             + std::to_string(found->slot_out)}
-                      : finding{"replica", text_of(found.error()), true});
+                                               + std::to_string(found->slot_out)}
+                        : finding{"replica", text_of(found.error()), true});
   }
 }
 
@@ -104,7 +104,7 @@ role_definition replica_role() {
               return before.error();
             return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
               context.environment,
-              replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options));
+              replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options));
           },
           [](const cluster& config) -> std::optional<std::string> {
             auto& own = config.options_of("replica");

@@ -8,7 +8,7 @@ namespace synod {
 namespace {
 
 /// A step of a snapshot that blocks the replica for longer than this causes a warning.
-constexpr std::chrono::milliseconds long_stop{20};
+constexpr std::chrono::milliseconds max_quiet_stall{20};
 
 } // namespace
 
@@ -21,13 +21,13 @@ void replica::submit(disk_work x, std::function<void(const caf::error&)> then) {
 /// Starts a snapshot if one is due, and submits the next disk job.
 void replica::take_snapshot() {
   auto now = clock().now();
-  snapshots_.let_go(now);
+  snapshots_.expire_pins(now);
   if (snapshots_.due(slot_out(), now)) {
-    snapshots_.begin(std::make_unique<state_snapshot>(execution_->state(), options_.snapshots.whose,
+    snapshots_.begin(std::make_unique<state_snapshot>(execution_->state(), options_.snapshots.origin,
                                                       std::max<uint64_t>(1, environment_->random())));
     events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested", {{"slot_out", slot_out()}});
   }
-  if (snapshots_.exceeds()) {
+  if (snapshots_.exceeds_memory_limit()) {
     environment_->log().warn("replica: snapshot aborted: the state changes faster than the disk writes; retrying later");
     snapshots_.give_up(now);
   }
@@ -38,32 +38,32 @@ void replica::take_snapshot() {
         environment_->log().error("replica: {}", problem);
       if (snapshots_.taken() > taken_before)
         events_.changed("done with its snapshot", "the file is synced", {{"durable_below", snapshots_.durable_below()}});
-      tell_durable();
+      report_durable();
       take_snapshot();
     });
-  auto stop = std::chrono::duration_cast<std::chrono::microseconds>(clock().now() - now);
-  snapshots_.note_stop(stop);
-  if (stop > long_stop)
-    environment_->log().warn("replica: serializing a part of a snapshot delayed commands by {} ms", stop.count() / 1000);
+  auto stall = std::chrono::duration_cast<std::chrono::microseconds>(clock().now() - now);
+  snapshots_.note_stall(stall);
+  if (stall > max_quiet_stall)
+    environment_->log().warn("replica: serializing a part of a snapshot delayed commands by {} ms", stall.count() / 1000);
 }
 
 /// Returns the first slot that acceptors should keep for this replica, or 0 if it has no such need. During a fetch this is the
 /// snapshot's slot. Afterwards it is slot_out, until the replica has caught up.
-slot_number replica::needs_from() {
-  copy_.look(slot_out(), target());
+slot_number replica::first_needed_slot() {
+  copy_.note_progress(slot_out(), target());
   return copy_.slot_out() != 0 ? copy_.slot_out() : copy_.catching_up() ? slot_out() : 0;
 }
 
-/// Sends Durable. Acceptors truncate the slots that enough replicas hold durably (section 4.2), except those from `needs_from`
-/// on.
-void replica::tell_durable() {
+/// Sends Durable. Acceptors truncate the slots that enough replicas hold durably (section 4.2), except those from
+/// `first_needed_slot` on.
+void replica::report_durable() {
   auto now = clock().now();
   auto below = snapshots_.durable_below();
-  auto keep_from = needs_from();
-  if (told_durable_ == std::pair{below, copy_.slot_out()} && !tell_durable_.due(now))
+  auto keep_from = first_needed_slot();
+  if (reported_durable_ == std::pair{below, copy_.slot_out()} && !repeat_durable_.due(now))
     return;
-  tell_durable_.tried(now);
-  told_durable_ = {below, copy_.slot_out()};
+  repeat_durable_.tried(now);
+  reported_durable_ = {below, copy_.slot_out()};
   builder<schema::Durable> durable;
   durable->setNode(options_.node);
   if (!execution_->members().empty())
@@ -72,11 +72,11 @@ void replica::tell_durable() {
     durable->setLatest(latest->slot_out);
   durable->setBelow(below);
   durable->setKeepFrom(keep_from);
-  auto told = durable.finish();
+  auto report = durable.finish();
   for (auto& to : acceptors_)
-    send(to.handle, told);
+    send(to.handle, report);
   if (node_)
-    send(node_, told);
+    send(node_, report);
 }
 
 // -- serving snapshots --------------------------------------------------------
@@ -94,10 +94,10 @@ void replica::on_ask_snapshot(const message<schema::AskSnapshot>& asked) {
         events_.refused("AskSnapshot", "the snapshot file cannot be read");
       send(caf::actor_cast<replica_actor>(from), serving_.done(from, failure));
     });
-  if (serving_.waits(from))
+  if (serving_.is_reading_for(from))
     return events_.ignored("AskSnapshot", "a chunk is already being read for this sender", {{"offset", asked->getOffset()}});
   events_.refused("AskSnapshot", serving_.refusal_reason(), {{"above", asked->getAbove()}, {"offset", asked->getOffset()}});
-  send(caf::actor_cast<replica_actor>(from), serving_.nothing());
+  send(caf::actor_cast<replica_actor>(from), serving_.empty_reply());
 }
 
 // -- fetching a snapshot ------------------------------------------------------
@@ -118,41 +118,41 @@ void replica::fetch_snapshot() {
     events_.changed("continuing without a snapshot", "the log may provide the missing slots", {{"slot_out", slot_out()}});
   if (auto work = copy_.discard())
     submit(std::move(*work));
-  if (copy_.is_missing(clock().now()))
+  if (copy_.should_report_no_source(clock().now()))
     environment_->log().error("replica: cannot catch up from slot {}: {}, and no other replica offers a snapshot; check that the "
                               "other nodes are running and reachable",
                               slot_out(), cause);
   auto leading = active_ ? std::optional{active_->leader} : std::nullopt;
-  auto question = copy_.to_ask(replicas_.nodes(), leading, clock().now());
-  if (!question)
+  auto next_chunk = copy_.to_ask(replicas_.nodes(), leading, clock().now());
+  if (!next_chunk)
     return;
   builder<schema::AskSnapshot> ask;
-  ask->setAbove(question->above);
-  ask->setToken(question->token);
-  ask->setOffset(question->offset);
-  send(replicas_.handle_of(question->replica), ask.finish());
+  ask->setAbove(next_chunk->above);
+  ask->setToken(next_chunk->token);
+  ask->setOffset(next_chunk->offset);
+  send(replicas_.handle_of(next_chunk->replica), ask.finish());
 }
 
 void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
-  auto fresh = !copy_.under_way();
+  auto fresh = !copy_.in_progress();
   if (auto work = copy_.on_chunk(*chunk))
     submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
   else
     events_.ignored("SnapshotChunk", copy_.ignore_reason(),
                     {{"replica", node_ref{chunk->getNode()}}, {"offset", chunk->getOffset()}});
-  if (fresh && copy_.under_way()) {
+  if (fresh && copy_.in_progress()) {
     environment_->log().info("replica: fetching a snapshot from node {}: bytes={} slot_out={}", name_of(chunk->getNode()),
                              copy_.bytes(), copy_.slot_out());
     events_.changed("fetching a snapshot", "the first chunk arrived",
                     {{"replica", node_ref{chunk->getNode()}}, {"slot_out", copy_.slot_out()}});
-    tell_durable();
+    report_durable();
   }
 }
 
 void replica::on_copied(const caf::error& failure) {
   using outcome = snapshot_copy::outcome;
   switch (copy_.done(failure, clock().now())) {
-    case outcome::goes_on:
+    case outcome::needs_more:
       return fetch_snapshot();
     case outcome::complete:
       return submit(copy_.restore(options_.fresh_state()), [this](auto& why) { on_copied(why); });
@@ -167,7 +167,7 @@ void replica::on_copied(const caf::error& failure) {
 /// Replaces the state by a fetched one, unless the replica has passed that state in the meantime (R4).
 void replica::install(snapshot_copy::restored x) {
   auto now = clock().now();
-  snapshots_.add(x.what);
+  snapshots_.add(x.info);
   if (x.state.slot_out <= slot_out()) {
     events_.ignored("fetched snapshot", "its slots were already performed",
                     {{"snapshot", x.state.slot_out}, {"slot_out", slot_out()}});
@@ -181,14 +181,14 @@ void replica::install(snapshot_copy::restored x) {
   dispose(execution_->install(std::move(x.state)));
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
-  log_clock_.saw(execution_->state().log_time, now);
-  look_at_configuration();
+  log_clock_.on_log_time(execution_->state().log_time, now);
+  announce_configuration();
   resend_requests();
   perform_decided();
   serve_reads();
   schedule_expiry();
-  tell_durable();
-  ask(catch_up_.on_progress(slot_out(), target(), reached_, now));
+  report_durable();
+  ask(catch_up_.on_progress(slot_out(), target(), connected_acceptors_, now));
 }
 
 /// Destroys a state in a disk job, because freeing a large state would block the replica.

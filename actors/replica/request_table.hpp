@@ -91,12 +91,12 @@ public:
 
 private:
   /// The key of a series: a session, or a single request that opens a session or changes the configuration.
-  using owner = std::pair<schema::Request::Which, uint64_t>;
+  using series_key = std::pair<schema::Request::Which, uint64_t>;
   enum class state { early, queued, sent };
   struct entry {
     request asked;
     bool is_own = false; // sent by a client of this replica
-    state is = state::early;
+    state stage = state::early;
     slot_number slot = 0; // of its proposal
     int64_t position = 0; // in the queue
   };
@@ -104,34 +104,34 @@ private:
     client from;                       // null if all requests came from other replicas
     std::map<uint64_t, entry> entries; // by first cid
     uint64_t refused = 0;              // the lowest refused cid until it is accepted, otherwise 0
-    backoff again{first_pause, last_pause};
+    backoff retry{first_pause, last_pause};
   };
-  using place = std::map<uint64_t, entry>::iterator;
-  using name = std::pair<owner, uint64_t>; // the series and the request's first cid
+  using entry_iterator = std::map<uint64_t, entry>::iterator;
+  using request_key = std::pair<series_key, uint64_t>; // the series and the request's first cid
 
   static constexpr std::chrono::milliseconds first_pause{300};
   static constexpr std::chrono::milliseconds last_pause{5000};
   static constexpr size_t max_series = 2 * session_table::limit;
 
-  static owner owner_of(schema::Request::Reader x);
+  static series_key series_key_of(schema::Request::Reader x);
   static uint64_t first_cid(schema::Request::Reader x) { return x.isCommands() ? x.getCommands().getFirstCid() : 0; }
   static uint64_t end_cid(schema::Request::Reader x);
   outcome refuse(const char* reason);
-  entry* find(const name& which);
-  bool is_next(const owner& whose, const series& of, place x, bool turns_known) const;
-  void queue_from(const owner& whose, series& of, place first, bool turns_known);
-  void queue(const name& which, entry& x, int64_t position);
+  entry* find(const request_key& which);
+  bool is_next(const series_key& key, const series& group, entry_iterator x, bool turns_known) const;
+  void queue_from(const series_key& key, series& group, entry_iterator first, bool turns_known);
+  void queue(const request_key& which, entry& x, int64_t position);
   void set_early(entry& x);
-  void erase(series& of, place x);
-  client remove(const owner& whose);
+  void erase(series& group, entry_iterator x);
+  client remove(const series_key& key);
 
   const execution& performed_;
   size_t limit_bytes_;
   size_t bytes_ = 0;
   size_t client_bytes_ = 0;
   size_t queued_bytes_ = 0;
-  std::map<owner, series> all_;
-  std::map<int64_t, name> queue_;
+  std::map<series_key, series> all_;
+  std::map<int64_t, request_key> queue_;
   const char* refusal_reason_ = "";
 };
 

@@ -15,7 +15,8 @@ struct commands_format {
   using schema = synod::schema::Responses;
   static constexpr const char* too_large = "ERR the command was performed, its reply is larger than the limit of 60 MiB";
   /// The error that replaces each reply if flow control blocks the client. Null means that replies are sent regardless.
-  static constexpr const char* no_room = "ERR the command was performed, its reply was not kept: the client reads too slowly";
+  static constexpr const char* client_too_slow =
+    "ERR the command was performed, its reply was not kept: the client reads too slowly";
 
   uint64_t session;
   uint64_t first_cid;
@@ -29,7 +30,7 @@ struct commands_format {
 struct query_format {
   using schema = synod::schema::Answers;
   static constexpr const char* too_large = "ERR the reply is larger than the limit of 60 MiB";
-  static constexpr const char* no_room = nullptr; // Reads wait between messages instead.
+  static constexpr const char* client_too_slow = nullptr; // Reads wait between messages instead.
 
   uint64_t number;
   void begin(schema::Builder part, unsigned first) const {
@@ -44,7 +45,7 @@ class reply_sink {
 public:
   virtual ~reply_sink() = default;
   /// Returns whether flow control allows another message to the client.
-  virtual bool has_room() = 0;
+  virtual bool can_send() = 0;
   /// Adds the ack offset and sends the message, even if `can_send` is false.
   virtual void send(builder<typename Format::schema>& part) = 0;
 };
@@ -73,8 +74,8 @@ public:
   reply next() {
     if (at_boundary())
       begin();
-    room_ = reply_budget{reply_limit_bytes};
-    return reply{replies_[used_++], room_};
+    budget_ = reply_budget{reply_limit_bytes};
+    return reply{replies_[used_++], budget_};
   }
 
   /// Sends the current message, if there is one.
@@ -84,8 +85,8 @@ public:
     leave_out_if_too_large();
     check_invariant(bytes() + sizeof(capnp::word) <= message_limit_bytes, "reply", "{} replies take {} bytes", used_, bytes());
     (*built_)->setAnswered(used_);
-    if (Format::no_room && !sink_.has_room())
-      refuse(Format::no_room);
+    if (Format::client_too_slow && !sink_.can_send())
+      refuse(Format::client_too_slow);
     else
       sink_.send(*built_);
     built_.reset();
@@ -116,10 +117,10 @@ private:
   /// Replaces an oversized last reply by an error. Rebuilds the message, because Cap'n Proto does not free the bytes already
   /// written.
   void leave_out_if_too_large() {
-    if (!room_.exceeded())
+    if (!budget_.exceeded())
       return;
-    room_ = reply_budget{reply_limit_bytes};
-    auto with_it = std::move(built_);
+    budget_ = reply_budget{reply_limit_bytes};
+    auto oversized = std::move(built_);
     auto before = replies_;
     init(before.size());
     for (unsigned i = 0; i + 1 < used_; ++i)
@@ -143,7 +144,7 @@ private:
   std::unique_ptr<message_builder> built_;
   capnp::List<schema::Reply>::Builder replies_;
   unsigned used_ = 0;
-  reply_budget room_{reply_limit_bytes}; // of the last reply
+  reply_budget budget_{reply_limit_bytes}; // of the last reply
 };
 
 } // namespace synod

@@ -76,7 +76,7 @@ bool session_table::keeps_results(uint64_t id) const {
   return found != sessions_.end() && found->second.keep_results;
 }
 
-void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> result, size_t most) {
+void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> result, size_t max_results) {
   auto found = sessions_.find(id);
   if (found == sessions_.end())
     return;
@@ -85,7 +85,7 @@ void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> resul
   x.results_bytes += held_bytes(result);
   all_results_bytes_ += held_bytes(result);
   x.results.emplace_back(cid, std::move(result));
-  while (x.results.size() > most || (x.results_bytes > results_limit_bytes && x.results.size() > 1)
+  while (x.results.size() > max_results || (x.results_bytes > results_limit_bytes && x.results.size() > 1)
          || (all_results_bytes_ > all_results_limit_ && !x.results.empty()))
     forget_first_result(x);
 }
@@ -121,24 +121,25 @@ void session_table::expire(int64_t now) {
 
 // -- snapshots ----------------------------------------------------------------
 
-session_table::moment::moment(session_table& of) : table_{of}, end_{of.sessions_.empty() ? 0 : of.sessions_.rbegin()->first + 1} {
-  of.moment_ = this;
+session_table::snapshot_view::snapshot_view(session_table& source)
+  : table_{source}, end_{source.sessions_.empty() ? 0 : source.sessions_.rbegin()->first + 1} {
+  source.view_ = this;
 }
 
 /// Ids increase, so sessions that were opened after the view have ids from `end_` on.
-void session_table::moment::before_change(uint64_t id, const session& x) {
-  if (id > told_ && id < end_ && changed_ids_.insert(id).second)
+void session_table::snapshot_view::before_change(uint64_t id, const session& x) {
+  if (id > cursor_ && id < end_ && changed_ids_.insert(id).second)
     changed_.emplace_back(id, x);
 }
 
-std::optional<std::pair<uint64_t, session_table::session>> session_table::moment::next() {
+std::optional<std::pair<uint64_t, session_table::session>> session_table::snapshot_view::next() {
   auto& all = table_.sessions_;
-  for (auto found = all.upper_bound(told_); found != all.end() && found->first < end_; ++found) {
-    told_ = found->first;
-    if (!changed_ids_.contains(told_))
+  for (auto found = all.upper_bound(cursor_); found != all.end() && found->first < end_; ++found) {
+    cursor_ = found->first;
+    if (!changed_ids_.contains(cursor_))
       return *found;
   }
-  told_ = end_;
+  cursor_ = end_;
   if (changed_.empty())
     return std::nullopt;
   auto kept = std::move(changed_.back());

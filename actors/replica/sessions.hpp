@@ -51,7 +51,7 @@ public:
 
   bool keeps_results(uint64_t id) const;
   /// Stores a result for retries. The session keeps at most `max_results`.
-  void keep(uint64_t id, uint64_t cid, message<schema::Reply> result, size_t most = SIZE_MAX);
+  void keep(uint64_t id, uint64_t cid, message<schema::Reply> result, size_t max_results = SIZE_MAX);
   /// Returns the result of a command, or null if it is not kept.
   message<schema::Reply> result(uint64_t id, uint64_t cid) const;
 
@@ -75,12 +75,12 @@ public:
 
   /// Iterates over the sessions as they were at construction, while the table keeps changing (copy on write; results are shared).
   /// A table has at most one view at a time. The table must outlive the view and must not move.
-  class moment {
+  class snapshot_view {
   public:
-    explicit moment(session_table& of);
-    ~moment() { table_.moment_ = nullptr; }
-    moment(const moment&) = delete;
-    moment& operator=(const moment&) = delete;
+    explicit snapshot_view(session_table& source);
+    ~snapshot_view() { table_.view_ = nullptr; }
+    snapshot_view(const snapshot_view&) = delete;
+    snapshot_view& operator=(const snapshot_view&) = delete;
 
     /// Returns the next session with its id, or `nullopt` at the end.
     std::optional<std::pair<uint64_t, session>> next();
@@ -91,7 +91,7 @@ public:
 
     session_table& table_;
     uint64_t end_;                                      // sessions from this id on were opened after the view
-    uint64_t told_ = 0;                                 // the iteration has passed all ids up to this one
+    uint64_t cursor_ = 0;                               // the iteration has passed all ids up to this one
     std::vector<std::pair<uint64_t, session>> changed_; // copies from before the first change
     std::unordered_set<uint64_t> changed_ids_;
   };
@@ -105,8 +105,8 @@ public:
 private:
   static size_t held_bytes(const message<schema::Reply>& result) { return result.size_bytes() + result_overhead_bytes; }
   void before_change(uint64_t id, const session& x) {
-    if (moment_)
-      moment_->before_change(id, x);
+    if (view_)
+      view_->before_change(id, x);
   }
   void forget_first_result(session& x);
   void forget(const session& x);
@@ -117,7 +117,7 @@ private:
   std::map<uint64_t, session> sessions_;
   std::unordered_map<uint64_t, uint64_t> by_number_; // number of the open request -> session id
   int64_t expired_at_ = 0;
-  moment* moment_ = nullptr;
+  snapshot_view* view_ = nullptr;
 };
 
 } // namespace synod

@@ -11,13 +11,13 @@ namespace synod {
 void snapshot_copy::next_source() {
   source_.reset();
   ++sources_;
-  begin_anew();
+  reset_download();
 }
 
-void snapshot_copy::begin_anew() {
-  if (present_.file || present_.state)
-    dropped_.push_back(std::exchange(present_, {}));
-  what_ = {};
+void snapshot_copy::reset_download() {
+  if (current_.file || current_.state)
+    dropped_.push_back(std::exchange(current_, {}));
+  info_ = {};
   offset_ = 0;
   asked_ = false;
   attempts_ = 0;
@@ -26,26 +26,26 @@ void snapshot_copy::begin_anew() {
 void snapshot_copy::add_credit(time_point now) {
   auto passed = std::min<time_point::duration>(now - credited_, max_credit);
   credited_ = now;
-  auto most = std::max<int64_t>(1, static_cast<int64_t>(options_.bytes_per_second) * max_credit.count() / 1000);
+  auto max_bytes = std::max<int64_t>(1, static_cast<int64_t>(options_.bytes_per_second) * max_credit.count() / 1000);
   auto earned = std::chrono::duration_cast<std::chrono::microseconds>(passed).count()
                 * static_cast<int64_t>(options_.bytes_per_second) / 1'000'000;
-  credit_bytes_ = std::min(most, credit_bytes_ + earned);
+  credit_bytes_ = std::min(max_bytes, credit_bytes_ + earned);
 }
 
-std::optional<snapshot_copy::question> snapshot_copy::to_ask(const node_set& reached, std::optional<node_id> leading,
-                                                             time_point now) {
-  if (!wanted_ || working_ || !after_failure_.due(now) || (what_.token != 0 && offset_ == what_.bytes))
+std::optional<snapshot_copy::chunk_request> snapshot_copy::to_ask(const node_set& connected, std::optional<node_id> leading,
+                                                                  time_point now) {
+  if (!wanted_ || working_ || !after_failure_.due(now) || (info_.token != 0 && offset_ == info_.bytes))
     return std::nullopt;
   add_credit(now);
-  if (asked_ && !again_.due(now))
+  if (asked_ && !retry_.due(now))
     return std::nullopt;
-  if (!asked_ && (credit_bytes_ <= 0 || (what_.token == 0 && !again_.due(now))))
+  if (!asked_ && (credit_bytes_ <= 0 || (info_.token == 0 && !retry_.due(now))))
     return std::nullopt;
   // Keep a disconnected source for a few attempts if it has sent chunks, because another source starts at offset 0.
-  if (source_ && (attempts_ >= max_attempts || (!reached.contains(*source_) && what_.token == 0)))
+  if (source_ && (attempts_ >= max_attempts || (!connected.contains(*source_) && info_.token == 0)))
     next_source();
   if (!source_) {
-    std::vector<node_id> order{reached.begin(), reached.end()};
+    std::vector<node_id> order{connected.begin(), connected.end()};
     std::stable_partition(order.begin(), order.end(), [&](auto each) { return each != leading; });
     if (order.empty())
       return std::nullopt;
@@ -53,11 +53,11 @@ std::optional<snapshot_copy::question> snapshot_copy::to_ask(const node_set& rea
   }
   ++attempts_;
   if (std::exchange(asked_, true) == false)
-    again_.reset();
-  again_.tried(now);
-  if (!reached.contains(*source_))
+    retry_.reset();
+  retry_.tried(now);
+  if (!connected.contains(*source_))
     return std::nullopt;
-  return question{*source_, slot_out_, what_.token, offset_};
+  return chunk_request{*source_, slot_out_, info_.token, offset_};
 }
 
 std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader chunk) {
@@ -76,12 +76,12 @@ std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader c
               && bytes.size() <= snapshot_serving::max_chunk_bytes;
   if (!fits || chunk.getChecksum() != chunk_checksum(bytes, chunk.getToken(), chunk.getOffset()))
     return ignore("its size or checksum is wrong, so it will be requested again");
-  if (chunk.getToken() != what_.token) {
+  if (chunk.getToken() != info_.token) {
     if (chunk.getOffset() != 0 || chunk.getSlotOut() <= slot_out_)
       return ignore("it is not the start of a snapshot above slot_out");
-    begin_anew();
-    what_ = {chunk.getSlotOut(), chunk.getToken(), chunk.getFileBytes()};
-    present_.file = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, what_.slot_out), ".fetched");
+    reset_download();
+    info_ = {chunk.getSlotOut(), chunk.getToken(), chunk.getFileBytes()};
+    current_.file = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, info_.slot_out), ".fetched");
   }
   if (chunk.getOffset() != offset_)
     return ignore("it does not have the requested offset");
@@ -92,7 +92,7 @@ std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader c
   credit_bytes_ -= static_cast<int64_t>(bytes.size());
   auto copy = std::make_shared<std::vector<std::byte>>(bytes.size());
   std::copy(bytes.begin(), bytes.end(), reinterpret_cast<capnp::byte*>(copy->data()));
-  return disk_work{disk::lane::bulk, [to = present_.file, copy] {
+  return disk_work{disk::lane::bulk, [to = current_.file, copy] {
                      std::span<const std::byte> part{*copy};
                      return to->append({&part, 1});
                    }};
@@ -110,35 +110,35 @@ snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point
     after_failure_.tried(now);
     return outcome::failed;
   }
-  if (present_.state)
+  if (current_.state)
     return outcome::restored;
-  return offset_ == what_.bytes ? outcome::complete : outcome::goes_on;
+  return offset_ == info_.bytes ? outcome::complete : outcome::needs_more;
 }
 
 disk_work snapshot_copy::restore(replicated_state fresh) {
-  present_.state = std::make_shared<replicated_state>(std::move(fresh));
+  current_.state = std::make_shared<replicated_state>(std::move(fresh));
   working_ = true;
   return {disk::lane::bulk,
-          [&files = files_, whose = options_.whose, what = what_, from = present_.file, into = present_.state]() -> caf::error {
+          [&files = files_, origin = options_.origin, info = info_, from = current_.file, into = current_.state]() -> caf::error {
             auto path = from->flush();
             if (!path)
               return path.error();
-            auto found = restore_snapshot(files, *path, whose, *into);
+            auto found = restore_snapshot(files, *path, origin, *into);
             auto failure = found ? caf::error{} : found.error();
-            if (found && *found != what)
+            if (found && *found != info)
               failure = caf::make_error(caf::sec::invalid_argument, path->string() + ": is not the requested snapshot");
             return failure ? failure : from->finish();
           }};
 }
 
 snapshot_copy::restored snapshot_copy::take() {
-  restored x{std::move(*present_.state), what_};
-  present_ = {};
+  restored x{std::move(*current_.state), info_};
+  current_ = {};
   after_failure_.reset();
   wanted_ = false;
   source_.reset();
   sources_ = 0;
-  begin_anew();
+  reset_download();
   return x;
 }
 
@@ -147,13 +147,13 @@ void snapshot_copy::give_up() {
     return;
   wanted_ = false;
   source_.reset();
-  begin_anew();
+  reset_download();
 }
 
 std::optional<disk_work> snapshot_copy::discard() {
   if (dropped_.empty())
     return std::nullopt;
-  auto these = std::make_shared<std::vector<begun>>(std::exchange(dropped_, {}));
+  auto these = std::make_shared<std::vector<download>>(std::exchange(dropped_, {}));
   return disk_work{disk::lane::bulk, [these]() -> caf::error {
                      for (auto& each : *these)
                        if (each.file)
@@ -163,8 +163,8 @@ std::optional<disk_work> snapshot_copy::discard() {
                    }};
 }
 
-bool snapshot_copy::is_missing(time_point now) {
-  if (!wanted() || under_way()) {
+bool snapshot_copy::should_report_no_source(time_point now) {
+  if (!wanted() || in_progress()) {
     missing_.reset();
     return false;
   }

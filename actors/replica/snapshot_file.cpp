@@ -27,8 +27,8 @@ caf::error damaged(const fs::path& path, size_t offset, const std::string& what)
 /// Reads the records of a snapshot in order.
 class snapshot_reader {
 public:
-  snapshot_reader(const fs::path& path, const disk::file& file, const progress& told = {})
-    : path_{path}, bytes_{file, 0}, progress_{told} {}
+  snapshot_reader(const fs::path& path, const disk::file& file, const progress& on_progress = {})
+    : path_{path}, bytes_{file, 0}, progress_{on_progress} {}
 
   /// Returns the next record, or `nullopt` if it is missing or damaged. Its content is valid until the next call.
   caf::expected<std::optional<record_view>> next() {
@@ -47,7 +47,7 @@ public:
   }
 
   /// Reads the header record and checks its origin. Copies its fields to `into` unless that is null.
-  caf::expected<snapshot_info> begin(const snapshot_origin& whose, replicated_state* into) {
+  caf::expected<snapshot_info> begin(const snapshot_origin& origin, replicated_state* into) {
     auto found = next();
     if (!found)
       return found.error();
@@ -58,12 +58,13 @@ public:
       return caf::make_error(caf::sec::invalid_argument,
                              path_.string() + ": has format version " + std::to_string(head->getFormatVersion())
                                + ", but this program supports version " + std::to_string(snapshot_format_version));
-    auto is_machine = whose.machine.empty() || head->getStateMachine() == whose.machine.c_str();
-    auto is_cluster = whose.cluster.empty() || head->getCluster() == whose.cluster.c_str();
+    auto is_machine = origin.machine.empty() || head->getStateMachine() == origin.machine.c_str();
+    auto is_cluster = origin.cluster.empty() || head->getCluster() == origin.cluster.c_str();
     if (!is_cluster || !is_machine)
       return caf::make_error(caf::sec::invalid_argument, path_.string() + ": belongs to cluster '" + head->getCluster().cStr()
                                                            + "' with state machine '" + head->getStateMachine().cStr()
-                                                           + "', expected '" + whose.cluster + "' with '" + whose.machine + "'");
+                                                           + "', expected '" + origin.cluster + "' with '" + origin.machine
+                                                           + "'");
     bytes_.set_token(head->getToken());
     head_ = *message<schema::SnapshotHead>::from((*found)->content); // `next` has validated the record.
     if (into) {
@@ -94,8 +95,8 @@ private:
   size_t end_ = 0; // of the records so far
 };
 
-bool restore_sessions(schema::SnapshotSessions::Reader told, session_table& into) {
-  for (auto each : told.getSessions()) {
+bool restore_sessions(schema::SnapshotSessions::Reader body, session_table& into) {
+  for (auto each : body.getSessions()) {
     session_table::session x;
     x.number = each.getNumber();
     x.next_cid = each.getNextCid();
@@ -113,9 +114,9 @@ bool restore_sessions(schema::SnapshotSessions::Reader told, session_table& into
 }
 
 /// Validates the records after the header, and loads them into a state unless `into` is null.
-class walk {
+class snapshot_loader {
 public:
-  walk(snapshot_reader& records, replicated_state* into) : records_{records}, into_{into} {}
+  snapshot_loader(snapshot_reader& records, replicated_state* into) : records_{records}, into_{into} {}
 
   caf::error run() {
     std::optional<std::string> problem;
@@ -156,15 +157,15 @@ private:
 
   bool take(const record_view& found) {
     if (found.kind == record_kind::snapshot_sessions) {
-      borrowed<schema::SnapshotSessions> told{found.content};
-      sessions_ += told->getSessions().size();
-      return !into_ || restore_sessions(*told, into_->sessions);
+      borrowed<schema::SnapshotSessions> body{found.content};
+      sessions_ += body->getSessions().size();
+      return !into_ || restore_sessions(*body, into_->sessions);
     }
     if (found.kind != record_kind::snapshot_end)
       return false;
-    borrowed<schema::SnapshotEnd> told{found.content};
+    borrowed<schema::SnapshotEnd> body{found.content};
     ended_ = true;
-    return records_.at_end() && told->getSessions() == sessions_;
+    return records_.at_end() && body->getSessions() == sessions_;
   }
 
   snapshot_reader& records_;
@@ -174,16 +175,16 @@ private:
   caf::error failure_;
 };
 
-caf::expected<snapshot_info> read(disk& files, const fs::path& path, const snapshot_origin& whose, replicated_state* into,
-                                  const progress& told) {
+caf::expected<snapshot_info> read(disk& files, const fs::path& path, const snapshot_origin& origin, replicated_state* into,
+                                  const progress& on_progress) {
   auto file = files.open(path);
   if (!file)
     return file.error();
-  snapshot_reader records{path, **file, told};
-  auto found = records.begin(whose, into);
+  snapshot_reader records{path, **file, on_progress};
+  auto found = records.begin(origin, into);
   if (!found)
     return found;
-  if (auto failure = walk{records, into}.run())
+  if (auto failure = snapshot_loader{records, into}.run())
     return failure;
   return found;
 }
@@ -198,11 +199,11 @@ std::optional<slot_number> snapshot_slot(const std::string& name) {
   return number_of_name(name, suffix);
 }
 
-caf::expected<snapshot_info> look_at_snapshot(disk& files, const fs::path& path, const snapshot_origin& whose) {
+caf::expected<snapshot_info> read_snapshot_header(disk& files, const fs::path& path, const snapshot_origin& origin) {
   auto file = files.open(path);
   if (!file)
     return file.error();
-  return snapshot_reader{path, **file}.begin(whose, nullptr);
+  return snapshot_reader{path, **file}.begin(origin, nullptr);
 }
 
 caf::expected<snapshot_description> describe_snapshot(disk& files, const fs::path& path) {
@@ -217,14 +218,14 @@ caf::expected<snapshot_description> describe_snapshot(disk& files, const fs::pat
   return snapshot_description{*found, {head.getCluster().cStr(), head.getStateMachine().cStr()}, head.getLogTime()};
 }
 
-caf::expected<snapshot_info> check_snapshot(disk& files, const fs::path& path, const snapshot_origin& whose,
-                                            const progress& told) {
-  return read(files, path, whose, nullptr, told);
+caf::expected<snapshot_info> check_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,
+                                            const progress& on_progress) {
+  return read(files, path, origin, nullptr, on_progress);
 }
 
-caf::expected<snapshot_info> restore_snapshot(disk& files, const fs::path& path, const snapshot_origin& whose,
-                                              replicated_state& into, const progress& told) {
-  return read(files, path, whose, &into, told);
+caf::expected<snapshot_info> restore_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,
+                                              replicated_state& into, const progress& on_progress) {
+  return read(files, path, origin, &into, on_progress);
 }
 
 // -- writing ------------------------------------------------------------------
@@ -232,7 +233,7 @@ caf::expected<snapshot_info> restore_snapshot(disk& files, const fs::path& path,
 namespace {
 
 struct head_content {
-  const snapshot_origin& whose;
+  const snapshot_origin& origin;
   log_token token;
   slot_number slot_out;
   int64_t log_time;
@@ -243,8 +244,8 @@ struct head_content {
 
 void write_head(schema::SnapshotHead::Builder head, const head_content& x) {
   head.setFormatVersion(snapshot_format_version);
-  head.setCluster(x.whose.cluster);
-  head.setStateMachine(x.whose.machine);
+  head.setCluster(x.origin.cluster);
+  head.setStateMachine(x.origin.machine);
   head.setToken(x.token);
   head.setSlotOut(x.slot_out);
   head.setLogTime(x.log_time);
@@ -284,19 +285,19 @@ caf::error copy_rest(snapshot_reader& records, unfinished_file& to, snapshot_inf
 } // namespace
 
 caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, const fs::path& directory,
-                                           const snapshot_origin& whose, const configurations& members, slot_number slot_out,
-                                           log_token token, const progress& told) {
+                                           const snapshot_origin& origin, const configurations& members, slot_number slot_out,
+                                           log_token token, const progress& on_progress) {
   auto file = files.open(from);
   if (!file)
     return file.error();
-  snapshot_reader records{from, **file, told};
-  auto begun = records.begin({{}, whose.machine}, nullptr);
-  if (!begun)
-    return begun;
+  snapshot_reader records{from, **file, on_progress};
+  auto source_info = records.begin({{}, origin.machine}, nullptr);
+  if (!source_info)
+    return source_info;
   snapshot_info what{slot_out, token, 0};
   unfinished_file to{files, snapshot_path(directory, what.slot_out)};
   builder<schema::SnapshotHead> head;
-  write_head(*head, {whose, token, what.slot_out, records.head().getLogTime(), records.head().getSessionsExpiredAt(), members,
+  write_head(*head, {origin, token, what.slot_out, records.head().getLogTime(), records.head().getSessionsExpiredAt(), members,
                      records.head().getCommandsFailed()});
   auto failure = append(to, what, 1, record_kind::snapshot_head, head.finish().content());
   if (!failure)
@@ -311,12 +312,13 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
 
 // -- serializing the state ----------------------------------------------------
 
-state_snapshot::state_snapshot(replicated_state& of, const snapshot_origin& whose, log_token token)
-  : slot_out_{of.slot_out},
+state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token)
+  : slot_out_{state.slot_out},
     token_{token},
-    machine_{of.machine->begin_snapshot()},
-    sessions_{std::make_unique<session_table::moment>(of.sessions)} {
-  write_head(*head_, {whose, token_, slot_out_, of.log_time, of.sessions.expired_at(), of.members, of.commands_failed});
+    machine_{state.machine->begin_snapshot()},
+    sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)} {
+  write_head(*head_,
+             {origin, token_, slot_out_, state.log_time, state.sessions.expired_at(), state.members, state.commands_failed});
 }
 
 template <class S>
@@ -331,13 +333,13 @@ std::vector<snapshot_record> state_snapshot::next() {
       next_ = part::sessions;
       return {record(record_kind::snapshot_head, head_)};
     case part::sessions:
-      if (auto told = next_sessions(); !told.empty())
-        return told;
+      if (auto records = next_sessions(); !records.empty())
+        return records;
       next_ = part::pieces;
       [[fallthrough]];
     case part::pieces:
-      if (auto told = next_pieces(); !told.empty())
-        return told;
+      if (auto records = next_pieces(); !records.empty())
+        return records;
       next_ = part::end;
       [[fallthrough]];
     case part::end:
@@ -350,21 +352,21 @@ std::vector<snapshot_record> state_snapshot::next() {
 }
 
 std::vector<snapshot_record> state_snapshot::next_sessions() {
-  std::vector<std::pair<uint64_t, session_table::session>> some;
+  std::vector<std::pair<uint64_t, session_table::session>> batch;
   size_t bytes = 0;
-  while (some.size() < max_sessions_per_record && bytes < full_sessions_bytes) {
+  while (batch.size() < max_sessions_per_record && bytes < full_sessions_bytes) {
     auto next = sessions_->next();
     if (!next)
       break;
     bytes += next->second.results_bytes;
-    some.push_back(std::move(*next));
+    batch.push_back(std::move(*next));
   }
-  if (some.empty())
+  if (batch.empty())
     return {};
-  builder<schema::SnapshotSessions> told{some.size() * 64 + 2 * bytes};
-  auto list = told->initSessions(static_cast<unsigned>(some.size()));
+  builder<schema::SnapshotSessions> body{batch.size() * 64 + 2 * bytes};
+  auto list = body->initSessions(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    auto& [id, x] = some[i];
+    auto& [id, x] = batch[i];
     list[i].setId(id);
     list[i].setNumber(x.number);
     list[i].setNextCid(x.next_cid);
@@ -376,28 +378,28 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
       reply{results[j].initReply()}.copy(*x.results[j].second);
     }
   }
-  sessions_told_ += some.size();
-  return {record(record_kind::snapshot_sessions, told)};
+  sessions_written_ += batch.size();
+  return {record(record_kind::snapshot_sessions, body)};
 }
 
 std::vector<snapshot_record> state_snapshot::next_pieces() {
   auto piece = machine_->next();
-  std::vector<snapshot_record> told;
+  std::vector<snapshot_record> records;
   while (!piece.empty()) {
     auto part = piece.substr(0, max_piece_bytes);
     piece.remove_prefix(part.size());
     builder<schema::SnapshotPiece> next{part.size() + 64};
     next->setBytes(as_data(part));
     next->setContinues(!piece.empty());
-    told.push_back(record(record_kind::snapshot_piece, next));
+    records.push_back(record(record_kind::snapshot_piece, next));
   }
-  return told;
+  return records;
 }
 
 std::vector<snapshot_record> state_snapshot::end() {
-  builder<schema::SnapshotEnd> told;
-  told->setSessions(sessions_told_);
-  return {record(record_kind::snapshot_end, told)};
+  builder<schema::SnapshotEnd> body;
+  body->setSessions(sessions_written_);
+  return {record(record_kind::snapshot_end, body)};
 }
 
 } // namespace synod

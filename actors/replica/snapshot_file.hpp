@@ -36,8 +36,8 @@ std::optional<slot_number> snapshot_slot(const std::string& name);
 
 /// The contents of a snapshot's header record.
 struct snapshot_description {
-  snapshot_info what;
-  snapshot_origin whose;
+  snapshot_info info;
+  snapshot_origin origin;
   int64_t log_time = 0; ///< of the state
 };
 
@@ -47,21 +47,21 @@ struct snapshot_description {
 /// Reads the header of a snapshot of any origin.
 caf::expected<snapshot_description> describe_snapshot(disk& files, const std::filesystem::path& path);
 /// Reads only the header, and checks the origin.
-caf::expected<snapshot_info> look_at_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& whose);
+caf::expected<snapshot_info> read_snapshot_header(disk& files, const std::filesystem::path& path, const snapshot_origin& origin);
 /// Reads the whole file and validates every record.
-caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& whose,
-                                            const progress& told = {});
+caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
+                                            const progress& on_progress = {});
 /// Validates the file and loads it into the fresh state `into`. After an error that state is unusable.
-caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& whose,
-                                              replicated_state& into, const progress& told = {});
+caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
+                                              replicated_state& into, const progress& on_progress = {});
 
 /// Copies a snapshot into `directory` as the initial state of another cluster, with new members, slot and token. Call
 /// `check_snapshot` on `from` first, because this function validates only individual records. Returns the new file's description.
 caf::expected<snapshot_info> copy_snapshot(disk& files, const std::filesystem::path& from, const std::filesystem::path& directory,
-                                           const snapshot_origin& whose, const configurations& members, slot_number slot_out,
-                                           log_token token, const progress& told = {});
+                                           const snapshot_origin& origin, const configurations& members, slot_number slot_out,
+                                           log_token token, const progress& on_progress = {});
 
-/// One record to be written.
+/// A record to be written.
 struct snapshot_record {
   record_header header;
   block_ptr content;
@@ -71,7 +71,7 @@ struct snapshot_record {
 /// the thread that performs commands. The state must outlive this object and must not move.
 class state_snapshot {
 public:
-  state_snapshot(replicated_state& of, const snapshot_origin& whose, log_token token);
+  state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token);
 
   /// Returns the next records, about `snapshot_piece_bytes` in total, or none at the end.
   std::vector<snapshot_record> next();
@@ -94,10 +94,10 @@ private:
   log_token token_;
   builder<schema::SnapshotHead> head_;
   std::unique_ptr<snapshot_source> machine_;
-  std::unique_ptr<session_table::moment> sessions_;
+  std::unique_ptr<session_table::snapshot_view> sessions_;
   part next_ = part::head;
   record_number sequence_ = 0;
-  uint64_t sessions_told_ = 0;
+  uint64_t sessions_written_ = 0;
 };
 
 } // namespace synod

@@ -17,44 +17,44 @@ namespace synod {
 /// and one snapshot on disk. It expires after `idle_timeout` without a request.
 class snapshot_serving {
 public:
-  using asker = caf::strong_actor_ptr; ///< used as a key; this class sends nothing
+  using requester = caf::strong_actor_ptr; ///< used as a key; this class sends nothing
   using time_point = backoff::time_point;
 
-  static constexpr size_t max_askers = 2;
+  static constexpr size_t max_transfers = 2;
   static constexpr size_t max_chunk_bytes = 1u << 20;
-  static constexpr std::chrono::seconds patience{10};
+  static constexpr std::chrono::seconds idle_timeout{10};
 
   snapshot_serving(disk& files, node_id here, size_t chunk_bytes) : files_{files}, here_{here}, chunk_bytes_{chunk_bytes} {}
 
   /// Returns the disk job that reads the chunk, or `nullopt` if the request cannot be served. In that case, send `empty_reply`
   /// unless `is_reading_for(from)`.
-  std::optional<disk_work> on_ask(const asker& from, schema::AskSnapshot::Reader asked, snapshots& have, time_point now);
+  std::optional<disk_work> on_ask(const requester& from, schema::AskSnapshot::Reader asked, snapshots& available, time_point now);
   /// Returns why `on_ask` last returned `nullopt`.
   const char* refusal_reason() const { return refusal_reason_; }
-  message<schema::SnapshotChunk> nothing() const;
+  message<schema::SnapshotChunk> empty_reply() const;
 
   /// Call when the disk job has finished or failed. Returns the reply to send.
-  message<schema::SnapshotChunk> done(const asker& to, const caf::error& failure);
+  message<schema::SnapshotChunk> done(const requester& to, const caf::error& failure);
 
-  bool waits(const asker& from) const;
-  void clear() { askers_.clear(); }
+  bool is_reading_for(const requester& from) const;
+  void clear() { transfers_.clear(); }
 
 private:
-  struct one {
-    asker who;
-    snapshot_info what;
+  struct transfer {
+    requester handle;
+    snapshot_info info;
     time_point until;
     bool reading = false;
     uint64_t offset = 0;
     std::shared_ptr<std::vector<std::byte>> bytes;
   };
 
-  one* find(const asker& from, time_point now);
+  transfer* find(const requester& from, time_point now);
 
   disk& files_;
   node_id here_;
   size_t chunk_bytes_;
-  std::vector<one> askers_;
+  std::vector<transfer> transfers_;
   const char* refusal_reason_ = "";
 };
 

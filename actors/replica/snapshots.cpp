@@ -14,49 +14,50 @@ constexpr std::chrono::milliseconds last_snapshot_pause{60'000};
 
 } // namespace
 
-snapshots::snapshots(disk& files, options opts, found before, uint64_t seed)
+snapshots::snapshots(disk& files, options opts, inventory existing, uint64_t seed)
   : files_{files},
     options_{std::move(opts)},
     random_{static_cast<std::minstd_rand::result_type>(seed)},
-    kept_{std::move(before.kept)},
-    again_{first_snapshot_pause, last_snapshot_pause},
-    refused_{std::move(before.refused)} {
+    kept_{std::move(existing.kept)},
+    retry_{first_snapshot_pause, last_snapshot_pause},
+    refused_{std::move(existing.refused)} {
   set_threshold();
-  find_superfluous();
+  retire_old();
 }
 
 void snapshots::set_threshold() {
-  auto least = std::max<uint64_t>(options_.after_bytes, kept_.empty() ? 0 : kept_.back().bytes / 4);
-  threshold_bytes_ = least + std::uniform_int_distribution<uint64_t>{0, least / 4}(random_);
+  auto min_bytes = std::max<uint64_t>(options_.after_bytes, kept_.empty() ? 0 : kept_.back().bytes / 4);
+  threshold_bytes_ = min_bytes + std::uniform_int_distribution<uint64_t>{0, min_bytes / 4}(random_);
 }
 
 // -- taking -------------------------------------------------------------------
 
 void snapshots::begin(std::unique_ptr<state_snapshot> what) {
-  taken_ = std::move(what);
-  under_way_ = {taken_->slot_out(), taken_->token(), 0};
-  file_ = std::make_shared<unfinished_file>(files_, path_of(under_way_));
+  source_ = std::move(what);
+  in_progress_ = {source_->slot_out(), source_->token(), 0};
+  file_ = std::make_shared<unfinished_file>(files_, path_of(in_progress_));
   since_bytes_ = 0;
 }
 
 std::optional<disk_work> snapshots::next_work() {
   if (in_flight_ != work::none)
     return std::nullopt;
-  if (!rest_.empty())
-    return remove_rest();
-  if (!taken_)
+  if (!obsolete_.empty())
+    return remove_obsolete();
+  if (!source_)
     return std::nullopt;
-  auto records = taken_->next();
+  auto records = source_->next();
   return records.empty() ? finish() : write(std::move(records));
 }
 
-bool snapshots::exceeds() const {
-  return held_bytes() > std::max({held_limit_bytes, under_way_.bytes / 3, kept_.empty() ? 0 : kept_.back().bytes / 3});
+bool snapshots::exceeds_memory_limit() const {
+  return held_bytes() > std::max({held_limit_bytes, in_progress_.bytes / 3, kept_.empty() ? 0 : kept_.back().bytes / 3});
 }
 
-disk_work snapshots::remove_rest() {
+disk_work snapshots::remove_obsolete() {
   in_flight_ = work::remove;
-  return {disk::lane::bulk, [&files = files_, these = std::exchange(rest_, {}), directory = options_.directory]() -> caf::error {
+  return {disk::lane::bulk,
+          [&files = files_, these = std::exchange(obsolete_, {}), directory = options_.directory]() -> caf::error {
             for (auto& each : these.unfinished)
               each->discard();
             caf::error last;
@@ -70,7 +71,7 @@ disk_work snapshots::remove_rest() {
 disk_work snapshots::write(std::vector<snapshot_record> records) {
   in_flight_ = work::write;
   for (auto& each : records)
-    under_way_.bytes += record_bytes(each.content);
+    in_progress_.bytes += record_bytes(each.content);
   auto moved = std::make_shared<std::vector<snapshot_record>>(std::move(records));
   return {disk::lane::bulk, [to = file_, moved] {
             std::vector<std::span<const std::byte>> parts;
@@ -99,36 +100,36 @@ std::string snapshots::done(const caf::error& failure, time_point now) {
   }
   if (what != work::finish)
     return {};
-  taken_.reset();
+  source_.reset();
   file_.reset();
-  again_.reset();
+  retry_.reset();
   ++count_;
-  add(under_way_);
+  add(in_progress_);
   return {};
 }
 
 void snapshots::give_up(time_point now) {
-  if (!taken_)
+  if (!source_)
     return;
-  taken_.reset();
-  auto there = std::any_of(kept_.begin(), kept_.end(), [this](auto& x) { return x.slot_out == under_way_.slot_out; });
+  source_.reset();
+  auto there = std::any_of(kept_.begin(), kept_.end(), [this](auto& x) { return x.slot_out == in_progress_.slot_out; });
   if (in_flight_ == work::finish && !there) // The job in flight will still give the file its final name.
-    rest_.files.push_back(path_of(under_way_));
+    obsolete_.files.push_back(path_of(in_progress_));
   if (in_flight_ == work::write || in_flight_ == work::finish)
     in_flight_ = work::abandoned;
   since_bytes_ = threshold_bytes_;
-  again_.tried(now);
-  rest_.unfinished.push_back(std::move(file_));
+  retry_.tried(now);
+  obsolete_.unfinished.push_back(std::move(file_));
 }
 
 void snapshots::add(const snapshot_info& x) {
   std::erase_if(kept_, [&](auto& each) { return each.slot_out == x.slot_out; }); // Its file was replaced.
-  auto place = std::find_if(kept_.begin(), kept_.end(), [&](auto& each) { return each.slot_out > x.slot_out; });
-  kept_.insert(place, x);
+  auto position = std::find_if(kept_.begin(), kept_.end(), [&](auto& each) { return each.slot_out > x.slot_out; });
+  kept_.insert(position, x);
   set_threshold();
-  find_superfluous();
+  retire_old();
   std::erase(refused_, path_of(x)); // The new file has overwritten the unusable one.
-  auto& files = rest_.files;
+  auto& files = obsolete_.files;
   std::erase(files, path_of(x));
   files.insert(files.end(), refused_.begin(), refused_.end());
   refused_.clear();
@@ -141,19 +142,19 @@ const snapshot_info* snapshots::find(log_token token) const {
   return found == kept_.end() ? nullptr : &*found;
 }
 
-void snapshots::find_superfluous() {
+void snapshots::retire_old() {
   for (size_t i = 0; i + max_kept < kept_.size();)
     if (pinned_.contains(kept_[i].token)) {
       ++i;
     } else {
-      rest_.files.push_back(path_of(kept_[i]));
+      obsolete_.files.push_back(path_of(kept_[i]));
       kept_.erase(kept_.begin() + static_cast<long>(i));
     }
 }
 
-void snapshots::let_go(time_point now) {
+void snapshots::expire_pins(time_point now) {
   if (std::erase_if(pinned_, [&](auto& x) { return x.second <= now; }) > 0)
-    find_superfluous();
+    retire_old();
 }
 
 uint64_t snapshots::bytes() const {
@@ -166,8 +167,8 @@ uint64_t snapshots::bytes() const {
 // -- recovery at the start ----------------------------------------------------
 
 caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
-                                                 const snapshot_origin& whose, const std::function<replicated_state()>& fresh,
-                                                 const progress& told) {
+                                                 const snapshot_origin& origin, const std::function<replicated_state()>& fresh,
+                                                 const progress& on_progress) {
   if (auto failure = files.make_directory(directory))
     return failure;
   auto names = files.list(directory);
@@ -185,14 +186,15 @@ caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesys
   for (auto slot : slots) {
     auto path = snapshot_path(directory, slot);
     auto is_latest = kept.empty();
-    auto one = is_latest ? restore_snapshot(files, path, whose, result.state, told) : look_at_snapshot(files, path, whose);
-    if (one) {
-      kept.insert(kept.begin(), *one);
+    auto info =
+      is_latest ? restore_snapshot(files, path, origin, result.state, on_progress) : read_snapshot_header(files, path, origin);
+    if (info) {
+      kept.insert(kept.begin(), *info);
       continue;
     }
-    if (one.error() != caf::sec::invalid_argument) // An I/O error does not prove that the file is damaged.
-      return one.error();
-    result.problems.push_back(text_of(one.error()));
+    if (info.error() != caf::sec::invalid_argument) // An I/O error does not prove that the file is damaged.
+      return info.error();
+    result.problems.push_back(text_of(info.error()));
     result.found.refused.push_back(path);
     if (is_latest)
       result.state = fresh();

@@ -29,7 +29,7 @@ public:
 
   struct options {
     std::filesystem::path directory;
-    snapshot_origin whose;
+    snapshot_origin origin;
     uint64_t after_bytes;
   };
 
@@ -37,12 +37,12 @@ public:
   static constexpr uint64_t held_limit_bytes = 64u << 20;
 
   /// The snapshot files that `restore_latest` found at the start.
-  struct found {
+  struct inventory {
     std::vector<snapshot_info> kept;            ///< oldest first
     std::vector<std::filesystem::path> refused; ///< unusable files; removed once a new snapshot exists
   };
   /// `files` must outlive this object and all its disk jobs.
-  snapshots(disk& files, options opts, found before, uint64_t seed);
+  snapshots(disk& files, options opts, inventory existing, uint64_t seed);
 
   // -- taking
 
@@ -54,13 +54,13 @@ public:
   bool due(slot_number slot_out, time_point now) const {
     auto newest = kept_.empty() ? 0 : kept_.back().slot_out;
     auto wanted = newest < wanted_ && wanted_ <= slot_out && newest < slot_out;
-    return !taken_ && (since_bytes_ >= threshold_bytes_ || wanted) && again_.due(now);
+    return !source_ && (since_bytes_ >= threshold_bytes_ || wanted) && retry_.due(now);
   }
   void begin(std::unique_ptr<state_snapshot> what);
-  bool taking() const { return taken_ != nullptr; }
+  bool taking() const { return source_ != nullptr; }
   /// Returns true if the disk is too slow: `held_bytes` exceeds `held_limit_bytes` and a third of the last and the current
   /// snapshot.
-  bool exceeds() const;
+  bool exceeds_memory_limit() const;
   /// Aborts the snapshot in progress, if any, and schedules its file for removal.
   void give_up(time_point now);
 
@@ -82,28 +82,28 @@ public:
   std::filesystem::path path_of(const snapshot_info& x) const { return snapshot_path(options_.directory, x.slot_out); }
   /// Protects a snapshot from removal until `until`.
   void pin(const snapshot_info& x, time_point until) { pinned_[x.token] = until; }
-  void let_go(time_point now);
+  void expire_pins(time_point now);
 
   uint64_t taken() const { return count_; }
   /// Returns the total size of the kept snapshots.
   uint64_t bytes() const;
   /// Returns the memory that is retained for the snapshot in progress.
-  uint64_t held_bytes() const { return taken_ ? taken_->held_bytes() : 0; }
+  uint64_t held_bytes() const { return source_ ? source_->held_bytes() : 0; }
   /// Records how long one step of a snapshot blocked the replica.
-  void note_stop(std::chrono::microseconds stop) { max_stop_ = std::max(max_stop_, stop); }
-  std::chrono::microseconds max_stop() const { return max_stop_; }
+  void note_stall(std::chrono::microseconds stop) { max_stall_ = std::max(max_stall_, stop); }
+  std::chrono::microseconds max_stall() const { return max_stall_; }
 
 private:
   /// Files that wait for removal.
-  struct rest {
+  struct obsolete_files {
     std::vector<std::filesystem::path> files;
     std::vector<std::shared_ptr<unfinished_file>> unfinished;
     bool empty() const { return files.empty() && unfinished.empty(); }
   };
 
   void set_threshold();
-  void find_superfluous();
-  disk_work remove_rest();
+  void retire_old();
+  disk_work remove_obsolete();
   disk_work write(std::vector<snapshot_record> records);
   disk_work finish();
 
@@ -114,16 +114,16 @@ private:
   uint64_t since_bytes_ = 0;        // performed since the last snapshot
   uint64_t threshold_bytes_ = 0;
   slot_number wanted_ = 0;
-  backoff again_;
+  backoff retry_;
   uint64_t count_ = 0;
-  std::chrono::microseconds max_stop_{0};
+  std::chrono::microseconds max_stall_{0};
 
-  std::unique_ptr<state_snapshot> taken_;
-  snapshot_info under_way_;               // describes the file that is being written
+  std::unique_ptr<state_snapshot> source_;
+  snapshot_info in_progress_;             // describes the file that is being written
   std::shared_ptr<unfinished_file> file_; // accessed only by disk jobs
   enum class work : uint8_t { none, remove, write, finish, abandoned };
   work in_flight_ = work::none;
-  rest rest_;
+  obsolete_files obsolete_;
   std::vector<std::filesystem::path> refused_;
   std::map<log_token, time_point> pinned_;
 };
@@ -131,14 +131,14 @@ private:
 /// The result of `restore_latest`.
 struct restored_snapshots {
   replicated_state state; ///< from the latest intact snapshot, or fresh if there is none
-  snapshots::found found;
+  snapshots::inventory found;
   std::vector<std::string> problems; ///< one error text for each unusable file
 };
 
 /// Restores the latest intact snapshot into a state from `fresh`, and reads only the headers of older ones. Creates `directory`
 /// if necessary, and removes unfinished files that a crash left. Blocks.
 caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
-                                                 const snapshot_origin& whose, const std::function<replicated_state()>& fresh,
-                                                 const progress& told = {});
+                                                 const snapshot_origin& origin, const std::function<replicated_state()>& fresh,
+                                                 const progress& on_progress = {});
 
 } // namespace synod

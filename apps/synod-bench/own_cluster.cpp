@@ -120,7 +120,7 @@ void own_cluster::watch_roles(registry& known) {
     };
     return spawn_observed<replica>(
       context, watch, observe, context.environment,
-      replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options);
+      replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options);
   });
   change("leader", [&watch](const role_context& context) {
     auto observe = [](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) { x.to_leader(what); };

@@ -165,19 +165,19 @@ std::vector<answer> sources(const cluster& file, const std::string& only) {
 int show(const std::filesystem::path& path, const snapshot_description& x, const char* done, bool json) {
   if (json)
     std::cout << nlohmann::json{{"file", path.string()},
-                                {"cluster", x.whose.cluster},
-                                {"state machine", x.whose.machine},
-                                {"slot_out", x.what.slot_out},
+                                {"cluster", x.origin.cluster},
+                                {"state machine", x.origin.machine},
+                                {"slot_out", x.info.slot_out},
                                 {"log time ms", x.log_time},
-                                {"bytes", x.what.bytes},
-                                {"token", fmt::format("{:016x}", x.what.token)}}
+                                {"bytes", x.info.bytes},
+                                {"token", fmt::format("{:016x}", x.info.token)}}
                    .dump(2)
               << std::endl;
   else
     std::cout << fmt::format("{}: {}: backup {:016x} of cluster '{}', state machine {}, every slot below {}, log time {} UTC, "
                              "{} bytes",
-                             path.string(), done, x.what.token, x.whose.cluster, x.whose.machine, x.what.slot_out,
-                             time_text(x.log_time), x.what.bytes)
+                             path.string(), done, x.info.token, x.origin.cluster, x.origin.machine, x.info.slot_out,
+                             time_text(x.log_time), x.info.bytes)
               << std::endl;
   return exit_status::clean;
 }

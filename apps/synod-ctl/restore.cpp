@@ -95,10 +95,10 @@ int restore_backup(const cluster& file, const std::string& only, const fs::path&
     return failure(synod::text_of(problem));
   auto done = nlohmann::json::array();
   for (auto& [node, path] : nodes) {
-    if (auto problem = restore_node(files, path, config, *node, {from, backup->whose.machine, backup->what.slot_out}, shown))
+    if (auto problem = restore_node(files, path, config, *node, {from, backup->origin.machine, backup->info.slot_out}, shown))
       return failure(synod::text_of(problem) + delete_first);
     if (json)
-      done.push_back({{"node", node->name}, {"directory", path.string()}, {"slot_out", backup->what.slot_out}});
+      done.push_back({{"node", node->name}, {"directory", path.string()}, {"slot_out", backup->info.slot_out}});
     else
       print_created(path, *node, config);
   }

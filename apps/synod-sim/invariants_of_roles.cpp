@@ -175,7 +175,7 @@ void invariants::check_replica(uint32_t node) {
   check_bound(node, "decisions ahead of slot_out", role.ahead().all().size(), ahead.slots);
   check_bound(node, "decisions ahead of slot_out, bytes", role.ahead().bytes(), ahead.bytes + max_message_bytes_);
   // Refusals and errors may exceed each limit by one message. The bound is loose enough to include them.
-  check_bound(node, "unacknowledged bytes from the replica to a client", role.max_owed_to_a_client(),
+  check_bound(node, "unacknowledged bytes from the replica to a client", role.max_unacknowledged_client_bytes(),
               10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);
 }
 

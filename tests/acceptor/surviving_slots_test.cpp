@@ -15,7 +15,7 @@ namespace {
 
 struct no_client : execution::replies {
   bool wanted(uint64_t) override { return false; }
-  bool has_room() override { return true; }
+  bool can_send() override { return true; }
   void send(builder<schema::Responses>&) override {}
 };
 

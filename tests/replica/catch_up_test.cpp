@@ -17,8 +17,8 @@ message<schema::Learned> learned(node_id acceptor, const std::vector<message<sch
 }
 
 struct fixture {
-  catch_up::questions look(slot_number slot_out, slot_number target) { return subject.look(slot_out, target, reached, now); }
-  static node_id source(const catch_up::questions& x) {
+  catch_up::plan on_tick(slot_number slot_out, slot_number target) { return subject.on_tick(slot_out, target, connected, now); }
+  static node_id source(const catch_up::plan& x) {
     for (auto& each : x.acceptors)
       if (each.with_values)
         return each.acceptor;
@@ -26,7 +26,7 @@ struct fixture {
   }
 
   catch_up subject{three_members(), 256, 1};
-  node_set reached{0, 1, 2};
+  node_set connected{0, 1, 2};
   catch_up::time_point now{std::chrono::hours{1}};
 };
 
@@ -38,130 +38,130 @@ TEST_CASE_FIXTURE(fixture, "a starting replica sends Learn once a quorum is conn
   CHECK(asked.acceptors.size() == 2);
   CHECK(source(asked) == 1);
   subject.on_learned(learned(1, {}, true));
-  CHECK(subject.on_acceptor(2, 1, reached).acceptors.empty());
+  CHECK(subject.on_acceptor(2, 1, connected).acceptors.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "an isolated replica stops needing a snapshot when acceptors connect") {
   for (int i = 0; i < 20; ++i, now += milliseconds{1000})
-    subject.look(1, 1, {1}, now);
+    subject.on_tick(1, 1, {1}, now);
   CHECK(subject.needs_snapshot(1));
   subject.on_acceptor(0, 1, {0, 1});
   CHECK_FALSE(subject.needs_snapshot(1));
 }
 
 TEST_CASE_FIXTURE(fixture, "without progress, retries back off, rotate the source of values, and finally ask the leader") {
-  look(1, 5); // The first tick counts as progress.
-  auto first = look(1, 5);
+  on_tick(1, 5); // The first tick counts as progress.
+  auto first = on_tick(1, 5);
   CHECK(source(first) == 2);
   CHECK_FALSE(first.leader);
-  CHECK(look(1, 5).acceptors.empty());
+  CHECK(on_tick(1, 5).acceptors.empty());
   now += milliseconds{100};
-  CHECK(source(look(1, 5)) == 0);
+  CHECK(source(on_tick(1, 5)) == 0);
   now += milliseconds{199};
-  CHECK(look(1, 5).acceptors.empty());
+  CHECK(on_tick(1, 5).acceptors.empty());
   now += milliseconds{1};
-  CHECK(source(look(1, 5)) == 1);
+  CHECK(source(on_tick(1, 5)) == 1);
   now += milliseconds{400};
-  CHECK(look(1, 5).leader);
+  CHECK(on_tick(1, 5).leader);
 }
 
 TEST_CASE_FIXTURE(fixture, "after DecideAgain has helped, the next range is requested at once while many slots are missing") {
   constexpr slot_number target = 10'000;
-  look(1, target);
-  CHECK_FALSE(look(1, target).leader);
+  on_tick(1, target);
+  CHECK_FALSE(on_tick(1, target).leader);
   for (int i = 0; i < 3; ++i) {
     now += milliseconds{1000};
-    CHECK(look(1, target).leader == (i == 2));
+    CHECK(on_tick(1, target).leader == (i == 2));
   }
-  CHECK(look(257, target).leader);
-  CHECK(look(513, target).leader);
-  CHECK(look(513, target).acceptors.size() == 3); // Without progress, the acceptors are asked again.
+  CHECK(on_tick(257, target).leader);
+  CHECK(on_tick(513, target).leader);
+  CHECK(on_tick(513, target).acceptors.size() == 3); // Without progress, the acceptors are asked again.
   subject.on_learned(learned(0, {value_of({1, 0, 1}, 513, 0)}, true));
   subject.on_learned(learned(1, {value_of({1, 0, 1}, 513, 0)}, false));
-  CHECK_FALSE(look(514, target).leader); // Learning from acceptors works again.
+  CHECK_FALSE(on_tick(514, target).leader); // Learning from acceptors works again.
 }
 
 TEST_CASE_FIXTURE(fixture, "if all acceptors report different ballots, the leader is asked immediately and only once") {
-  look(1, 3);
-  look(1, 3);
+  on_tick(1, 3);
+  on_tick(1, 3);
   auto answer = [&](node_id acceptor, uint64_t round, bool with_values) {
     subject.on_learned(learned(acceptor, {value_of({round, 0, 1}, 1, 0)}, with_values));
-    return subject.on_no_progress(1, 3, reached);
+    return subject.on_no_progress(1, 3, connected);
   };
   CHECK_FALSE(answer(0, 1, true).leader);
   CHECK_FALSE(answer(1, 2, false).leader);
   auto asked = answer(2, 3, false);
   CHECK(asked.leader);
   CHECK(asked.acceptors.empty());
-  CHECK_FALSE(subject.on_no_progress(1, 3, reached).leader);
+  CHECK_FALSE(subject.on_no_progress(1, 3, connected).leader);
 }
 
 TEST_CASE_FIXTURE(fixture, "the leader is not asked if a quorum has accepted under one ballot and only the value is missing") {
-  look(1, 3);
-  look(1, 3);
+  on_tick(1, 3);
+  on_tick(1, 3);
   subject.on_learned(learned(0, {value_of({1, 0, 1}, 1, 0)}, true));
   subject.on_learned(learned(1, {value_of({2, 0, 1}, 1, 0)}, false));
   subject.on_learned(learned(2, {value_of({2, 0, 1}, 1, 0)}, false));
-  CHECK_FALSE(subject.on_no_progress(1, 3, reached).leader);
+  CHECK_FALSE(subject.on_no_progress(1, 3, connected).leader);
 }
 
 TEST_CASE_FIXTURE(fixture, "the leader is not asked for a gap that may just be in flight") {
-  look(1, 300);
+  on_tick(1, 300);
   for (int i = 0; i < 4; ++i) {
-    look(1, 300);
+    on_tick(1, 300);
     now += milliseconds{1000};
   }
-  CHECK_FALSE(look(100, 300).leader);
-  CHECK_FALSE(look(200, 10'000).leader);
+  CHECK_FALSE(on_tick(100, 300).leader);
+  CHECK_FALSE(on_tick(200, 10'000).leader);
 }
 
 TEST_CASE_FIXTURE(fixture, "a stranded replica needs no second snapshot after it has installed one") {
   for (int i = 0; i < 20; ++i) {
-    look(1, 300);
+    on_tick(1, 300);
     now += milliseconds{1000};
   }
   CHECK(subject.needs_snapshot(1));
-  subject.on_progress(200, 300, reached, now);
+  subject.on_progress(200, 300, connected, now);
   CHECK_FALSE(subject.needs_snapshot(200));
 }
 
 TEST_CASE("with a small WINDOW, any gap above WINDOW is requested from the leader") {
   constexpr uint64_t window = 2;
-  catch_up behind{three_members(), window, 0};
+  catch_up lagging{three_members(), window, 0};
   caf::actor_clock::time_point now{};
   for (int i = 0; i < 5; ++i)
-    behind.look(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
-  CHECK(behind.look(3, 100, {0, 1, 2}, now).leader);
-  CHECK(behind.look(97, 100, {0, 1, 2}, now).leader);
-  CHECK_FALSE(behind.look(98, 100, {0, 1, 2}, now).leader);
+    lagging.on_tick(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
+  CHECK(lagging.on_tick(3, 100, {0, 1, 2}, now).leader);
+  CHECK(lagging.on_tick(97, 100, {0, 1, 2}, now).leader);
+  CHECK_FALSE(lagging.on_tick(98, 100, {0, 1, 2}, now).leader);
 }
 
 TEST_CASE("with a small WINDOW, the next range is requested as soon as the previous one is performed") {
   constexpr uint64_t window = 2;
-  catch_up behind{three_members(), window, 0};
+  catch_up lagging{three_members(), window, 0};
   caf::actor_clock::time_point now{};
-  CHECK_FALSE(behind.is_through_with_leader(50));
+  CHECK_FALSE(lagging.is_leader_range_done(50));
   for (int i = 0; i < 5; ++i)
-    behind.look(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
-  CHECK_FALSE(behind.is_through_with_leader(2));
-  CHECK(behind.is_through_with_leader(3));
-  CHECK(behind.go_on_with_leader(3, 100).leader);
-  CHECK_FALSE(behind.is_through_with_leader(4));
-  CHECK(behind.is_through_with_leader(5));
-  CHECK_FALSE(behind.go_on_with_leader(98, 100).leader);
-  CHECK_FALSE(behind.is_through_with_leader(100));
+    lagging.on_tick(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
+  CHECK_FALSE(lagging.is_leader_range_done(2));
+  CHECK(lagging.is_leader_range_done(3));
+  CHECK(lagging.continue_with_leader(3, 100).leader);
+  CHECK_FALSE(lagging.is_leader_range_done(4));
+  CHECK(lagging.is_leader_range_done(5));
+  CHECK_FALSE(lagging.continue_with_leader(98, 100).leader);
+  CHECK_FALSE(lagging.is_leader_range_done(100));
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica that has a reply and misses no slot sends no Learn") {
   subject.on_learned(learned(1, {}, true));
-  look(5, 5);
-  CHECK(look(5, 5).acceptors.empty());
-  CHECK(look(5, 6).acceptors.size() == 3);
+  on_tick(5, 5);
+  CHECK(on_tick(5, 5).acceptors.empty());
+  CHECK(on_tick(5, 6).acceptors.size() == 3);
 }
 
 TEST_CASE_FIXTURE(fixture, "no Learn is sent while slot_out advances") {
   for (slot_number slot_out = 2; slot_out < 10; ++slot_out) {
-    CHECK(look(slot_out, 100).acceptors.empty());
+    CHECK(on_tick(slot_out, 100).acceptors.empty());
     now += milliseconds{50};
   }
 }
@@ -169,29 +169,29 @@ TEST_CASE_FIXTURE(fixture, "no Learn is sent while slot_out advances") {
 TEST_CASE_FIXTURE(fixture, "the target is above every slot that is known to be decided or that a read waits for") {
   pvalue_map decisions;
   CHECK(subject.target(decisions, 0) == 1);
-  subject.told_decided_below(4);
+  subject.note_decided_below(4);
   CHECK(subject.target(decisions, 0) == 4);
   decisions.emplace(5, value_of({1, 0, 1}, 5, 0));
   CHECK(subject.target(decisions, 0) == 6);
-  subject.saw(8);
+  subject.note_dropped_decision(8);
   CHECK(subject.target(decisions, 0) == 9);
   CHECK(subject.target(decisions, 12) == 12);
 }
 
 TEST_CASE_FIXTURE(fixture, "a value that a quorum accepted under one ballot is chosen, and the next slots are requested") {
-  subject.on_acceptor(1, 1, reached);
+  subject.on_acceptor(1, 1, connected);
   auto x = value_of({1, 0, 1}, 1, 5);
   CHECK(subject.on_learned(learned(1, {x}, true, 3)).empty());
   CHECK(subject.on_learned(learned(0, {value_of({0, 2, 1}, 1, 6)}, false)).empty());
   auto chosen = subject.on_learned(learned(2, {x}, false));
   REQUIRE(chosen.size() == 1);
   CHECK(chosen[0]->getSlot() == 1);
-  CHECK(subject.on_progress(2, 3, reached, now).acceptors.size() >= 1);
-  CHECK(subject.on_progress(3, 3, reached, now).acceptors.empty());
+  CHECK(subject.on_progress(2, 3, connected, now).acceptors.size() >= 1);
+  CHECK(subject.on_progress(3, 3, connected, now).acceptors.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "an acceptor's latest report replaces its earlier one") {
-  subject.on_acceptor(1, 1, reached);
+  subject.on_acceptor(1, 1, connected);
   subject.on_learned(learned(1, {value_of({1, 0, 1}, 1, 5)}, true));
   subject.on_learned(learned(1, {value_of({2, 0, 1}, 1, 6)}, true));
   auto chosen = subject.on_learned(learned(0, {value_of({2, 0, 1}, 1, 6)}, false));
@@ -200,27 +200,27 @@ TEST_CASE_FIXTURE(fixture, "an acceptor's latest report replaces its earlier one
 }
 
 TEST_CASE_FIXTURE(fixture, "a retry asks all acceptors again, because their ballots may have changed") {
-  look(1, 5);
-  look(1, 5);
-  for (node_id acceptor : reached)
+  on_tick(1, 5);
+  on_tick(1, 5);
+  for (node_id acceptor : connected)
     subject.on_learned(learned(acceptor, {value_of({acceptor, 0, 1}, 1, 0)}, acceptor == 2));
   now += milliseconds{100};
-  CHECK(look(1, 5).acceptors.size() == 3);
+  CHECK(on_tick(1, 5).acceptors.size() == 3);
 }
 
 TEST_CASE_FIXTURE(fixture, "the next Learn returns the ack offset of the last reply, unless the acceptor has reconnected") {
   subject.on_learned(learned(2, {}, true, 1, 77));
-  look(1, 5);
-  auto mark_of = [&](node_id acceptor) {
-    for (auto& each : look(1, 5).acceptors)
+  on_tick(1, 5);
+  auto ack_offset_of = [&](node_id acceptor) {
+    for (auto& each : on_tick(1, 5).acceptors)
       if (each.acceptor == acceptor)
         return each.ack_offset;
     return uint64_t{99};
   };
-  CHECK(mark_of(2) == 77);
-  subject.on_acceptor(2, 1, reached);
+  CHECK(ack_offset_of(2) == 77);
+  subject.on_acceptor(2, 1, connected);
   now += milliseconds{1000};
-  CHECK(mark_of(2) == 0);
+  CHECK(ack_offset_of(2) == 0);
 }
 
 } // namespace synod::catch_up_test

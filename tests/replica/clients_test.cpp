@@ -19,35 +19,35 @@ struct fixture : actor_world {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "a client at its limit gets no answers until it acknowledges") {
-  CHECK(subject.has_room_for_answers(one.ptr(), now));
+  CHECK(subject.can_send_answers(one.ptr(), now));
   auto first = subject.sent(one.ptr(), 600, now);
   CHECK(first.fresh);
-  CHECK(subject.has_room_for_answers(one.ptr(), now));
+  CHECK(subject.can_send_answers(one.ptr(), now));
   auto second = subject.sent(one.ptr(), 600, now);
   CHECK_FALSE(second.fresh);
   CHECK(second.ack_offset == 1200);
-  CHECK_FALSE(subject.has_room_for_answers(one.ptr(), now));
-  CHECK(subject.has_room_for_answers(two.ptr(), now));
-  CHECK(subject.has_room_for_responses(one.ptr()));
+  CHECK_FALSE(subject.can_send_answers(one.ptr(), now));
+  CHECK(subject.can_send_answers(two.ptr(), now));
+  CHECK(subject.can_send_responses(one.ptr()));
   subject.received(one.ptr(), first.ack_offset, now);
-  CHECK(subject.has_room_for_answers(one.ptr(), now));
+  CHECK(subject.can_send_answers(one.ptr(), now));
   CHECK(subject.max_unacknowledged_bytes() == 600);
 }
 
 TEST_CASE_FIXTURE(fixture, "a client whose acks were lost gets one answer per second") {
   subject.sent(one.ptr(), 5000, now);
   now += std::chrono::milliseconds{999};
-  CHECK_FALSE(subject.has_room_for_answers(one.ptr(), now));
+  CHECK_FALSE(subject.can_send_answers(one.ptr(), now));
   now += std::chrono::milliseconds{1};
-  CHECK(subject.has_room_for_answers(one.ptr(), now));
+  CHECK(subject.can_send_answers(one.ptr(), now));
 }
 
 TEST_CASE_FIXTURE(fixture, "a client gets no results from eight times the limit, and no refusals from ten times") {
   subject.sent(one.ptr(), 8000, now);
-  CHECK_FALSE(subject.has_room_for_responses(one.ptr()));
-  CHECK(subject.has_room_for_refusals(one.ptr()));
+  CHECK_FALSE(subject.can_send_responses(one.ptr()));
+  CHECK(subject.can_send_refusals(one.ptr()));
   subject.sent(one.ptr(), 2000, now);
-  CHECK_FALSE(subject.has_room_for_refusals(one.ptr()));
+  CHECK_FALSE(subject.can_send_refusals(one.ptr()));
 }
 
 TEST_CASE_FIXTURE(fixture, "an ack offset that was never sent is ignored") {
@@ -69,16 +69,16 @@ TEST_CASE_FIXTURE(fixture, "a client that has acknowledged everything is forgott
 
 TEST_CASE_FIXTURE(fixture, "the replica pauses for a client at its limit only while that client acknowledges") {
   auto ack_offset = subject.sent(one.ptr(), 600, now).ack_offset;
-  CHECK_FALSE(subject.catches_up(now));
+  CHECK_FALSE(subject.should_pause(now));
   subject.sent(one.ptr(), 3000, now);
-  CHECK(subject.catches_up(now));
+  CHECK(subject.should_pause(now));
   now += std::chrono::milliseconds{200};
   subject.received(one.ptr(), ack_offset, now);
   now += std::chrono::milliseconds{200};
-  CHECK(subject.catches_up(now));
+  CHECK(subject.should_pause(now));
   subject.received(one.ptr(), ack_offset, now); // A repeated ack.
   now += std::chrono::milliseconds{200};
-  CHECK_FALSE(subject.catches_up(now));
+  CHECK_FALSE(subject.should_pause(now));
 }
 
 TEST_CASE_FIXTURE(fixture, "the replica pauses for a slowly acknowledging client for at most max_pause") {
@@ -86,14 +86,14 @@ TEST_CASE_FIXTURE(fixture, "the replica pauses for a slowly acknowledging client
   for (int i = 0; i < 9; ++i) {
     now += std::chrono::milliseconds{200};
     subject.received(one.ptr(), ack_offset + static_cast<uint64_t>(i), now);
-    CHECK(subject.catches_up(now));
+    CHECK(subject.should_pause(now));
   }
   now += std::chrono::milliseconds{200};
   subject.received(one.ptr(), ack_offset + 9, now);
-  CHECK_FALSE(subject.catches_up(now)); // Each ack covered only one byte.
+  CHECK_FALSE(subject.should_pause(now)); // Each ack covered only one byte.
   subject.received(one.ptr(), ack_offset + 3500, now);
   subject.sent(one.ptr(), 5000, now);
-  CHECK(subject.catches_up(now)); // The client was below the limit in between.
+  CHECK(subject.should_pause(now)); // The client was below the limit in between.
 }
 
 } // namespace synod::clients_test

@@ -41,7 +41,7 @@ TEST_CASE("decisions beyond the limits are dropped, except the one for slot_out"
   CHECK(subject.take(decision(1), 1));
   CHECK(subject.bytes() == 4 * one);
   subject.next(1);
-  CHECK_FALSE(subject.has_room_for(decision(5), 2));
+  CHECK_FALSE(subject.can_store(decision(5), 2));
   subject.next(2);
   CHECK(subject.take(decision(5), 3));
 }

@@ -22,18 +22,18 @@ using outcomes = std::vector<outcome>;
 
 struct client_replies : execution::replies {
   bool wanted(uint64_t session) override { return session == waits; }
-  bool has_room() override { return room; }
+  bool can_send() override { return writable; }
   void send(builder<schema::Responses>& part) override { replies.push_back(part.finish()); }
 
   uint64_t waits = 0;
-  bool room = true;
+  bool writable = true;
   std::vector<message<schema::Responses>> replies;
 };
 
 struct answered : reply_sink<query_format> {
-  bool has_room() override { return parts.size() < most; }
+  bool can_send() override { return parts.size() < max_count; }
   void send(builder<schema::Answers>& part) override { parts.push_back(part.finish()); }
-  size_t most = SIZE_MAX;
+  size_t max_count = SIZE_MAX;
   std::vector<message<schema::Answers>> parts;
 };
 
@@ -159,11 +159,11 @@ TEST_CASE_FIXTURE(fixture, "a transaction is performed only if none of its watch
 TEST_CASE_FIXTURE(fixture, "a client that flow control blocks gets errors which say that its commands were performed") {
   perform({open_request(5)});
   client.waits = first_session;
-  client.room = false;
+  client.writable = false;
   perform({request_of(first_session, 1, {{"SET", "k", "v"}, {"GET", "k"}})});
   REQUIRE(client.replies.size() == 1);
   CHECK(client.replies[0]->getAnswered() == 2);
-  CHECK(std::string{client.replies[0]->getReplies()[1].getError().cStr()} == commands_format::no_room);
+  CHECK(std::string{client.replies[0]->getReplies()[1].getError().cStr()} == commands_format::client_too_slow);
   CHECK(subject.commands_performed() == 2);
 }
 
@@ -171,9 +171,9 @@ TEST_CASE_FIXTURE(fixture, "a query resumes where flow control stopped it, but a
   perform({open_request(5), request_of(first_session, 1, {{"SET", "k", std::string(2 << 20, 'x')}})});
   auto asked = query_of(3, {{"GET", "k"}, {"GET", "k"}, {"GET", "k"}});
   answered sink;
-  sink.most = 2;
+  sink.max_count = 2;
   CHECK(subject.answer(*asked, 0, sink) == 2);
-  sink.most = 9;
+  sink.max_count = 9;
   CHECK(subject.answer(*asked, 2, sink) == 3);
   REQUIRE(sink.parts.size() == 3);
   CHECK(sink.parts[2]->getFirst() == 2);
@@ -184,7 +184,7 @@ TEST_CASE_FIXTURE(fixture, "a query resumes where flow control stopped it, but a
   operations.versions({"k"});
   operations.write(with_versions->initOperations());
   answered full;
-  full.most = 0;
+  full.max_count = 0;
   CHECK(subject.answer(*with_versions.finish(), 0, full) == 2);
 }
 
@@ -211,17 +211,17 @@ TEST_CASE_FIXTURE(fixture, "sessions are scanned for expiry once per hundredth o
 }
 
 TEST_CASE_FIXTURE(fixture, "a session keeps all results of a large request, but only the last ones under rules version 0") {
-  constexpr auto most = session_table::former_results_limit;
+  constexpr auto max_count = session_table::former_results_limit;
   perform({open_request(5, true)});
-  perform({request_of(first_session, 1, std::vector<std::vector<std::string>>(2 * most, {"INCR", "n"}))});
+  perform({request_of(first_session, 1, std::vector<std::vector<std::string>>(2 * max_count, {"INCR", "n"}))});
   CHECK(subject.sessions().result(first_session, 1)->getInteger() == 1);
-  CHECK(subject.sessions().result(first_session, 2 * most)->getInteger() == 2 * most);
+  CHECK(subject.sessions().result(first_session, 2 * max_count)->getInteger() == 2 * max_count);
   perform({open_request(6, true)});
   auto another = 3 * max_requests;
-  perform({request_of(another, 1, std::vector<std::vector<std::string>>(most + 1, {"INCR", "n"}))}, 0, 0);
+  perform({request_of(another, 1, std::vector<std::vector<std::string>>(max_count + 1, {"INCR", "n"}))}, 0, 0);
   CHECK_FALSE(subject.sessions().result(another, 1));
-  CHECK(subject.sessions().result(another, 2)->getInteger() == 2 * most + 2);
-  CHECK(subject.sessions().result(another, most + 1));
+  CHECK(subject.sessions().result(another, 2)->getInteger() == 2 * max_count + 2);
+  CHECK(subject.sessions().result(another, max_count + 1));
 }
 
 /// A state machine whose APPEND changes the state and then throws. The appended value selects the exception.
@@ -266,13 +266,13 @@ TEST_CASE("an exception that may be specific to this host propagates, with slot 
   for (auto* what : {"memory", "nothing"}) {
     fixture x{failing_state()};
     x.perform({open_request(5)});
-    std::string said;
+    std::string error_text;
     try {
       x.perform({request_of(first_session, 1, {{"APPEND", "k", what}})});
     } catch (const std::exception& thrown) {
-      said = thrown.what();
+      error_text = thrown.what();
     }
-    CHECK(said.starts_with("slot 2: command 'APPEND' has thrown: "));
+    CHECK(error_text.starts_with("slot 2: command 'APPEND' has thrown: "));
   }
 }
 
@@ -342,23 +342,23 @@ TEST_CASE("the size limit for kept results is the same whether or not a client w
 namespace {
 
 /// Checks that each command is prefetched before it is applied.
-class foreseeing : public key_value::machine {
+class prefetching_machine : public key_value::machine {
 public:
-  foreseeing() : machine{limits{}, 1} {}
+  prefetching_machine() : machine{limits{}, 1} {}
   void prefetch(std::span<const arguments> commands) const override {
-    most = std::max(most, commands.size());
+    max_count = std::max(max_count, commands.size());
     for (auto& each : commands)
-      foreseen.emplace_back(each[0]);
+      prefetched.emplace_back(each[0]);
   }
   void apply(arguments command, reply) override {
-    REQUIRE_FALSE(foreseen.empty());
-    CHECK(foreseen.front() == command[0]);
-    foreseen.pop_front();
+    REQUIRE_FALSE(prefetched.empty());
+    CHECK(prefetched.front() == command[0]);
+    prefetched.pop_front();
     ++performed;
   }
 
-  mutable std::deque<std::string> foreseen;
-  mutable size_t most = 0;
+  mutable std::deque<std::string> prefetched;
+  mutable size_t max_count = 0;
   size_t performed = 0;
 };
 
@@ -366,7 +366,7 @@ public:
 
 TEST_CASE("every command is prefetched before it is applied, in groups of bounded size") {
   auto state = fresh();
-  auto owned = std::make_unique<foreseeing>();
+  auto owned = std::make_unique<prefetching_machine>();
   auto& machine = *owned;
   state.machine = std::move(owned);
   execution subject{std::move(state)};
@@ -378,9 +378,9 @@ TEST_CASE("every command is prefetched before it is applied, in groups of bounde
   }
   subject.perform(pvalue_of({1, 0, 1}, 1, {open_request(5), request_of(first_session, 1, operations)}, 0, 1, 0), client);
   CHECK(machine.performed == 40);
-  CHECK(machine.foreseen.empty());
-  CHECK(machine.most > 1);
-  CHECK(machine.most <= state_machine::max_prefetched);
+  CHECK(machine.prefetched.empty());
+  CHECK(machine.max_count > 1);
+  CHECK(machine.max_count <= state_machine::max_prefetched);
 }
 
 } // namespace synod::execution_test

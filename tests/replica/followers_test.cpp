@@ -70,7 +70,7 @@ TEST_CASE_FIXTURE(fixture, "replies to a follower's own requests count against i
   CHECK(sent(one, 5) == 0);
   received(one, 250);
   CHECK(sent(one, 5) == 3);
-  CHECK(counted.has_room_for_answers(one.ptr(), now));
+  CHECK(counted.can_send_answers(one.ptr(), now));
 }
 
 TEST_CASE_FIXTURE(fixture, "following again updates the window") {
@@ -84,13 +84,13 @@ TEST_CASE_FIXTURE(fixture, "following again updates the window") {
 
 TEST_CASE_FIXTURE(fixture, "the number of followers is limited, and a terminated follower frees its entry") {
   std::vector<std::unique_ptr<probe>> all;
-  for (size_t i = 0; i <= followers::most; ++i)
+  for (size_t i = 0; i <= followers::max_followers; ++i)
     all.push_back(std::make_unique<probe>(*this));
-  for (size_t i = 0; i < followers::most; ++i)
+  for (size_t i = 0; i < followers::max_followers; ++i)
     CHECK(subject.follow(all[i]->ptr(), 100));
   auto& late = *all.back();
   CHECK_FALSE(subject.follow(late.ptr(), 100));
-  CHECK(subject.size() == followers::most);
+  CHECK(subject.size() == followers::max_followers);
   CHECK(sent(late, 1) == 0);
   subject.forget(all[3]->ptr()->address());
   CHECK(subject.follow(late.ptr(), 100));

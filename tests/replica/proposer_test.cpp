@@ -12,7 +12,7 @@ using namespace synod::test;
 namespace {
 
 struct fixture {
-  explicit fixture(proposer::limits most = {4, 1024, 3}) : subject{most, requests} {
+  explicit fixture(proposer::limits bounds = {4, 1024, 3}) : subject{bounds, requests} {
     performed.state().sessions.open(7, 70, false, 0);
   }
 
@@ -80,10 +80,10 @@ TEST_CASE_FIXTURE(fixture, "a request waits for a slot at most max_wait while ot
   add(1);
   REQUIRE(propose());
   for (uint64_t cid = 2; cid <= 4; ++cid) {
-    CHECK_FALSE(subject.next_proposes());
+    CHECK_FALSE(subject.next_proposal_time());
     add(cid);
     CHECK_FALSE(propose());
-    REQUIRE(subject.next_proposes() == now + proposer::max_wait);
+    REQUIRE(subject.next_proposal_time() == now + proposer::max_wait);
     now += proposer::max_wait;
     CHECK(propose());
   }
@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(fixture, "a request waits for a slot at most max_wait while ot
   add(5);
   now += proposer::max_wait;
   CHECK_FALSE(propose());
-  CHECK_FALSE(subject.next_proposes());
+  CHECK_FALSE(subject.next_proposal_time());
 }
 
 TEST_CASE_FIXTURE(fixture, "the requests of a proposal that lost its slot are proposed again, before the others") {
@@ -101,10 +101,10 @@ TEST_CASE_FIXTURE(fixture, "the requests of a proposal that lost its slot are pr
   add(3);
   subject.on_decided(pvalue_of({2, 1, 1}, mine->getSlot(), {open_request(9)}), now);
   CHECK(subject.collisions() == 1);
-  auto again = propose()->getValue().getRequests();
-  REQUIRE(again.size() == 3);
+  auto retry = propose()->getValue().getRequests();
+  REQUIRE(retry.size() == 3);
   for (unsigned i = 0; i < 3; ++i)
-    CHECK(again[i].getCommands().getFirstCid() == i + 1);
+    CHECK(retry[i].getCommands().getFirstCid() == i + 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "a decision with an equal value in another message is not a collision") {

@@ -15,17 +15,17 @@ struct fixture : actor_world {
   bool add(uint64_t number, size_t bytes = 1) {
     return subject.add(query_of(number, {{"GET", std::string(bytes, 'k')}}), client.ptr());
   }
-  node_set to_ask() { return subject.to_ask(reached, 1, now); }
+  node_set to_ask() { return subject.to_ask(connected, 1, now); }
   static constexpr std::chrono::hours noon{12}; // of the boot clock
   /// Reports that the local leader holds a lease for one second, or holds none.
-  void lend(slot_number free_slot, uint64_t configuration = 0, bool held = true) {
-    builder<schema::Leased> told;
-    told->setUntil(held ? std::chrono::nanoseconds{noon + milliseconds{1000}}.count() : 0);
-    told->setFreeSlot(free_slot);
-    told->setConfiguration(configuration);
-    subject.on_leased(told.finish());
+  void report_lease(slot_number free_slot, uint64_t configuration = 0, bool held = true) {
+    builder<schema::Leased> lease;
+    lease->setUntil(held ? std::chrono::nanoseconds{noon + milliseconds{1000}}.count() : 0);
+    lease->setFreeSlot(free_slot);
+    lease->setConfiguration(configuration);
+    subject.on_leased(lease.finish());
   }
-  void tell(node_id acceptor, slot_number highest) { subject.on_highest(acceptor, subject.round(), highest, 1, now); }
+  void send_highest(node_id acceptor, slot_number highest) { subject.on_highest(acceptor, subject.round(), highest, 1, now); }
   /// Returns the number of the next answerable query, or 0 if there is none.
   uint64_t next(slot_number slot_out) {
     auto found = subject.take(slot_out);
@@ -36,7 +36,7 @@ struct fixture : actor_world {
 
   probe client{*this};
   read_rounds subject{three_members(), 1, 4000};
-  node_set reached{0, 1, 2};
+  node_set connected{0, 1, 2};
   read_rounds::time_point now{std::chrono::hours{1}};
 };
 
@@ -48,31 +48,31 @@ TEST_CASE_FIXTURE(fixture, "a round asks a thrifty quorum with the local accepto
   CHECK(to_ask() == node_set{1, 2});
   CHECK(to_ask().empty());
   now += milliseconds{100};
-  CHECK(to_ask() == reached);
+  CHECK(to_ask() == connected);
   now += milliseconds{199};
   CHECK(to_ask().empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "a round is retried at once when an acceptor reconnects") {
-  reached = {1};
+  connected = {1};
   add(1);
   to_ask();
   for (int i = 0; i < 5; ++i, now += milliseconds{1000})
     to_ask();
-  CHECK(to_ask() == reached);
+  CHECK(to_ask() == connected);
   CHECK(to_ask().empty());
-  reached = {1, 2};
+  connected = {1, 2};
   subject.on_acceptor();
-  CHECK(to_ask() == reached);
+  CHECK(to_ask() == connected);
 }
 
 TEST_CASE_FIXTURE(fixture, "a query waits for the highest slot that any acceptor of the quorum accepted") {
   add(1);
   to_ask();
-  tell(1, 5);
-  tell(1, 6); // Two replies from one acceptor are not a quorum.
+  send_highest(1, 5);
+  send_highest(1, 6); // Two replies from one acceptor are not a quorum.
   CHECK(next(100) == 0);
-  tell(2, 3);
+  send_highest(2, 3);
   CHECK(subject.waits_for() == 7);
   CHECK(next(6) == 0);
   CHECK(next(7) == 1);
@@ -84,16 +84,16 @@ TEST_CASE_FIXTURE(fixture, "a query that arrives during a round waits for the re
   to_ask();
   auto first = subject.round();
   add(2);
-  tell(1, 5);
-  tell(2, 5);
+  send_highest(1, 5);
+  send_highest(2, 5);
   CHECK(to_ask() == node_set{1, 2});
   CHECK(subject.round() == first + 1);
   subject.on_highest(0, first, 1, 1, now);
   subject.on_highest(1, first, 1, 1, now);
   CHECK(next(6) == 1);
   CHECK(next(6) == 0);
-  tell(1, 9);
-  tell(2, 9);
+  send_highest(1, 9);
+  send_highest(2, 9);
   CHECK(next(9) == 0);
   CHECK(next(10) == 2);
 }
@@ -102,8 +102,8 @@ TEST_CASE_FIXTURE(fixture, "waiting queries have a byte limit, which is halved f
   CHECK(add(1, 1500));
   CHECK_FALSE(add(2, 3000));
   to_ask();
-  tell(0, 0);
-  tell(1, 0);
+  send_highest(0, 0);
+  send_highest(1, 0);
   subject.hold(*subject.take(1));
   CHECK(subject.holds(client.ptr()));
   CHECK_FALSE(add(3, 1000));
@@ -116,16 +116,16 @@ TEST_CASE_FIXTURE(fixture, "held queries stay in order, and are dropped when the
   for (uint64_t number = 1; number <= 3; ++number)
     add(number);
   to_ask();
-  tell(0, 0);
-  tell(1, 0);
+  send_highest(0, 0);
+  send_highest(1, 0);
   for (int i = 0; i < 3; ++i)
     subject.hold(*subject.take(1));
-  auto begun = *subject.take_held(client.ptr());
-  CHECK(begun.asked->getNumber() == 1);
-  begun.first = 1;
-  subject.hold(begun);
+  auto partial = *subject.take_held(client.ptr());
+  CHECK(partial.asked->getNumber() == 1);
+  partial.first = 1;
+  subject.hold(partial);
   CHECK(subject.take_held(client.ptr())->asked->getNumber() == 1);
-  subject.done(begun);
+  subject.done(partial);
   CHECK(subject.bytes() > 0);
   subject.forget(client.ptr()->address());
   CHECK(subject.bytes() == 0);
@@ -133,7 +133,7 @@ TEST_CASE_FIXTURE(fixture, "held queries stay in order, and are dropped when the
 
 TEST_CASE_FIXTURE(fixture, "with a lease, a query needs no round and waits for the slots below the free slot") {
   CHECK_FALSE(subject.may_be_leased());
-  lend(7);
+  report_lease(7);
   CHECK_FALSE(subject.may_be_leased()); // No query is waiting.
   add(1);
   REQUIRE(subject.may_be_leased());
@@ -147,19 +147,19 @@ TEST_CASE_FIXTURE(fixture, "with a lease, a query needs no round and waits for t
 }
 
 TEST_CASE_FIXTURE(fixture, "a lease is used until it expires or is released") {
-  lend(7);
+  report_lease(7);
   add(1);
   subject.use_lease(noon + milliseconds{1000});
   CHECK(to_ask() == node_set{1, 2});
   subject.use_lease(noon + milliseconds{1000} - std::chrono::nanoseconds{1});
   CHECK(next(7) == 1);
-  lend(0, 0, false);
+  report_lease(0, 0, false);
   add(2);
   CHECK_FALSE(subject.may_be_leased());
 }
 
 TEST_CASE_FIXTURE(fixture, "a lease for another configuration is not used") {
-  lend(7, 1);
+  report_lease(7, 1);
   add(1);
   subject.use_lease(noon);
   CHECK(to_ask() == node_set{1, 2});
@@ -169,12 +169,12 @@ TEST_CASE_FIXTURE(fixture, "a lease also serves the queries of rounds in flight,
   add(1);
   to_ask();
   add(2);
-  lend(4);
+  report_lease(4);
   subject.use_lease(noon);
   CHECK(next(4) == 1);
   CHECK(next(4) == 2);
-  tell(1, 9);
-  tell(2, 9);
+  send_highest(1, 9);
+  send_highest(2, 9);
   CHECK(subject.waits_for() == 4);
   CHECK(subject.bytes() == 0);
   add(3); // This query does not use the lease.
@@ -182,7 +182,7 @@ TEST_CASE_FIXTURE(fixture, "a lease also serves the queries of rounds in flight,
 }
 
 TEST_CASE_FIXTURE(fixture, "a query that was indexed by a lease is indexed again after a reconfiguration") {
-  lend(7);
+  report_lease(7);
   add(1);
   subject.use_lease(noon);
   auto members = three_members();
@@ -191,7 +191,7 @@ TEST_CASE_FIXTURE(fixture, "a query that was indexed by a lease is indexed again
   CHECK(next(7) == 0);
   subject.use_lease(noon);
   CHECK(next(100) == 0);
-  lend(8, 1);
+  report_lease(8, 1);
   subject.use_lease(noon);
   CHECK(next(8) == 1);
 }
@@ -199,16 +199,16 @@ TEST_CASE_FIXTURE(fixture, "a query that was indexed by a lease is indexed again
 TEST_CASE_FIXTURE(fixture, "a query waits at most max_wait for its round while other rounds are in flight") {
   add(1);
   CHECK(to_ask() == node_set{1, 2});
-  CHECK_FALSE(subject.next_begins());
+  CHECK_FALSE(subject.next_round_time());
   add(2);
   CHECK(to_ask().empty());
-  REQUIRE(subject.next_begins());
-  now = *subject.next_begins();
+  REQUIRE(subject.next_round_time());
+  now = *subject.next_round_time();
   CHECK(to_ask() == node_set{1, 2});
-  tell(1, 5);
+  send_highest(1, 5);
   CHECK(next(100) == 0);
   // A reply to the later round also counts for the earlier one.
-  tell(2, 7);
+  send_highest(2, 7);
   CHECK(next(7) == 0);
   CHECK(next(8) == 1);
   CHECK(next(8) == 2);
@@ -225,8 +225,8 @@ TEST_CASE_FIXTURE(fixture, "a reply to an earlier round does not count for a lat
   subject.on_highest(2, first, 3, 1, now);
   CHECK(next(4) == 1);
   CHECK(next(4) == 0);
-  tell(1, 9);
-  tell(2, 9);
+  send_highest(1, 9);
+  send_highest(2, 9);
   CHECK(next(10) == 2);
 }
 
@@ -236,15 +236,15 @@ TEST_CASE_FIXTURE(fixture, "new rounds do not postpone the retry of the oldest r
     CHECK(to_ask() == node_set{1, 2});
     now += milliseconds{2};
   }
-  CHECK(to_ask() == reached); // 100 ms after the first round, which got no reply.
+  CHECK(to_ask() == connected); // 100 ms after the first round, which got no reply.
   CHECK(to_ask().empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "reads that are repeated after a reconfiguration are not overtaken by later reads") {
   add(1);
   to_ask();
-  tell(1, 5);
-  tell(2, 5);
+  send_highest(1, 5);
+  send_highest(2, 5);
   add(2);
   now += milliseconds{1};
   to_ask();
@@ -252,13 +252,13 @@ TEST_CASE_FIXTURE(fixture, "reads that are repeated after a reconfiguration are 
   auto members = three_members();
   members.add({1, nodes_of({0, 1, 2}).nodes()}, 300);
   subject.reconfigure(members);
-  tell(1, 4);
-  tell(2, 4);
+  send_highest(1, 4);
+  send_highest(2, 4);
   add(4);
   CHECK(next(6) == 0); // All queries need a new round.
   CHECK(to_ask() == node_set{1, 2});
-  tell(1, 6);
-  tell(2, 6);
+  send_highest(1, 6);
+  send_highest(2, 6);
   for (uint64_t number : {1, 2, 3, 4})
     CHECK(next(7) == number);
 }
@@ -266,15 +266,15 @@ TEST_CASE_FIXTURE(fixture, "reads that are repeated after a reconfiguration are 
 TEST_CASE_FIXTURE(fixture, "an acceptor that was slow is asked last, until it answers") {
   add(1);
   CHECK(to_ask() == node_set{1, 2});
-  tell(1, 0);
+  send_highest(1, 0);
   now += milliseconds{100};
-  CHECK(to_ask() == reached);
-  tell(0, 0);
+  CHECK(to_ask() == connected);
+  send_highest(0, 0);
   CHECK(next(1) == 1);
   add(2);
   CHECK(to_ask() == node_set{0, 1});
-  tell(2, 0); // The slow acceptor replies in time.
-  tell(0, 0);
+  send_highest(2, 0); // The slow acceptor replies in time.
+  send_highest(0, 0);
   CHECK(next(1) == 2);
   add(3);
   CHECK(to_ask() == node_set{1, 2});

@@ -22,7 +22,7 @@ inline constexpr uint64_t session = session_of(1);
 
 struct replica_fixture : actor_world {
   void start() {
-    subject = spawn<replica>(outside, replica::memory{std::make_unique<execution>(limits.fresh_state()), {}}, limits);
+    subject = spawn<replica>(outside, replica::recovered{std::make_unique<execution>(limits.fresh_state()), {}}, limits);
     run();
     for (uint32_t i = 0; i < 3; ++i)
       caf::anon_send(subject, peer{i, "acceptor", acceptors[i].ptr()});
@@ -86,7 +86,7 @@ struct replica_fixture : actor_world {
   }
 
   /// Replies to the oldest AskHighest that the acceptor has received.
-  void tell_highest(uint32_t acceptor, slot_number slot) {
+  void send_highest(uint32_t acceptor, slot_number slot) {
     auto [asked] = acceptors[acceptor]->take<message<schema::AskHighest>>();
     builder<schema::Highest> answer;
     answer->setAcceptor(acceptor);
@@ -96,7 +96,7 @@ struct replica_fixture : actor_world {
     run();
   }
 
-  void tell_learned(uint32_t acceptor, slot_number first, const std::vector<message<schema::Pvalue>>& accepted, bool with_values,
+  void send_learned(uint32_t acceptor, slot_number first, const std::vector<message<schema::Pvalue>>& accepted, bool with_values,
                     slot_number decided_below) {
     acceptors[acceptor].send(subject, learned(acceptor, first, accepted, with_values, decided_below));
     run();

@@ -17,12 +17,12 @@ struct fixture : replica_fixture {
 
   bool asks_acceptors() { return acceptors[0]->has<message<schema::AskHighest>>(); }
 
-  void lend(milliseconds length, slot_number free_slot, uint64_t configuration = 0) {
-    builder<schema::Leased> told;
-    told->setUntil(length.count() > 0 ? (outside->boot_time + length).count() : 0);
-    told->setFreeSlot(free_slot);
-    told->setConfiguration(configuration);
-    leader.send(subject, told.finish());
+  void report_lease(milliseconds length, slot_number free_slot, uint64_t configuration = 0) {
+    builder<schema::Leased> lease;
+    lease->setUntil(length.count() > 0 ? (outside->boot_time + length).count() : 0);
+    lease->setFreeSlot(free_slot);
+    lease->setConfiguration(configuration);
+    leader.send(subject, lease.finish());
     run();
   }
 };
@@ -30,7 +30,7 @@ struct fixture : replica_fixture {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "with a local lease, a read asks no acceptor and waits for the proposed slots") {
-  lend(milliseconds{1000}, 3);
+  report_lease(milliseconds{1000}, 3);
   query({"GET", "k"});
   CHECK_FALSE(client->has<message<schema::Answers>>());
   decide(2, {request_of(session, 1, {{"SET", "k", "new"}})});
@@ -40,35 +40,35 @@ TEST_CASE_FIXTURE(fixture, "with a local lease, a read asks no acceptor and wait
 }
 
 TEST_CASE_FIXTURE(fixture, "a leased read waits for the slots in the latest lease report") {
-  lend(milliseconds{1000}, 2);
+  report_lease(milliseconds{1000}, 2);
   query({"GET", "k"});
   answers();
-  lend(milliseconds{1000}, 3);
+  report_lease(milliseconds{1000}, 3);
   query({"GET", "k"});
   CHECK_FALSE(client->has<message<schema::Answers>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica asks acceptors once the lease has expired by the boot clock, even if no timer has fired") {
-  lend(milliseconds{1000}, 2);
+  report_lease(milliseconds{1000}, 2);
   outside->boot_time += milliseconds{1000};
   query({"GET", "k"});
   CHECK(asks_acceptors());
   CHECK_FALSE(client->has<message<schema::Answers>>());
-  tell_highest(0, 1);
-  tell_highest(1, 1);
+  send_highest(0, 1);
+  send_highest(1, 1);
   CHECK(client->has<message<schema::Answers>>());
   CHECK(number("leased read rounds") == 0);
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica does not use a released lease") {
-  lend(milliseconds{1000}, 2);
-  lend(milliseconds{0}, 0);
+  report_lease(milliseconds{1000}, 2);
+  report_lease(milliseconds{0}, 0);
   query({"GET", "k"});
   CHECK(asks_acceptors());
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica does not use a lease for another configuration") {
-  lend(milliseconds{1000}, 2, 1);
+  report_lease(milliseconds{1000}, 2, 1);
   query({"GET", "k"});
   CHECK(asks_acceptors());
 }

@@ -9,7 +9,7 @@ using std::chrono::milliseconds;
 namespace {
 
 struct fixture : replica_fixture {
-  configurations told() {
+  configurations reported_members() {
     configurations last;
     while (leader->has<message<schema::Performed>>())
       last = configurations_of(std::get<0>(leader->take<message<schema::Performed>>())->getConfigurations());
@@ -29,9 +29,9 @@ TEST_CASE_FIXTURE(fixture, "an idle replica repeats its report to leaders, becau
   start();
   decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1))});
   pass(std::chrono::milliseconds{200});
-  told();
+  reported_members();
   pass(std::chrono::milliseconds{1000});
-  CHECK(!told().empty());
+  CHECK(!reported_members().empty());
 }
 
 TEST_CASE_FIXTURE(fixture,
@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(number("configuration") == 0);
   decide(2, {to_become(nodes_of({0, 1, 2, 3}, 1))});
   CHECK(number("configuration") == 1);
-  auto members = told();
+  auto members = reported_members();
   CHECK(members.latest_from() == 2 + 256);
   CHECK(members.for_slot(257) == nodes_of({0, 1, 2}));
   CHECK(members.for_slot(258) == nodes_of({0, 1, 2, 3}, 1));
@@ -57,14 +57,14 @@ TEST_CASE_FIXTURE(fixture, "a configuration is skipped if it is invalid or its p
   decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1)), to_become(nodes_of({0, 1}, 1))});
   decide(2, {to_become(nodes_of({0, 1}, 2))});
   decide(3, {to_become(nodes_of({7, 8}, 1))});
-  auto members = told();
+  auto members = reported_members();
   CHECK(members.latest() == nodes_of({0, 1, 2, 3}, 1));
   for (slot_number slot = 4; slot < 257; ++slot)
     decide(slot);
   decide(257, {to_become(configuration{2, {}})}); // A configuration without members.
   CHECK(number("configuration") == 1);
   decide(258, {to_become(nodes_of({0, 1}, 2))});
-  members = told();
+  members = reported_members();
   CHECK(members.latest() == nodes_of({0, 1}, 2));
   CHECK(members.latest_from() == 258 + 256);
 }
@@ -118,15 +118,15 @@ TEST_CASE_FIXTURE(fixture, "a read that learns of a new configuration asks its a
   start();
   decide(1);
   query({"GET", "k"});
-  tell_highest(0, 2);
-  tell_highest(1, 2);
+  send_highest(0, 2);
+  send_highest(1, 2);
   probe fourth{*this};
   caf::anon_send(subject, peer{3, "acceptor", fourth.ptr()});
   run();
   decide(2, {to_become(nodes_of({0, 3, 4}, 1))}); // The read index is now performed.
   CHECK_FALSE(client->has<message<schema::Answers>>());
-  tell_highest(0, 2);
-  tell_highest(1, 2);
+  send_highest(0, 2);
+  send_highest(1, 2);
   CHECK_FALSE(client->has<message<schema::Answers>>()); // Of the new acceptors, only node 0 has replied.
   REQUIRE(fourth->has<message<schema::AskHighest>>());
   auto [asked] = fourth->take<message<schema::AskHighest>>();
@@ -150,8 +150,8 @@ TEST_CASE_FIXTURE(fixture, "votes of the old acceptors do not count for learning
   for (slot_number slot = 1; slot <= 6; ++slot) // Slot 1 changes the acceptors from slot 3 on.
     accepted.push_back(pvalue_of(
       first_ballot, slot, slot == 1 ? std::vector{to_become(nodes_of({2, 7, 8}, 1))} : std::vector<message<schema::Request>>{}));
-  tell_learned(0, 1, accepted, true, 7);
-  tell_learned(1, 1, accepted, false, 7);
+  send_learned(0, 1, accepted, true, 7);
+  send_learned(1, 1, accepted, false, 7);
   CHECK(number("slot_out") == 3);
 }
 

@@ -13,16 +13,16 @@ TEST_CASE_FIXTURE(replica_fixture,
   query({"GET", "k"}, 1);
   query({"GET", "k"}, 2);
   query({"GET", "k"}, 3);
-  tell_highest(0, 1);
+  send_highest(0, 1);
   CHECK_FALSE(client->has<message<schema::Answers>>());
-  tell_highest(1, 2);
+  send_highest(1, 2);
   CHECK_FALSE(client->has<message<schema::Answers>>());
   decide(2, {request_of(session, 1, {{"SET", "k", "new"}})});
   auto first = answers();
   CHECK(first->getNumber() == 1);
   CHECK(bulk(first) == "new");
-  tell_highest(0, 2);
-  tell_highest(1, 2);
+  send_highest(0, 2);
+  send_highest(1, 2);
   CHECK(answers()->getNumber() == 2);
   CHECK(answers()->getNumber() == 3);
   CHECK(number("read rounds") == 2);
@@ -41,9 +41,9 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica learns a missed value that a major
   auto opening = pvalue_of(first_ballot, 1, {open_request(77)});
   auto second = pvalue_of(first_ballot, 2, {request_of(session, 1, {{"INCR", "n"}})});
   auto other_second = pvalue_of({0, 2, 1}, 2, {request_of(session, 1, {{"SET", "n", "9"}})});
-  tell_learned(0, 1, {opening, other_second}, true, 3);
+  send_learned(0, 1, {opening, other_second}, true, 3);
   CHECK(number("slot_out") == 1);
-  tell_learned(1, 1, {opening, second}, false, 3);
+  send_learned(1, 1, {opening, second}, false, 3);
   CHECK(number("slot_out") == 2);
 }
 
@@ -70,10 +70,10 @@ TEST_CASE_FIXTURE(replica_fixture, "with a small WINDOW, the next DecideAgain fo
   CHECK_FALSE(leader->has<message<schema::DecideAgain>>());
   decide(2);
   CHECK(std::get<0>(leader->take<message<schema::DecideAgain>>())->getFirstSlot() == 3);
-  slot_number told = 0;
+  slot_number reported_below = 0;
   while (leader->has<message<schema::Performed>>())
-    told = std::get<0>(leader->take<message<schema::Performed>>())->getBelow();
-  CHECK(told == 3);
+    reported_below = std::get<0>(leader->take<message<schema::Performed>>())->getBelow();
+  CHECK(reported_below == 3);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a follower receives decisions in order while it acknowledges them") {
@@ -87,10 +87,10 @@ TEST_CASE_FIXTURE(replica_fixture, "a follower receives decisions in order while
     for (auto end = decided + 50; decided < end; ++decided)
       decide(decided);
     while (follower->has<decision_atom, message<schema::Pvalue>, uint64_t>()) {
-      auto [what, pvalue, marked] = follower->take<decision_atom, message<schema::Pvalue>, uint64_t>();
+      auto [what, pvalue, offset] = follower->take<decision_atom, message<schema::Pvalue>, uint64_t>();
       CHECK(pvalue->getSlot() >= next);
       next = pvalue->getSlot() + 1;
-      ack_offset = marked;
+      ack_offset = offset;
     }
   };
   follow();
@@ -130,8 +130,8 @@ TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many u
   client->inbox.clear();
   client.send(subject, query_of(1, {{"GET", "k"}, {"GET", "k"}, {"GET", "k"}, {"GET", "k"}}));
   run();
-  tell_highest(0, 2);
-  tell_highest(1, 2);
+  send_highest(0, 2);
+  send_highest(1, 2);
   unsigned replies = 0;
   uint64_t ack_offset = 0;
   auto take = [&] {
@@ -156,20 +156,20 @@ TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many u
 
 TEST_CASE_FIXTURE(replica_fixture, "a replica reports slot_out to the local leader when it changes") {
   start();
-  auto told = [&] {
+  auto reported_below = [&] {
     slot_number below = 0;
     while (leader->has<message<schema::Performed>>())
       below = std::get<0>(leader->take<message<schema::Performed>>())->getBelow();
     return below;
   };
   pass(std::chrono::milliseconds{60});
-  CHECK(told() == 1);
+  CHECK(reported_below() == 1);
   pass(std::chrono::milliseconds{200});
-  CHECK(told() == 0);
+  CHECK(reported_below() == 0);
   decide(1);
   decide(2);
   pass(std::chrono::milliseconds{60});
-  CHECK(told() == 3);
+  CHECK(reported_below() == 3);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a Learned with more values than can be stored is performed completely") {
@@ -201,13 +201,13 @@ TEST_CASE_FIXTURE(replica_fixture, "late replies to a read round do not count fo
   start();
   query({"GET", "k"}, 1);
   pass(std::chrono::milliseconds{200}); // The round is retried with all acceptors.
-  tell_highest(0, 0);
-  tell_highest(1, 0);
+  send_highest(0, 0);
+  send_highest(1, 0);
   CHECK(answers()->getNumber() == 1);
   query({"GET", "k"}, 2);
-  tell_highest(0, 0); // Replies to the retry of the first round.
-  tell_highest(1, 0);
-  tell_highest(2, 0);
+  send_highest(0, 0); // Replies to the retry of the first round.
+  send_highest(1, 0);
+  send_highest(2, 0);
   CHECK_FALSE(client->has<message<schema::Answers>>());
   CHECK(outside->reported("replica ignored Highest: its round is not in flight"));
 }

@@ -149,9 +149,9 @@ TEST_CASE_FIXTURE(replica_fixture, "an ack from the proposing replica releases w
   std::vector<uint64_t> cids;
   auto take = [&] {
     while (other->has<forward_atom, message<schema::Request>, uint64_t>()) {
-      auto [atom, x, told] = other->take<forward_atom, message<schema::Request>, uint64_t>();
+      auto [atom, x, offset] = other->take<forward_atom, message<schema::Request>, uint64_t>();
       cids.push_back(x->getCommands().getFirstCid());
-      ack_offset = told;
+      ack_offset = offset;
     }
   };
   take();
@@ -189,9 +189,9 @@ TEST_CASE_FIXTURE(replica_fixture, "an ack from a remote leader releases waiting
   uint64_t ack_offset = 0;
   auto take = [&] {
     while (has_proposal()) {
-      auto [atom, pvalue, told] = leader->take<propose_atom, message<schema::Pvalue>, uint64_t>();
+      auto [atom, pvalue, offset] = leader->take<propose_atom, message<schema::Pvalue>, uint64_t>();
       slots.push_back(pvalue->getSlot());
-      ack_offset = told;
+      ack_offset = offset;
     }
   };
   take();
@@ -212,7 +212,7 @@ TEST_CASE_FIXTURE(replica_fixture, "an ack from a remote leader releases waiting
 namespace {
 
 /// Sends a heartbeat which reports that the disks of acceptors 1 and 2 are full, or that none is.
-void tell_full(replica_fixture& x, bool full, ballot active = first_ballot) {
+void report_full(replica_fixture& x, bool full, ballot active = first_ballot) {
   builder<schema::Leading> leading;
   write(active, leading->initBallot());
   if (full) {
@@ -231,7 +231,7 @@ TEST_CASE_FIXTURE(replica_fixture, "while disks are full, new requests are refus
   leads(first_ballot);
   open();
   ask(1, {{"SET", "k", "1"}});
-  tell_full(*this, true);
+  report_full(*this, true);
   CHECK(outside->reported("replica is now refusing writes"));
   ask(2, {{"SET", "k", "2"}});
   auto answer = response();
@@ -249,8 +249,8 @@ TEST_CASE_FIXTURE(replica_fixture, "while disks are full, new requests are refus
   decide(2, {request_of(session, 1, {{"SET", "k", "1"}})});
   CHECK(response()->getAnswered() == 1);
   query({"GET", "k"});
-  tell_highest(0, 2);
-  tell_highest(1, 2);
+  send_highest(0, 2);
+  send_highest(1, 2);
   CHECK(bulk(answers()) == "1");
 }
 
@@ -262,11 +262,11 @@ TEST_CASE_FIXTURE(replica_fixture, "a repeated open request is refused if disks 
   client.send(subject, open_request(78));
   run();
   CHECK_FALSE(client->has<message<schema::Opened>>());
-  tell_full(*this, true);
+  report_full(*this, true);
   client.send(subject, open_request(78));
   run();
   CHECK(std::get<0>(client->take<message<schema::Opened>>())->isRefused());
-  tell_full(*this, false);
+  report_full(*this, false);
   decide(1, {open_request(78)});
   CHECK(opened() > 0);
 }
@@ -275,13 +275,13 @@ TEST_CASE_FIXTURE(replica_fixture, "requests are accepted again when the report 
   start();
   leads(first_ballot);
   open();
-  tell_full(*this, true);
+  report_full(*this, true);
   SUBCASE("the leader withdraws the report") {
-    tell_full(*this, false);
+    report_full(*this, false);
   }
   SUBCASE("a new leader reports no full disks") {
-    tell_full(*this, false, second_ballot);
-    tell_full(*this, true); // From the previous leader.
+    report_full(*this, false, second_ballot);
+    report_full(*this, true); // From the previous leader.
   }
   SUBCASE("the report expires") {
     pass(std::chrono::milliseconds{5100});

@@ -56,7 +56,7 @@ struct two_replicas : snapshot_fixture {
     other_disk.emplace();
     other_outside = std::make_shared<test_environment>(system, &other_disk->files());
     limits.node = 2;
-    subject = spawn<replica>(other_outside, replica::memory{std::make_unique<execution>(limits.fresh_state()), {}}, limits);
+    subject = spawn<replica>(other_outside, replica::recovered{std::make_unique<execution>(limits.fresh_state()), {}}, limits);
     run();
     for (uint32_t i = 0; i < 3; ++i)
       caf::anon_send(subject, peer{i, "acceptor", acceptors[i].ptr()});
@@ -67,14 +67,14 @@ struct two_replicas : snapshot_fixture {
   }
 
   /// Sends a Learned from an acceptor that has truncated the slots below `first_kept`.
-  void tell_collected(slot_number first_kept) {
-    builder<schema::Learned> told;
-    told->setAcceptor(1);
-    told->setFirstSlot(1);
-    told->setNextSlot(60);
-    told->setDecidedBelow(60);
-    told->setFirstKept(first_kept);
-    acceptors[1].send(subject, told.finish());
+  void report_truncated(slot_number first_kept) {
+    builder<schema::Learned> report;
+    report->setAcceptor(1);
+    report->setFirstSlot(1);
+    report->setNextSlot(60);
+    report->setDecidedBelow(60);
+    report->setFirstKept(first_kept);
+    acceptors[1].send(subject, report.finish());
     run();
   }
 
@@ -166,7 +166,7 @@ TEST_CASE_FIXTURE(snapshot_fixture, "a replica serves snapshot chunks, or an emp
 
 TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slots, and learns the later slots") {
   CHECK(number("slot_out") == 1);
-  tell_collected(40);
+  report_truncated(40);
   pass(milliseconds{2000});
   auto reached = number("slot_out");
   INFO(other_outside->logged());
@@ -175,31 +175,31 @@ TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slot
   CHECK(number("sessions") == 1);
   CHECK(other_outside->reported("replica is now looking for a snapshot: the missing slots were truncated"));
   CHECK(other_outside->reported("replica is now continuing from a snapshot"));
-  auto goes_on_from = [&](slot_number slot) { // The second replica also sends Learn to this probe.
+  auto learns_from = [&](slot_number slot) { // The second replica also sends Learn to this probe.
     auto asked = false;
     while (acceptors[2]->has<message<schema::Learn>>())
       asked |= std::get<0>(acceptors[2]->take<message<schema::Learn>>())->getFirstSlot() == slot;
     return asked;
   };
-  CHECK(goes_on_from(static_cast<slot_number>(reached)));
+  CHECK(learns_from(static_cast<slot_number>(reached)));
   // The session continues with the decisions after the snapshot.
   next = static_cast<slot_number>(reached);
   decide_below(60);
   CHECK(number("slot_out") == 60);
   CHECK(number("commands skipped") == 0);
   query({"GET", "k0"});
-  tell_highest(2, 59);
-  tell_highest(0, 59);
+  send_highest(2, 59);
+  send_highest(0, 59);
   CHECK(bulk(answers()) == std::string(1000, 'x'));
 }
 
 TEST_CASE_FIXTURE(two_replicas, "during a fetch, a replica asks acceptors to keep the later slots and redirects new sessions") {
   other_disk->waits = true;
-  tell_collected(40);
+  report_truncated(40);
   pass(milliseconds{200});
-  auto told = last_durable(acceptors[0]);
-  CHECK(told->getBelow() == 1);
-  auto slot = told->getKeepFrom();
+  auto report = last_durable(acceptors[0]);
+  CHECK(report->getBelow() == 1);
+  auto slot = report->getKeepFrom();
   CHECK(slot > 40);
   auto sends_elsewhere = [&](uint64_t number) {
     client.send(subject, open_request(number, false));
@@ -226,7 +226,7 @@ TEST_CASE_FIXTURE(two_replicas, "installing a snapshot answers performed request
   client.send(subject, request_of(99, 1, {{"SET", "k", "v"}}));
   client.send(subject, open_request(77, true));
   ask(1000, {{"SET", "k", "v"}}); // Not performed.
-  tell_collected(40);
+  report_truncated(40);
   pass(milliseconds{2000});
   std::map<uint64_t, message<schema::Responses>> answered;
   while (client->has<message<schema::Responses>>()) {
@@ -243,7 +243,7 @@ TEST_CASE_FIXTURE(two_replicas, "installing a snapshot answers performed request
 
 TEST_CASE_FIXTURE(two_replicas, "R4: a snapshot that arrives late does not undo performed slots") {
   other_disk->waits = true;
-  tell_collected(40);
+  report_truncated(40);
   pass(milliseconds{200});
   next = 1;
   decide_below(60);

@@ -94,8 +94,8 @@ TEST_CASE_FIXTURE(replica_fixture, "R2, R3: decisions are performed in slot orde
   decide(2, {request_of(session, 1, {{"APPEND", "k", "a"}})});
   CHECK(number("slot_out") == 4);
   query({"GET", "k"});
-  tell_highest(0, 3);
-  tell_highest(1, 3);
+  send_highest(0, 3);
+  send_highest(1, 3);
   CHECK(bulk(answers()) == "ab");
 }
 
@@ -112,8 +112,8 @@ TEST_CASE_FIXTURE(replica_fixture, "R4: a decision for a performed slot and a re
   CHECK(outside->reported("replica ignored decision: it is already stored; slot=4"));
   decide(3);
   query({"GET", "k"});
-  tell_highest(0, 4);
-  tell_highest(1, 4);
+  send_highest(0, 4);
+  send_highest(1, 4);
   CHECK(bulk(answers()) == "third");
 }
 
@@ -153,8 +153,8 @@ TEST_CASE_FIXTURE(replica_fixture, "log time never goes back, and expiry depends
   CHECK(number("log time") == 5000);
   auto there = [&] {
     query({"EXISTS", "k"});
-    tell_highest(0, 0);
-    tell_highest(1, 0);
+    send_highest(0, 0);
+    send_highest(1, 0);
     return answers()->getReplies()[0].getInteger() == 1;
   };
   wall_clock = 99'000'000;
@@ -212,8 +212,8 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica answers a stale leader's heartbeat
   CHECK_FALSE(leader->has<message<schema::HigherBallot>>());
   decide(1, {}, 0, second_ballot);
   leads(first_ballot);
-  auto [told] = leader->take<message<schema::HigherBallot>>();
-  CHECK(ballot_of(told->getBallot()) == second_ballot);
+  auto [higher] = leader->take<message<schema::HigherBallot>>();
+  CHECK(ballot_of(higher->getBallot()) == second_ballot);
   CHECK(outside->reported("replica refused heartbeat: a higher ballot is active"));
 }
 

@@ -31,9 +31,9 @@ struct fixture : actor_world {
   void forward(const message<schema::Request>& x, bool turns_known = true) { subject.add(x, nullptr, true, turns_known); }
 
   /// Dequeues up to `max_count` requests. Returns their first cids, or 0 for an open request.
-  std::vector<uint64_t> take(slot_number slot = 0, size_t most = SIZE_MAX) {
+  std::vector<uint64_t> take(slot_number slot = 0, size_t max_count = SIZE_MAX) {
     std::vector<uint64_t> cids;
-    for (; subject.next() && most > 0; --most) {
+    for (; subject.next() && max_count > 0; --max_count) {
       auto x = subject.take(slot, now);
       cids.push_back(x->isCommands() ? x->getCommands().getFirstCid() : 0);
     }

@@ -45,9 +45,9 @@ TEST_CASE("a session drops its own results if the results of all sessions exceed
 namespace {
 
 /// Returns the remaining sessions of a view as text.
-std::string told(session_table::moment& of) {
+std::string dump(session_table::snapshot_view& source) {
   std::map<uint64_t, std::string> all;
-  while (auto next = of.next()) {
+  while (auto next = source.next()) {
     auto& [id, x] = *next;
     auto text = std::to_string(x.number) + " " + std::to_string(x.next_cid) + " " + std::to_string(x.used);
     for (auto& [cid, result] : x.results)
@@ -60,9 +60,9 @@ std::string told(session_table::moment& of) {
   return text;
 }
 
-std::string told(session_table& of) {
-  session_table::moment now{of};
-  return told(now);
+std::string dump(session_table& source) {
+  session_table::snapshot_view now{source};
+  return dump(now);
 }
 
 } // namespace
@@ -74,12 +74,12 @@ TEST_CASE("a snapshot view returns the sessions as they were at its creation") {
     subject.advance(id, 5);
     subject.keep(id, 1, result_of(id * 10));
   }
-  auto then = told(subject);
-  session_table::moment moment{subject};
+  auto then = dump(subject);
+  session_table::snapshot_view frozen{subject};
   std::string first;
   SUBCASE("changes before the first session is read") {}
   SUBCASE("changes after a session was read") {
-    auto one = moment.next();
+    auto one = frozen.next();
     REQUIRE(one);
     CHECK(one->first == 10);
     first = then.substr(0, then.find('\n') + 1);
@@ -93,7 +93,7 @@ TEST_CASE("a snapshot view returns the sessions as they were at its creation") {
   subject.open(7, 30, false, 1500);
   subject.expire(1600);
   CHECK(subject.size() == 4);
-  CHECK(first + told(moment) == then);
+  CHECK(first + dump(frozen) == then);
 }
 
 TEST_CASE("a session table can be restored from a snapshot view") {
@@ -103,11 +103,11 @@ TEST_CASE("a session table can be restored from a snapshot view") {
   subject.advance(10, 5);
   subject.keep(10, 1, result_of(100));
   {
-    session_table::moment moment{subject};
-    while (auto next = moment.next())
+    session_table::snapshot_view frozen{subject};
+    while (auto next = frozen.next())
       REQUIRE(other.restore(next->first, next->second));
   }
-  CHECK(told(other) == told(subject));
+  CHECK(dump(other) == dump(subject));
   CHECK(other.opened_by(7) == 10);
   CHECK(other.keeps_results(10));
   CHECK_FALSE(other.keeps_results(20));

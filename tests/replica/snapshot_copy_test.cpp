@@ -25,17 +25,17 @@ struct fixture : actor_world {
   /// Takes a snapshot at the serving replica.
   void take(slot_number slot_out) {
     state.slot_out = slot_out;
-    have.performed(1 << 20);
-    have.begin(std::make_unique<state_snapshot>(state, whose, slot_out + 1));
-    while (auto work = have.next_work())
-      REQUIRE(have.done(work->run(), now).empty());
+    available.performed(1 << 20);
+    available.begin(std::make_unique<state_snapshot>(state, origin, slot_out + 1));
+    while (auto work = available.next_work())
+      REQUIRE(available.done(work->run(), now).empty());
   }
 
-  std::optional<snapshot_copy::question> to_ask(node_set reached = {1, 2}, std::optional<node_id> leading = std::nullopt) {
-    return subject.to_ask(reached, leading, now);
+  std::optional<snapshot_copy::chunk_request> to_ask(node_set connected = {1, 2}, std::optional<node_id> leading = std::nullopt) {
+    return subject.to_ask(connected, leading, now);
   }
 
-  static message<schema::AskSnapshot> as_message(const snapshot_copy::question& x) {
+  static message<schema::AskSnapshot> as_message(const snapshot_copy::chunk_request& x) {
     builder<schema::AskSnapshot> built;
     built->setAbove(x.above);
     built->setToken(x.token);
@@ -44,13 +44,13 @@ struct fixture : actor_world {
   }
 
   /// Returns the serving replica's reply.
-  message<schema::SnapshotChunk> answer(const snapshot_copy::question& x, probe& from) {
-    auto work = serving.on_ask(from.ptr(), *as_message(x), have, now);
+  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& x, probe& from) {
+    auto work = serving.on_ask(from.ptr(), *as_message(x), available, now);
     if (!work)
-      return serving.nothing();
+      return serving.empty_reply();
     return serving.done(from.ptr(), work->run());
   }
-  message<schema::SnapshotChunk> answer(const snapshot_copy::question& x) { return answer(x, asker); }
+  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& x) { return answer(x, asker); }
 
   /// Delivers and writes a chunk. Returns `nullopt` if it is ignored.
   std::optional<snapshot_copy::outcome> take(const message<schema::SnapshotChunk>& chunk) {
@@ -63,12 +63,12 @@ struct fixture : actor_world {
   /// Fetches chunks until the download is complete or has failed.
   snapshot_copy::outcome fetch() {
     for (;;) {
-      auto question = to_ask();
-      if (!question) {
+      auto request = to_ask();
+      if (!request) {
         now += milliseconds{50};
         continue;
       }
-      if (auto outcome = take(answer(*question)); outcome && *outcome != snapshot_copy::outcome::goes_on)
+      if (auto outcome = take(answer(*request)); outcome && *outcome != snapshot_copy::outcome::needs_more)
         return *outcome;
     }
   }
@@ -78,15 +78,15 @@ struct fixture : actor_world {
     return subject.done(work.run(), now);
   }
 
-  snapshot_origin whose{"test", "key-value"};
+  snapshot_origin origin{"test", "key-value"};
   std::string value = std::string(9000, 'v');
   simulation::platter there{1, 0}, here{1, 1};
   std::unique_ptr<disk> files_there = there.plug(), files_here = here.plug();
   snapshots::time_point now{std::chrono::hours{1}};
   replicated_state state = fresh();
-  snapshots have{*files_there, {"/s", whose, 1000}, {}, 1};
+  snapshots available{*files_there, {"/s", origin, 1000}, {}, 1};
   snapshot_serving serving{*files_there, 1, 1000};
-  snapshot_copy subject{*files_here, {"/h", whose, 1 << 20}};
+  snapshot_copy subject{*files_here, {"/h", origin, 1 << 20}};
   probe asker{*this}, second{*this}, third{*this};
 };
 
@@ -99,11 +99,11 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a file a
   CHECK(subject.slot_out() == 100);
   CHECK_FALSE(to_ask());
   CHECK(restore() == snapshot_copy::outcome::restored);
-  auto [restored, what] = subject.take();
+  auto [restored, info] = subject.take();
   CHECK(restored.slot_out == 100);
   CHECK(dynamic_cast<key_value::machine&>(*restored.machine).data().find("k")->value() == value);
-  CHECK(what == *have.latest());
-  CHECK(*check_snapshot(*files_here, snapshot_path("/h", 100), whose) == what);
+  CHECK(info == *available.latest());
+  CHECK(*check_snapshot(*files_here, snapshot_path("/h", 100), origin) == info);
   CHECK_FALSE(subject.wanted());
   CHECK_FALSE(to_ask());
   subject.want(100); // A second download.
@@ -139,19 +139,19 @@ TEST_CASE_FIXTURE(fixture, "a lost chunk is requested again; repeated, damaged a
   CHECK_FALSE(take(damaged([](auto& x) { x.setNode(2); })));
   CHECK_FALSE(take(damaged([](auto& x) { x.setSlotOut(7); })));
   CHECK_FALSE(take(damaged([](auto& x) { x.setFileBytes(900); })));
-  CHECK(take(chunk) == snapshot_copy::outcome::goes_on);
+  CHECK(take(chunk) == snapshot_copy::outcome::needs_more);
   CHECK_FALSE(take(chunk));
   auto next = to_ask();
   CHECK(next->offset == 1000);
   CHECK_FALSE(take(chunk));
-  CHECK(take(answer(*next)) == snapshot_copy::outcome::goes_on);
+  CHECK(take(answer(*next)) == snapshot_copy::outcome::needs_more);
 }
 
 TEST_CASE_FIXTURE(fixture, "a silent or empty source is replaced, and the active leader's node is asked last") {
   subject.want(7);
   auto first = to_ask({1, 2}, 1);
   CHECK(first->replica == 2);
-  CHECK_FALSE(take(serving.nothing())); // From a replica that was not asked.
+  CHECK_FALSE(take(serving.empty_reply())); // From a replica that was not asked.
   builder<schema::SnapshotChunk> none;
   none->setNode(2);
   CHECK_FALSE(take(none.finish()));
@@ -199,14 +199,14 @@ TEST_CASE_FIXTURE(fixture, "a transfer keeps its snapshot, and restarts with the
   auto next = answer(*to_ask());
   CHECK(next->getSlotOut() == 100);
   take(next);
-  now += snapshot_serving::patience;
-  have.let_go(now);
+  now += snapshot_serving::idle_timeout;
+  available.expire_pins(now);
   auto other = answer(*to_ask());
   CHECK(other->getSlotOut() == 300);
   CHECK(other->getOffset() == 0);
   take(other);
   CHECK(subject.slot_out() == 300);
-  CHECK(subject.bytes_there() == 1000);
+  CHECK(subject.fetched_bytes() == 1000);
   CHECK(fetch() == snapshot_copy::outcome::complete);
   CHECK(restore() == snapshot_copy::outcome::restored);
   CHECK(subject.take().state.slot_out == 300);
@@ -215,7 +215,7 @@ TEST_CASE_FIXTURE(fixture, "a transfer keeps its snapshot, and restarts with the
 TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replica is asked") {
   std::byte wrong[]{std::byte{0xff}};
   std::span<const std::byte> part{wrong};
-  REQUIRE(!(*files_there->open(have.path_of(*have.latest())))->write(500, {&part, 1}));
+  REQUIRE(!(*files_there->open(available.path_of(*available.latest())))->write(500, {&part, 1}));
   subject.want(7);
   CHECK(fetch() == snapshot_copy::outcome::complete);
   CHECK(restore() == snapshot_copy::outcome::failed);
@@ -249,26 +249,26 @@ TEST_CASE_FIXTURE(fixture, "a cancelled download leaves no file") {
 TEST_CASE_FIXTURE(fixture, "a download and a local snapshot of the same slot do not share a file") {
   subject.want(7);
   take(answer(*to_ask()));
-  snapshots own{*files_here, {"/h", whose, 1000}, {}, 1};
+  snapshots own{*files_here, {"/h", origin, 1000}, {}, 1};
   own.performed(1 << 20);
-  own.begin(std::make_unique<state_snapshot>(state, whose, 5));
+  own.begin(std::make_unique<state_snapshot>(state, origin, 5));
   while (auto work = own.next_work())
     REQUIRE(own.done(work->run(), now).empty());
   CHECK(fetch() == snapshot_copy::outcome::complete);
   CHECK(restore() == snapshot_copy::outcome::restored);
-  CHECK(subject.take().what.token == 101);
+  CHECK(subject.take().info.token == 101);
 }
 
 TEST_CASE_FIXTURE(fixture, "a download obeys its rate limit") {
-  snapshot_copy slow{*files_here, {"/h", whose, 2000}};
+  snapshot_copy slow{*files_here, {"/h", origin, 2000}};
   slow.want(7);
   uint64_t bytes = 0;
   for (int i = 0; i < 40; ++i, now += milliseconds{50}) {
-    auto question = slow.to_ask({1}, std::nullopt, now);
-    auto work = question ? slow.on_chunk(*answer(*question)) : std::nullopt;
+    auto request = slow.to_ask({1}, std::nullopt, now);
+    auto work = request ? slow.on_chunk(*answer(*request)) : std::nullopt;
     if (work)
       slow.done(work->run(), now);
-    bytes = slow.bytes_there();
+    bytes = slow.fetched_bytes();
   }
   CHECK(bytes >= 3000);
   CHECK(bytes <= 5200); // Two seconds at the rate, plus the last chunk.
@@ -276,21 +276,21 @@ TEST_CASE_FIXTURE(fixture, "a download obeys its rate limit") {
 
 TEST_CASE_FIXTURE(fixture, "a replica serves two transfers at a time, one chunk each, and no snapshot that is too old") {
   auto useless = as_message({1, 100, 0, 0});
-  CHECK(serving.on_ask(asker.ptr(), *useless, have, now) == std::nullopt);
+  CHECK(serving.on_ask(asker.ptr(), *useless, available, now) == std::nullopt);
   auto useful = as_message({1, 7, 0, 0});
   auto ask = *useful;
-  auto work = serving.on_ask(asker.ptr(), ask, have, now);
+  auto work = serving.on_ask(asker.ptr(), ask, available, now);
   REQUIRE(work);
-  CHECK(serving.waits(asker.ptr()));
-  CHECK_FALSE(serving.on_ask(asker.ptr(), ask, have, now));
-  REQUIRE(serving.on_ask(second.ptr(), ask, have, now));
-  CHECK_FALSE(serving.on_ask(third.ptr(), ask, have, now));
-  CHECK_FALSE(serving.waits(third.ptr()));
+  CHECK(serving.is_reading_for(asker.ptr()));
+  CHECK_FALSE(serving.on_ask(asker.ptr(), ask, available, now));
+  REQUIRE(serving.on_ask(second.ptr(), ask, available, now));
+  CHECK_FALSE(serving.on_ask(third.ptr(), ask, available, now));
+  CHECK_FALSE(serving.is_reading_for(third.ptr()));
   auto failed = serving.done(asker.ptr(), caf::make_error(caf::sec::runtime_error, "gone"));
   CHECK(failed->getToken() == 0);
   CHECK(serving.done(asker.ptr(), {})->getToken() == 0);
-  now += snapshot_serving::patience;
-  CHECK(serving.on_ask(third.ptr(), ask, have, now));
+  now += snapshot_serving::idle_timeout;
+  CHECK(serving.on_ask(third.ptr(), ask, available, now));
 }
 
 TEST_CASE_FIXTURE(fixture, "a local disk error is reported, and the download restarts") {
@@ -309,8 +309,8 @@ TEST_CASE_FIXTURE(fixture, "while the disk is too full for the first chunk, the 
     auto before = now;
     std::optional<disk_work> work;
     for (; !work; now += milliseconds{50})
-      if (auto question = to_ask())
-        work = subject.on_chunk(*answer(*question));
+      if (auto request = to_ask())
+        work = subject.on_chunk(*answer(*request));
     CHECK(now - before < milliseconds{15'000});
     CHECK(subject.done(disk_full_error("the disk is full"), now) == snapshot_copy::outcome::failed);
   }

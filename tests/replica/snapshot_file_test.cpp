@@ -24,7 +24,7 @@ struct fixture {
   /// Writes a complete snapshot.
   void write(slot_number slot_out = 7) {
     state.slot_out = slot_out;
-    state_snapshot source{state, whose, 99};
+    state_snapshot source{state, origin, 99};
     unfinished_file file{*files, path};
     bytes = 0;
     for (auto records = source.next(); !records.empty(); records = source.next())
@@ -38,8 +38,8 @@ struct fixture {
 
   std::string problem() {
     auto into = fresh();
-    auto restored = restore_snapshot(*files, path, whose, into);
-    auto checked = check_snapshot(*files, path, whose);
+    auto restored = restore_snapshot(*files, path, origin, into);
+    auto checked = check_snapshot(*files, path, origin);
     CHECK(static_cast<bool>(restored) == static_cast<bool>(checked));
     if (restored)
       return {};
@@ -62,7 +62,7 @@ struct fixture {
 
   simulation::platter on{1, 0};
   std::unique_ptr<disk> files = on.plug();
-  snapshot_origin whose{"test", "key-value"};
+  snapshot_origin origin{"test", "key-value"};
   std::filesystem::path path = snapshot_path("/s", 7);
   replicated_state state = fresh();
   size_t bytes = 0;
@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the state machine, the sessions 
   state.log_time = 100;
   write();
   auto into = fresh();
-  auto found = restore_snapshot(*files, path, whose, into);
+  auto found = restore_snapshot(*files, path, origin, into);
   REQUIRE(found);
   CHECK(*found == snapshot_info{7, 99, bytes});
   CHECK(into.slot_out == 7);
@@ -93,7 +93,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the state machine, the sessions 
   auto& machine = dynamic_cast<key_value::machine&>(*into.machine);
   CHECK(machine.data().find("k")->value() == "v");
   CHECK(machine.data().find("large")->value().size() == 3u << 20);
-  CHECK(*look_at_snapshot(*files, path, whose) == *found);
+  CHECK(*read_snapshot_header(*files, path, origin) == *found);
 }
 
 TEST_CASE_FIXTURE(fixture, "snapshots work for an empty state and for more sessions than fit into one record") {
@@ -103,7 +103,7 @@ TEST_CASE_FIXTURE(fixture, "snapshots work for an empty state and for more sessi
     state.sessions.open(i, i, false, 0);
   write();
   auto into = fresh();
-  REQUIRE(restore_snapshot(*files, path, whose, into));
+  REQUIRE(restore_snapshot(*files, path, origin, into));
   CHECK(into.sessions.size() == 3000);
 }
 
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage
   set("k", "v");
   write();
   auto whole = content();
-  state_snapshot other{state, whose, 98};
+  state_snapshot other{state, origin, 98};
   std::vector<std::byte> mixed;
   for (auto records = other.next(); !records.empty(); records = other.next())
     for (auto& each : records) {
@@ -156,10 +156,10 @@ TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage
 
 TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is refused with both names") {
   write();
-  whose.cluster = "other";
+  origin.cluster = "other";
   CHECK(problem().find("belongs to cluster 'test' with state machine 'key-value', expected 'other' with 'key-value'")
         != std::string::npos);
-  whose = {"test", "bank"};
+  origin = {"test", "bank"};
   CHECK(problem().find("expected 'test' with 'bank'") != std::string::npos);
 }
 
@@ -182,7 +182,7 @@ TEST_CASE_FIXTURE(fixture, "a state machine must read all its pieces, but need n
   for (int pieces : {1, 2, 3}) {
     auto into = fresh();
     into.machine = std::make_unique<reads>(pieces);
-    CHECK(static_cast<bool>(restore_snapshot(*files, path, whose, into)) == (pieces > 1));
+    CHECK(static_cast<bool>(restore_snapshot(*files, path, origin, into)) == (pieces > 1));
   }
 }
 
@@ -200,14 +200,14 @@ TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
   write();
   uint64_t last = 0;
   size_t times = 0;
-  auto told = [&](uint64_t done, uint64_t of_bytes) {
+  auto on_progress = [&](uint64_t done, uint64_t of_bytes) {
     CHECK(of_bytes == bytes);
     CHECK(done > last);
     last = done;
     ++times;
   };
   auto into = fresh();
-  REQUIRE(restore_snapshot(*files, path, whose, into, told));
+  REQUIRE(restore_snapshot(*files, path, origin, into, on_progress));
   CHECK(last == bytes);
   CHECK(times > 1);
 }

@@ -19,11 +19,11 @@ struct fixture {
   void begin() {
     subject.reset();
     files = on.plug();
-    auto found = restore_latest(*files, "/s", whose, [] { return fresh(); });
+    auto found = restore_latest(*files, "/s", origin, [] { return fresh(); });
     REQUIRE(found);
     state = std::make_unique<replicated_state>(std::move(found->state));
     problems = found->problems;
-    subject = std::make_unique<snapshots>(*files, snapshots::options{"/s", whose, 1000}, std::move(found->found), 1);
+    subject = std::make_unique<snapshots>(*files, snapshots::options{"/s", origin, 1000}, std::move(found->found), 1);
   }
 
   void set(const std::string& key, const std::string& value) {
@@ -41,7 +41,7 @@ struct fixture {
     state->slot_out = slot_out;
     subject->performed(2000);
     REQUIRE(subject->due(1, now));
-    subject->begin(std::make_unique<state_snapshot>(*state, whose, slot_out * 10));
+    subject->begin(std::make_unique<state_snapshot>(*state, origin, slot_out * 10));
   }
 
   /// Runs the next disk job. Returns false if there is none.
@@ -49,7 +49,7 @@ struct fixture {
     auto next = subject->next_work();
     if (!next)
       return false;
-    told = subject->done(next->run(), now);
+    error_text = subject->done(next->run(), now);
     return true;
   }
 
@@ -57,7 +57,7 @@ struct fixture {
     begin_at(slot_out);
     while (work()) {
     }
-    CHECK(told.empty());
+    CHECK(error_text.empty());
     CHECK_FALSE(subject->taking());
   }
 
@@ -75,11 +75,11 @@ struct fixture {
 
   simulation::platter on{1, 0};
   std::unique_ptr<disk> files;
-  snapshot_origin whose{"test", "key-value"};
+  snapshot_origin origin{"test", "key-value"};
   std::unique_ptr<replicated_state> state;
   std::unique_ptr<snapshots> subject;
   std::vector<std::string> problems;
-  std::string told;
+  std::string error_text;
   snapshots::time_point now{std::chrono::hours{1}};
 };
 
@@ -130,9 +130,9 @@ TEST_CASE_FIXTURE(fixture, "the two newest snapshots and the pinned ones are kep
   take(15);
   CHECK(names() == std::vector<std::string>{name_of(9), name_of(12), name_of(15)});
   CHECK(subject->durable_below() == 12);
-  subject->let_go(now);
+  subject->expire_pins(now);
   CHECK_FALSE(work());
-  subject->let_go(now + std::chrono::seconds{1});
+  subject->expire_pins(now + std::chrono::seconds{1});
   CHECK(work());
   CHECK(names() == std::vector<std::string>{name_of(12), name_of(15)});
 }
@@ -188,7 +188,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that cannot be written is aborted, report
   begin_at(9);
   on.behaviour().error_per_million = 1'000'000;
   CHECK(work());
-  CHECK(told.find("cannot write a snapshot: ") != std::string::npos);
+  CHECK(error_text.find("cannot write a snapshot: ") != std::string::npos);
   CHECK_FALSE(subject->taking());
   CHECK_FALSE(subject->due(1, now));
   on.behaviour().error_per_million = 0;
@@ -259,11 +259,11 @@ TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot counts ag
   for (int i = 0; i < 80; ++i)
     set(std::to_string(i), large);
   begin_at(9);
-  CHECK_FALSE(subject->exceeds());
+  CHECK_FALSE(subject->exceeds_memory_limit());
   for (int i = 0; i < 80; ++i)
     set(std::to_string(i), "small");
   CHECK(subject->held_bytes() > snapshots::held_limit_bytes);
-  CHECK(subject->exceeds());
+  CHECK(subject->exceeds_memory_limit());
   subject->give_up(now);
   CHECK(subject->held_bytes() == 0);
 }

@@ -32,8 +32,8 @@ caf::error check_empty(disk& files, const fs::path& directory) {
 }
 
 std::string origin_of(const snapshot_description& backup) {
-  return fmt::format("backup {:016x} of cluster '{}', every slot below {}", backup.what.token, backup.whose.cluster,
-                     backup.what.slot_out);
+  return fmt::format("backup {:016x} of cluster '{}', every slot below {}", backup.info.token, backup.origin.cluster,
+                     backup.info.slot_out);
 }
 
 caf::error restore_data_directory(const registry& known, disk& files, const fs::path& directory, const cluster& config,

@@ -58,7 +58,7 @@ struct fixture {
     if (auto failure = files->make_directory("/data"))
       return text_of(failure);
     auto failure = restore_data_directory(
-      built_in(), *files, "/data", config, config.nodes.front(), {backup, what.whose.machine, what.what.slot_out},
+      built_in(), *files, "/data", config, config.nodes.front(), {backup, what.origin.machine, what.info.slot_out},
       [this] { return random += 7; }, [](const std::string&) { return progress{}; });
     return failure ? text_of(failure) : std::string{};
   }
@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(fixture, "nodes with different origins have different shared s
   other.origin.clear();
   REQUIRE(disagreement(shared_settings_of(config), shared_settings_of(other)));
   CHECK(without_members(shared_settings_of(config)) != without_members(shared_settings_of(other)));
-  what.what.token = 100;
+  what.info.token = 100;
   other.origin = origin_of(what);
   CHECK(disagreement(shared_settings_of(config), shared_settings_of(other)));
   auto wrong = data_directory{}.check(*files, "/data", {"new", owner().node, owner().id, shared_settings_of(other)});

@@ -18,8 +18,8 @@ caf::expected<caf::actor> spawn_replica(const role_context& context, const repli
   if (!before)
     return before.error();
   return caf::actor_cast<caf::actor>(context.environment->system().spawn<Replica>(
-    context.environment, replica::memory{std::make_unique<Execution>(std::move(before->state), xs...), std::move(before->found)},
-    options));
+    context.environment,
+    replica::recovered{std::make_unique<Execution>(std::move(before->state), xs...), std::move(before->found)}, options));
 }
 
 template <class Filter>
@@ -196,7 +196,7 @@ caf::expected<caf::actor> restores_no_sessions(const role_context& context) {
   if (!before->found.kept.empty())
     before->state.sessions = session_table{context.options.duration("session-lifetime").count()};
   return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
-    context.environment, replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
+    context.environment, replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
     options));
 }
 
@@ -208,7 +208,7 @@ caf::expected<caf::actor> restores_a_slot_too_far(const role_context& context) {
     return before.error();
   before->state.slot_out += !before->found.kept.empty();
   return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
-    context.environment, replica::memory{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
+    context.environment, replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
     options));
 }
 
