@@ -1,4 +1,4 @@
-// Growing pauses between attempts.
+// Exponential backoff.
 #pragma once
 
 #include <caf/actor_clock.hpp>
@@ -8,27 +8,27 @@
 
 namespace synod {
 
-/// One waiter's pauses: the first as given, each further one twice as long, up to the last. Who waits has a clock of his own:
-/// an answer to somebody else does not put this one off.
+/// Schedules the retries of one request. The pause starts at `first` and doubles with each attempt, up to `last`. Use a separate
+/// object for each request, so that a reply to one request does not postpone the retry of another.
 class backoff {
 public:
   using time_point = caf::actor_clock::time_point;
 
   backoff(std::chrono::milliseconds first, std::chrono::milliseconds last) : first_{first}, last_{last}, pause_{first} {}
 
-  /// An attempt is made now; the next one is due when the present pause is over, and the one behind that later still.
+  /// Records an attempt: schedules the next one after the current pause, then doubles the pause.
   void tried(time_point now) {
     due_ = now + pause_;
     pause_ = std::min(2 * pause_, last_);
   }
 
-  /// There was an answer, or the matter has changed: the next attempt made begins with the first pause again.
+  /// Returns to the first pause, for example after a reply. The attempt that is already scheduled keeps its time.
   void reset() { pause_ = first_; }
 
   bool due(time_point now) const { return now >= due_; }
-  /// When the next attempt is due; long ago: there was none yet.
+  /// Returns when the next attempt is due, or the clock's epoch before the first attempt.
   time_point next() const { return due_; }
-  /// How long the pause behind the next attempt will be.
+  /// Returns the pause that will follow the next attempt.
   std::chrono::milliseconds pause() const { return pause_; }
 
 private:

@@ -9,22 +9,22 @@ namespace synod {
 
 namespace {
 
-violation_handler& present_handler() {
-  static violation_handler present;
-  return present;
+violation_handler& current_handler() {
+  static violation_handler current;
+  return current;
 }
 
 } // namespace
 
 violation_handler set_violation_handler(violation_handler handler) {
-  return std::exchange(present_handler(), std::move(handler));
+  return std::exchange(current_handler(), std::move(handler));
 }
 
-void fail_invariant(std::string_view invariant, const std::string& seen) {
-  if (auto& handler = present_handler())
-    handler(invariant, seen);
-  auto text = fmt::format("invariant {} does not hold: {}; this process ends\n", invariant, seen);
-  static_cast<void>(::write(STDERR_FILENO, text.data(), text.size())); // Nobody is left to tell of a failure.
+void fail_invariant(std::string_view invariant, const std::string& details) {
+  if (auto& handler = current_handler())
+    handler(invariant, details);
+  auto text = fmt::format("invariant {} is violated: {}; stopping the process\n", invariant, details);
+  static_cast<void>(::write(STDERR_FILENO, text.data(), text.size())); // A failed write cannot be reported anywhere.
   ::_exit(1);
 }
 

@@ -1,4 +1,4 @@
-// What must be true, checked where it is relied on.
+// Invariant checks that stay enabled in production.
 #pragma once
 
 #include <spdlog/fmt/fmt.h>
@@ -9,22 +9,23 @@
 
 namespace synod {
 
-/// What is done about a broken invariant: gets its name and what was seen.
-using violation_handler = std::function<void(std::string_view invariant, const std::string& seen)>;
+/// Receives the name of a violated invariant and a description. Unless the handler throws, the process exits afterwards.
+using violation_handler = std::function<void(std::string_view invariant, const std::string& details)>;
 
-/// Sets what is done from now on, and gives what was done before; empty: the process ends with the reason, status 1.
-/// For one thread, before any role runs: tests and the simulator look at what is broken instead.
+/// Installs `handler` for the whole process and returns the previous one; either may be empty. Tests and the simulator use this
+/// to observe violations. Not thread-safe: call it before any role runs.
 violation_handler set_violation_handler(violation_handler handler);
 
-/// An invariant does not hold: a bug, here or in another host. Does not return, but by an exception of the handler's.
-[[noreturn]] void fail_invariant(std::string_view invariant, const std::string& seen);
+/// Reports a violated invariant, which means a bug on this node or another one. Calls the violation handler, prints the violation
+/// to stderr, and exits with status 1.
+[[noreturn]] void fail_invariant(std::string_view invariant, const std::string& details);
 
-/// Ends the process when `holds` is false: nobody goes on with a state that cannot be. `invariant` is its name (A1 to R5 are
-/// the paper's, messages/protocol.md), the rest tells what was seen, as fmt::format takes it. Costs a comparison.
+/// Calls `fail_invariant` if `holds` is false, because continuing could corrupt the replicated state. messages/protocol.md lists
+/// the names of invariants; A1 to R5 are the paper's. `details` and `args` are formatted only after a violation.
 template <class... Ts>
-void check_invariant(bool holds, std::string_view invariant, fmt::format_string<const Ts&...> seen, const Ts&... xs) {
+void check_invariant(bool holds, std::string_view invariant, fmt::format_string<const Ts&...> details, const Ts&... args) {
   if (!holds) [[unlikely]]
-    fail_invariant(invariant, fmt::format(seen, xs...));
+    fail_invariant(invariant, fmt::format(details, args...));
 }
 
 } // namespace synod

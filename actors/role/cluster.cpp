@@ -71,7 +71,7 @@ configurations cluster::members() const {
     all.push_back({each.id, each.name, each.address.host, each.address.port, each.roles, 0});
     std::sort(all.back().roles.begin(), all.back().roles.end());
   }
-  std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.id < b.id; }); // The order in the file means nothing.
+  std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.id < b.id; }); // Ignore the order in the file.
   return configurations{configuration{0, std::move(all)}};
 }
 

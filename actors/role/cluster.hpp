@@ -19,25 +19,26 @@ struct endpoint {
 
 std::string to_string(const endpoint& x);
 
-/// "HOST:PORT", "[IPV6]:PORT"; with `default_host` also a bare "PORT".
+/// Parses "HOST:PORT" or "[IPV6]:PORT", and a bare "PORT" if `default_host` is set. Returns `nullopt` if `text` is malformed.
 std::optional<endpoint> parse_endpoint(const std::string& text, const char* default_host = nullptr);
 
-/// True for 127.0.0.0/8, ::1, the former as IPv6, and localhost; of any other name it is not known where it leads.
+/// Returns whether `host` is "localhost", ::1, or in 127.0.0.0/8 (also mapped to IPv6). Does not resolve names.
 bool is_loopback(const std::string& host);
 
 bool is_ip_address(const std::string& host);
 
+/// One `[[node]]` table of the cluster file.
 struct node_description {
   std::string name;
   node_id id = 0;
-  endpoint address;             ///< where other nodes find it
-  std::optional<endpoint> resp; ///< where clients find its gateway; set when it has one
+  endpoint address;             ///< for connections from other nodes
+  std::optional<endpoint> resp; ///< for Redis clients; set if the node has a gateway
   std::vector<std::string> roles;
 
   bool has(const std::string& role) const;
 };
 
-/// The id of a node whose cluster file gives it none: made of its name, so that it does not depend on the other nodes.
+/// Returns the default id of a node: a non-zero hash of its name, so that the id does not depend on the other nodes.
 node_id id_of_name(const std::string& name);
 
 /// The PEM files of the table `[resp-tls]`.
@@ -47,8 +48,8 @@ struct tls_files {
   std::filesystem::path client_authorities; ///< empty: clients need no certificate
 };
 
-/// A cluster file that was found to be sound (node/process/cluster_file.hpp reads it). Names and ids are unique; the order of
-/// nodes means nothing.
+/// A validated cluster file (read by node/process/cluster_file.hpp), plus the membership known when the node started. Node names
+/// and ids are unique. The order of nodes is irrelevant.
 struct cluster {
   std::string name;
   std::vector<node_description> nodes;
@@ -59,25 +60,27 @@ struct cluster {
   std::filesystem::path users_file;  ///< empty: clients need no password
   std::optional<tls_files> resp_tls; ///< `nullopt`: clients use plain text
 
-  /// What the cluster was restored from, in words (synod-ctl restore); empty: it began with nothing.
+  /// Describes the source from which `synod-ctl restore` created the cluster. Empty if the cluster was not restored.
   std::string origin;
-  /// What was decided, as far as is known when the node starts; empty: nothing yet, what the file says counts.
+  /// The decided configurations that the node knew when it started. If empty, the cluster file defines the members.
   configurations decided;
-  /// With which the cluster began, where something was decided since; empty: the node was not there, its state comes from others.
+  /// The cluster's first configuration, for use when `decided` is set. Empty if this node joined later and must get its state
+  /// from other nodes.
   configurations first_members;
 
   std::map<std::string, option_values> role_options;
   option_values machine_options;
 
   node_set nodes_with(const std::string& role) const;
-  /// Null: there is none.
+  /// Returns the node, or null if the cluster has no such node.
   const node_description* find(node_id id) const;
   const node_description* find(const std::string& node) const;
+  /// Throws `std::out_of_range` if the role is not registered.
   const option_values& options_of(const std::string& role) const { return role_options.at(role); }
 
-  /// The last configurations that are known.
+  /// Returns the latest known configurations: `decided`, or else the nodes of the cluster file.
   configurations members() const;
-  /// The one that a state on which nothing was performed begins with; empty: it is not known.
+  /// Returns the configuration of a state that has performed no commands. The result is empty if this node does not know it.
   configurations initial_members() const { return decided.empty() ? members() : first_members; }
 };
 

@@ -1,4 +1,4 @@
-// What a role and a state machine are to whatever runs them.
+// Describes roles and state machines to the program that runs them.
 #pragma once
 
 #include "synod/actors/role/environment.hpp"
@@ -16,43 +16,43 @@
 
 namespace synod {
 
-/// Which role of which cluster it is, and which start of it.
+/// Identifies the cluster, node and incarnation in which a role runs.
 struct identity {
   std::shared_ptr<const cluster> config; ///< the whole cluster file
-  node_id node = 0;                      ///< that it is on: its name in messages
-  uint32_t incarnation = 1;              ///< how often this node has been started, this time included; durable
+  node_id node = 0;                      ///< the role's node; identifies the role in messages
+  uint32_t incarnation = 1;              ///< counts the node's starts, including this one; durable
   const node_description& self() const { return *config->find(node); }
 };
 
-/// What a role is told when it is spawned. Valid during the call only; what it keeps it copies.
+/// The argument of `role_definition::spawn`. Valid only during that call: copy what the role needs later.
 struct role_context {
   const identity& self;
-  const option_values& options; ///< its own, from the table [role-name] of the file
+  const option_values& options; ///< from the table [role-name] of the cluster file
   environment_ptr environment;
-  /// It has stored something in this data directory, at an earlier start: that must be there, or the start is to fail.
+  /// True if the role stored data in this data directory in an earlier incarnation. `spawn` must fail if that data is missing.
   bool has_stored = false;
   remote_actors actors{}; ///< looks up and spawns actors on any node
 };
 
-/// What a look at a part of a data directory has found.
+/// One result of verifying a data directory.
 struct finding {
-  std::string part; ///< a role's name, or a file's
+  std::string part; ///< the name of a role or file
   std::string text;
   bool is_problem = false;
 };
 
-/// A data directory that no node uses at the moment. Valid during the call only.
+/// The argument of `role_definition::verify`: the data directory of a stopped node. Valid only during that call.
 struct stored_context {
   disk& files;
   const std::filesystem::path& data_directory;
   const std::string& cluster;
   const std::string& node;
-  const std::function<void(const finding&)>& report; ///< takes what is found, as soon as it is
-  /// Makes what is to be told how far the reading of a large thing is; `what` names it.
+  const std::function<void(const finding&)>& report; ///< call it for each finding, without delay
+  /// Creates a progress callback for a long read. `what` names the data for the user.
   const std::function<progress(const std::string& what)>& reading;
 };
 
-/// A new data directory, for a node of a cluster that starts with the state of another cluster. Valid during the call only.
+/// The argument of `role_definition::restore`: a new data directory for a restored cluster. Valid only during that call.
 struct restore_context {
   disk& files;
   const std::filesystem::path& data_directory;
@@ -61,39 +61,40 @@ struct restore_context {
   const std::filesystem::path& backup; ///< a valid snapshot file; empty: the cluster starts at slot 1, without state
   uint64_t slot_out;                   ///< first slot that the snapshot does not cover
   const std::function<uint64_t()>& random;
-  /// As in stored_context, of writing.
+  /// Creates a progress callback for a long write. `what` names the data for the user.
   const std::function<progress(const std::string& what)>& writing;
-  /// Passes the decided pvalues from `slot_out` on to its argument, one per slot. Empty: there are none.
   using append = std::function<caf::error(const message<schema::Pvalue>&)>;
+  /// Calls its argument with each decided pvalue, starting at `slot_out`, one per slot. Empty if there are no such pvalues.
   const std::function<caf::error(const append&)>& decided;
 };
 
-/// A role: a typed actor that understands at least `role_actor`. It learns of the
-/// other roles, its own node's and other nodes', by `peer` messages.
+/// Describes a role: a typed actor that implements at least `role_actor`. The actor receives the handles of other roles, local
+/// and remote, in `peer` messages. Register the definition with `registry::add`.
 struct role_definition {
   std::string name;
   std::string help;
   std::vector<option_spec> options;
-  /// Spawns it; an error is told to the user as the reason why the node does not start. It runs in the thread that starts the
-  /// node, so it may take its time: a log is replayed here. The node goes on when the role answers `status_atom`.
+  /// Spawns the actor. An error prevents the node from starting and is shown to the user. Runs in the thread that starts the node
+  /// and may block, for example to replay a log. Startup continues when the actor answers `status_atom`.
   std::function<caf::expected<caf::actor>(const role_context&)> spawn;
-  /// What is wrong with its options together, or with those of others, each of which is within its limits: told to whoever wrote
-  /// the file. None: nothing.
+  /// Optional. Checks options against each other, including those of other roles; each is already within its own range. Returns a
+  /// message for the author of the cluster file, or `nullopt` if the options are consistent.
   std::function<std::optional<std::string>(const cluster&)> check_options = {};
-  /// Looks at all that the role has stored, and tells what there is and what is wrong with it. Changes nothing; blocks. None: its
-  /// files are not looked at.
+  /// Optional. Reads the role's files and reports their contents and any damage. May block; must not change the files.
   std::function<void(const stored_context&)> verify = {};
-  /// It remembers what became of slots, and answers `explain_atom` with a slot's number: how, and when (roles.hpp, slot_actor).
+  /// True if the role answers `explain_atom` with the history of a slot (`slot_actor` in messages/roles.hpp).
   bool explains = false;
-  /// Stores the role's initial state if its cluster starts with the state of another cluster. Blocks. None: it begins with
-  /// nothing.
+  /// Optional. Writes the role's initial state for a restored cluster. May block. Without it, the role starts empty.
   std::function<caf::error(const restore_context&)> restore = {};
 };
 
+/// Describes a state machine that a cluster file can select by `name`. Register the definition with `registry::add`.
 struct state_machine_definition {
   std::string name;
   std::string help;
   std::vector<option_spec> options;
+  /// Creates an empty state machine. `seed` is random and differs between replicas, so the results of `apply` must not depend on
+  /// it.
   std::function<std::unique_ptr<state_machine>(const option_values&, uint64_t seed)> make;
 };
 

@@ -13,10 +13,10 @@ caf::error disk_full_error(std::string text) {
   return caf::make_error(caf::sec::runtime_error, std::move(text), static_cast<int32_t>(ENOSPC));
 }
 
-bool is_disk_full(const caf::error& x) {
-  if (!x)
-    return false; // It has no context to be asked.
-  auto context = x.context();
+bool is_disk_full(const caf::error& failure) {
+  if (!failure)
+    return false; // `context()` requires an error.
+  auto context = failure.context();
   return context.size() == 2 && context.match_element<int32_t>(1) && context.get_as<int32_t>(1) == ENOSPC;
 }
 
@@ -39,9 +39,9 @@ void disk::completion::notify(caf::error failure) const {
     caf::anon_send(role, io_completed{then, std::move(failure)});
 }
 
-void disk::append(records x, completion done) {
+void disk::append(records batch, completion done) {
   submit(
-    lane::durable, [x = std::move(x)] { return x.append(); }, std::move(done));
+    lane::durable, [batch = std::move(batch)] { return batch.append(); }, std::move(done));
 }
 
 unfinished_file::unfinished_file(disk& files, const std::filesystem::path& path, const char* kind)
@@ -50,27 +50,27 @@ unfinished_file::unfinished_file(disk& files, const std::filesystem::path& path,
   temporary_ += unfinished_suffix;
 }
 
-caf::error unfinished_file::begin() {
+caf::error unfinished_file::create() {
   auto file = files_.create(temporary_);
   if (!file)
     return file.error();
   file_ = std::move(*file);
-  begun_ = true;
+  is_created_ = true;
   return caf::none;
 }
 
 caf::error unfinished_file::append(std::span<const std::span<const std::byte>> parts) {
-  if (!begun_)
-    if (auto failure = begin())
+  if (!is_created_)
+    if (auto failure = create())
       return failure;
   for (auto part : parts)
     while (!part.empty()) {
-      auto now = part.first(std::min(part.size(), piece_bytes - gathered_.size()));
-      gathered_.insert(gathered_.end(), now.begin(), now.end());
-      part = part.subspan(now.size());
-      if (gathered_.size() < piece_bytes)
+      auto fitting = part.first(std::min(part.size(), buffer_bytes - buffer_.size()));
+      buffer_.insert(buffer_.end(), fitting.begin(), fitting.end());
+      part = part.subspan(fitting.size());
+      if (buffer_.size() < buffer_bytes)
         continue;
-      if (auto failure = write_gathered())
+      if (auto failure = write_buffer())
         return failure;
     }
   if (size_ - synced_ < sync_bytes)
@@ -79,48 +79,49 @@ caf::error unfinished_file::append(std::span<const std::span<const std::byte>> p
   return file_->sync();
 }
 
-caf::error unfinished_file::write_gathered() {
-  const std::span<const std::byte> piece = gathered_;
-  auto failure = file_->write(size_, {&piece, 1});
-  size_ += gathered_.size();
-  gathered_.clear();
+caf::error unfinished_file::write_buffer() {
+  const std::span<const std::byte> chunk = buffer_;
+  auto failure = file_->write(size_, {&chunk, 1});
+  size_ += buffer_.size();
+  buffer_.clear();
   return failure;
 }
 
 caf::expected<std::filesystem::path> unfinished_file::flush() {
-  if (begun_)
-    if (auto failure = write_gathered())
+  if (is_created_)
+    if (auto failure = write_buffer())
       return failure;
   return temporary_;
 }
 
 caf::error unfinished_file::finish() {
-  if (!begun_) // It holds nothing.
-    if (auto failure = begin())
+  if (!is_created_) // Nothing was appended.
+    if (auto failure = create())
       return failure;
-  if (auto failure = write_gathered())
+  if (auto failure = write_buffer())
     return failure;
   if (auto failure = file_->sync())
     return failure;
   file_.reset();
   if (auto failure = files_.rename(temporary_, path_))
     return failure;
-  begun_ = false;
+  is_created_ = false;
   return files_.sync_directory(path_.parent_path());
 }
 
 void unfinished_file::discard() {
-  if (!std::exchange(begun_, false))
+  if (!std::exchange(is_created_, false))
     return;
   file_.reset();
-  static_cast<void>(files_.remove(temporary_)); // Best effort: a start removes what is left of it.
+  static_cast<void>(files_.remove(temporary_)); // Best effort: the next start removes leftovers.
 }
 
-caf::error write_atomically(disk& files, const std::filesystem::path& path, const std::function<std::span<const std::byte>()>& next) {
+caf::error write_atomically(disk& files, const std::filesystem::path& path,
+                            const std::function<std::span<const std::byte>()>& next) {
   unfinished_file file{files, path};
   caf::error failure;
-  for (auto piece = next(); !piece.empty() && !failure; piece = next())
-    failure = file.append({&piece, 1});
+  for (auto chunk = next(); !chunk.empty() && !failure; chunk = next())
+    failure = file.append({&chunk, 1});
   if (!failure)
     failure = file.finish();
   if (failure)

@@ -1,4 +1,4 @@
-// What roles need of a disk.
+// The file system interface for roles.
 #pragma once
 
 #include <caf/actor.hpp>
@@ -18,12 +18,12 @@
 
 namespace synod {
 
-/// A file system's primitives, and threads to use them in. The real one is `local_disk`; the simulator has one that loses,
-/// tears, delays and fails.
+/// File system operations, and threads that run them. `local_disk` is the real implementation; the simulator's disk loses, tears,
+/// delays and fails writes.
 ///
-/// The primitives block: they are for the start of a node, before its roles run, and for submitted work.
-/// An error's text names the file and what could not be done with it. No failed write or sync is ever tried again:
-/// what was to be written may be, elsewhere, if it failed for want of room.
+/// The operations block. Call them only while the node starts, or in work passed to `submit`. Each error names the file and the
+/// operation. Never retry a failed write or sync, because the file's content is then unknown. If the cause was a full disk
+/// (`is_disk_full`), the data may be written to another file.
 class disk {
 public:
   /// An open file. Closed when it is destroyed.
@@ -32,18 +32,17 @@ public:
     virtual ~file() = default;
 
     virtual size_t size() const = 0;
-    /// Writes the parts one behind the other; the file grows where they go beyond its end. Durable after `sync` only; until
-    /// then a crash leaves any part of it.
+    /// Writes `parts` consecutively at the byte `offset`, and extends the file if necessary. Until `sync` returns, a crash may
+    /// preserve any subset of the bytes.
     virtual caf::error write(size_t offset, std::span<const std::span<const std::byte>> parts) = 0;
-    /// Makes all that was written durable, by this process or by an earlier one, the size included.
+    /// Makes the file's content and size durable, including writes of an earlier process.
     virtual caf::error sync() = 0;
-    /// Fills `into`; an error where the file ends before.
+    /// Fills `into`. Returns an error if the file is too short.
     virtual caf::error read(size_t offset, std::span<std::byte> into) const = 0;
 
-    /// Writes and syncs. Once that has failed it fails for good: what the file holds then is not known, and nothing goes behind
-    /// it.
+    /// Writes and syncs. After one failure, all later calls fail, because the file's content is unknown.
     caf::error append(size_t offset, std::span<const std::span<const std::byte>> parts);
-    /// For a disk that does so in its own way: tells how that ended, and gives the same.
+    /// Records and returns the outcome of an append that a `disk` implementation performed without calling `append`.
     caf::error appended(caf::error outcome);
     bool has_failed() const { return has_failed_; }
 
@@ -51,12 +50,12 @@ public:
     bool has_failed_ = false;
   };
 
-  /// What is to be written at the end of a file that was opened to append, and synced.
+  /// Records to write and sync at the end of a file from `open_to_append`.
   struct records {
     std::shared_ptr<file> to;
     size_t offset;
     size_t bytes;
-    /// What they consist of; called by whoever writes them. Valid as long as this function.
+    /// Returns the bytes to write. Runs in the writing thread. The spans stay valid while this function object lives.
     std::function<std::vector<std::span<const std::byte>>()> parts;
 
     caf::error append() const { return to->append(offset, parts()); }
@@ -64,55 +63,53 @@ public:
 
   virtual ~disk() = default;
 
-  /// The names in a directory, in no order.
+  /// Returns the names in a directory, in unspecified order.
   virtual caf::expected<std::vector<std::string>> list(const std::filesystem::path& directory) = 0;
-  /// Makes a directory, and those above it, if they are not there: durably, or what is synced in it later would be lost with it.
-  /// The names that it has already are durable then, too: whoever gave them may have been killed before he had synced them.
+  /// Creates a directory and its parents durably, unless they exist. Also syncs the directory's existing entries, because an
+  /// earlier process may have been killed before it synced them.
   virtual caf::error make_directory(const std::filesystem::path& directory) = 0;
+  /// Opens an existing file for reading and writing.
   virtual caf::expected<std::unique_ptr<file>> open(const std::filesystem::path& path) = 0;
-  /// The same for a file of records, which are written one behind the other: what lies behind a write in its last block is not
-  /// kept, but becomes zeros.
+  /// Opens an existing file for sequential writes. Each write may zero the rest of its last block (`block_bytes`).
   virtual caf::expected<std::unique_ptr<file>> open_to_append(const std::filesystem::path& path) = 0;
   static constexpr size_t block_bytes = 4096;
-  /// A new and empty file, to be written from its beginning to its end; one that was there by this name is emptied. Its name is
-  /// durable after `sync_directory` only.
+  /// Creates an empty file for sequential writes, or empties an existing one. The name is durable after `sync_directory`.
   virtual caf::expected<std::unique_ptr<file>> create(const std::filesystem::path& path) = 0;
-  /// The file gets this name instead of its own, and takes the place of another one that had it. Durable after `sync_directory`.
+  /// Renames a file, replacing `to` if it exists. Durable after `sync_directory`.
   virtual caf::error rename(const std::filesystem::path& from, const std::filesystem::path& to) = 0;
   virtual caf::error remove(const std::filesystem::path& path) = 0;
-  /// Makes durable which names the directory holds.
+  /// Makes the directory's entries durable.
   virtual caf::error sync_directory(const std::filesystem::path& directory) = 0;
-  /// So much may still be written where that directory is; 0 also where no further file can be made.
+  /// Returns the available space on the directory's file system, or 0 if no further file can be created there.
   virtual caf::expected<uint64_t> free_bytes(const std::filesystem::path& directory) = 0;
 
-  /// Which thread does the work. Work of one lane is done in the order in which it was asked for.
+  /// Selects the thread that runs submitted work. Each lane runs its work in the order of submission.
   enum class lane : uint8_t {
-    durable,    ///< records that others wait for: nothing else goes here
+    durable,    ///< only for log records that replies wait for
     background, ///< reads, new segments
-    bulk,       ///< snapshots: what may take as long as they are large
+    bulk,       ///< snapshots and other work of unbounded size
   };
   static constexpr size_t lane_count = 3;
 
-  /// What a role does when its work is done or has failed. `then` runs in the role's own thread, like the handler of a message.
+  /// The callback for finished or failed work. `then` runs as a message handler of `role`, which must handle `io_completed`.
   struct completion {
-    caf::actor role{}; ///< null: nobody is notified
+    caf::actor role{}; ///< null for no notification
     std::function<void(const caf::error& failure)> then{};
 
     /// Sends `io_completed` to the role.
     void notify(caf::error failure) const;
   };
 
-  /// Does `work` in a thread of the disk's, then notifies `done`. `work` uses only the primitives and what it owns, because the
-  /// role may have ended by then. All submitted work is done before the disk is destroyed.
+  /// Runs `work` in a disk thread, then notifies `done`. `work` may use only the disk and data that it owns, because the role may
+  /// stop first. All submitted work finishes before the disk is destroyed.
   virtual void submit(lane where, std::function<caf::error()> work, completion done) = 0;
-  /// Appends records, in their turn among the work of the lane `durable`. A disk may have a faster way to do it than a thread.
-  virtual void append(records x, completion done);
+  /// Appends records in order with the other work of `lane::durable`. An implementation may use asynchronous I/O for this.
+  virtual void append(records batch, completion done);
 };
 
-/// The error of a disk that has no room left, or on which its user may have no more. Nothing is wrong with the disk: what could
-/// not be made may be tried again when there is room.
+/// Returns the error for a full disk or an exceeded quota. The disk is healthy, so the caller may create the file again later.
 caf::error disk_full_error(std::string text);
-bool is_disk_full(const caf::error& x);
+bool is_disk_full(const caf::error& failure);
 
 /// Work that a role submits to its disk (disk::submit).
 struct disk_work {
@@ -120,54 +117,54 @@ struct disk_work {
   std::function<caf::error()> run;
 };
 
-/// A durable file in the making: after a crash it is there whole, or as it was before. It is written under a temporary name (that
-/// ends in `unfinished_suffix`) and gets its own when it is finished. It is made with its first bytes; one that was there by that
-/// temporary name is begun anew. Whatever it does at the disk blocks.
+/// Writes a file atomically: after a crash, `path` has either its old or its complete new content. The data goes to a temporary
+/// file whose name ends in `unfinished_suffix`, and `finish` renames it. The first `append` creates the temporary file or
+/// overwrites a leftover. All member functions may block.
 class unfinished_file {
 public:
-  /// `files` outlives it. Another `kind` of the same file has another temporary name.
+  /// `files` must outlive this object. `kind` is part of the temporary name, so that several writers can target one `path`.
   unfinished_file(disk& files, const std::filesystem::path& path, const char* kind = "");
 
-  /// Behind what there is. It leaves in large pieces, and what has grown much is synced as it goes, so that the end does not take
-  /// long.
+  /// Appends `parts` through a buffer. Syncs after about every `sync_bytes`, so that `finish` is quick.
   caf::error append(std::span<const std::span<const std::byte>> parts);
-  /// All is there: synced, renamed, its directory synced.
+  /// Syncs the file, renames it, and syncs its directory.
   caf::error finish();
-  /// It is not to be.
+  /// Removes the temporary file. The destructor does not do this.
   void discard();
 
-  /// The name by which all that was appended can be read meanwhile.
+  /// Writes the buffer without syncing. Returns the temporary path, at which all appended bytes can then be read.
   caf::expected<std::filesystem::path> flush();
 
 private:
-  caf::error begin();
-  caf::error write_gathered();
+  caf::error create();
+  caf::error write_buffer();
 
-  static constexpr size_t piece_bytes = 256u << 10;
+  static constexpr size_t buffer_bytes = 256u << 10;
   static constexpr size_t sync_bytes = 1u << 20;
 
   disk& files_;
   std::filesystem::path path_;
   std::filesystem::path temporary_;
   std::unique_ptr<disk::file> file_;
-  bool begun_ = false; // and neither finished nor discarded
-  std::vector<std::byte> gathered_;
-  size_t size_ = 0; // without those
+  bool is_created_ = false; // created, and neither finished nor discarded
+  std::vector<std::byte> buffer_;
+  size_t size_ = 0; // excludes buffer_
   size_t synced_ = 0;
 };
 
-/// Writes a durable file so that after a crash it is there whole, or as it was before (`unfinished_file`). `next` gives the
-/// content, a piece at a time, and an empty one at its end. Identity, snapshots and segments are written so. Blocks.
-caf::error write_atomically(disk& files, const std::filesystem::path& path, const std::function<std::span<const std::byte>()>& next);
-/// The same for one piece.
+/// Writes a file atomically and durably (see `unfinished_file`). `next` returns the content in chunks, and an empty span at the
+/// end. Blocks.
+caf::error write_atomically(disk& files, const std::filesystem::path& path,
+                            const std::function<std::span<const std::byte>()>& next);
+/// Overload for content that is in one buffer.
 caf::error write_atomically(disk& files, const std::filesystem::path& path, std::span<const std::byte> content);
 
-/// What a crash left of such a file has a name that ends so; it holds nothing that anybody was told of.
+/// The suffix of temporary files. They hold no acknowledged data, so they can be removed after a crash.
 inline constexpr const char* unfinished_suffix = ".new";
 
-/// The name of a file that is known by its number: that, with zeros in front, and a suffix.
+/// Returns a file name: `number`, padded with zeros to `digits` digits, followed by `suffix`.
 std::string numbered_name(uint64_t number, size_t digits, std::string_view suffix);
-/// The number that such a name says; none: it is another one's.
+/// Returns the number in a name from `numbered_name`, or `nullopt` if the name has another form.
 std::optional<uint64_t> number_of_name(std::string_view name, std::string_view suffix);
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// All that lies outside a role, as it sees it.
+// A role's access to the outside world.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -24,39 +24,40 @@ namespace synod {
 
 class user_table;
 
-/// Clocks, randomness, files, sockets: what the roles of one start of one node get from the world around them. A
-/// process has real ones, the simulator its own, so that both run the same roles. Lives as long as a role holds it.
+/// Provides clocks, randomness, files and sockets to the roles of one incarnation of a node. A real process and the simulator
+/// each implement this interface, so that both run the same roles. The roles share ownership through `environment_ptr`.
 ///
-/// (Time that passes is the actor system's clock, which every actor has.)
+/// For timeouts, use the actor's own `clock()`.
 class environment {
 public:
   virtual ~environment() = default;
 
   virtual caf::actor_system& system() = 0;
 
-  /// Microseconds since 1970. May step and drift: nothing that must be right depends on it.
+  /// Returns microseconds since 1970. This clock may jump and drift, so correctness must not depend on it.
   virtual int64_t wall_clock_us() const = 0;
   int64_t wall_clock_ms() const { return wall_clock_us() / 1000; }
 
-  /// Time since some moment before this start of the node: never steps, and goes on while the host is suspended, as the actor
-  /// system's clock may not. Leases rely on its rate (`lease-clock-drift`), and use no other clock.
+  /// Returns the time since an arbitrary point before the node started. This clock never jumps. Unlike the actor system's clock,
+  /// it is guaranteed to advance while the host is suspended. Leases use only this clock and rely on its rate
+  /// (`lease-clock-drift`).
   virtual std::chrono::nanoseconds boot_clock() const = 0;
 
-  /// A random number, to seed a generator with.
+  /// Returns a random number for seeding a generator. In the simulator, the numbers are reproducible.
   virtual uint64_t random() = 0;
 
-  /// Valid as long as this environment.
+  /// Returns the node's disk, which lives as long as this environment.
   virtual disk& files() = 0;
-  /// The node's; a role that stores makes its own folder in it.
+  /// Returns the node's data directory. A role that stores data creates its own subdirectory.
   virtual const std::filesystem::path& data_directory() const = 0;
 
-  /// A listening socket for clients, or why it cannot be.
+  /// Returns a listening socket for clients, or an error if the address cannot be used.
   virtual caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) = 0;
 
   /// Returns the users that may log in, or null if clients need no password. Returns another table after each change.
   virtual std::shared_ptr<const user_table> users() const { return nullptr; }
 
-  /// A new one, of the kind that the cluster file names.
+  /// Creates an empty state machine of the type that the cluster file selects.
   virtual std::unique_ptr<state_machine> make_state_machine() = 0;
 
   virtual spdlog::logger& log() = 0;
@@ -65,14 +66,14 @@ public:
   /// Receives an event from an `event_reporter`. By default, writes it to the debug log.
   virtual void report(const event& x);
 
-  /// Says why and ends the process: nothing more is sent or written. From any thread. Does not return in a process; in a
-  /// simulation it does, and nothing that the role does afterwards gets out.
+  /// Logs `why` and exits the process without further sends or writes. Thread-safe. In the simulator this function returns, but
+  /// the role's later actions have no effect.
   virtual void fatal(const std::string& why) = 0;
 };
 
 using environment_ptr = std::shared_ptr<environment>;
 
-/// Says in the log, once a second, how far something is that takes long at a start.
-progress log_progress(environment& here, std::string what);
+/// Returns a callback that logs the progress of a slow startup step once per second. `host` must outlive the callback.
+progress log_progress(environment& host, std::string what);
 
 } // namespace synod

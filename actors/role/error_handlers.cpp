@@ -13,9 +13,9 @@ namespace synod {
 
 namespace {
 
-/// `fatal` is kept as it is: a commander has one for each slot, and a function within a function would be two allocations.
+/// A template, because each slot's commander installs a handler, and a nested `std::function` would cost a second allocation.
 template <class Fatal>
-void end_by_exception(caf::scheduled_actor& self, Fatal fatal) {
+void stop_on_exception(caf::scheduled_actor& self, Fatal fatal) {
   self.set_exception_handler([fatal = std::move(fatal)](caf::scheduled_actor* by, std::exception_ptr& thrown) -> caf::error {
     fatal(std::string{by->name()} + ": " + text_of(thrown));
     return caf::sec::runtime_error;
@@ -29,19 +29,19 @@ void install_error_handlers(caf::scheduled_actor& self, environment_ptr environm
 }
 
 void install_child_error_handlers(caf::scheduled_actor& self, environment_ptr environment) {
-  end_by_exception(self, [environment = std::move(environment)](const std::string& why) { environment->fatal(why); });
+  stop_on_exception(self, [environment = std::move(environment)](const std::string& why) { environment->fatal(why); });
 }
 
 void install_error_handlers(caf::scheduled_actor& self, std::function<void(const std::string& why)> fatal) {
-  // An empty result is no answer; caf::drop would send an error back, which ends a sender that is not prepared for it.
+  // caf::drop would reply with an error, which stops a sender that has no error handler.
   self.set_default_handler([](caf::scheduled_actor*, caf::message_view&) -> caf::result<caf::message> { return caf::message{}; });
-  // The error is the affair of whoever has no handler; nothing of this role depends on that message.
+  // Such an error means that a receiver could not handle a message. This role does not depend on that message.
   self.set_error_handler([](caf::scheduled_actor*, caf::error&) {});
   self.set_exit_handler([](caf::scheduled_actor* by, caf::exit_msg& x) {
-    if (x.source == by->address()) // CAF puts the receiver's own address into what is sent anonymously.
+    if (x.source == by->address()) // CAF uses the receiver's address as the source of an anonymous exit message.
       by->quit(x.reason);
   });
-  end_by_exception(self, std::move(fatal));
+  stop_on_exception(self, std::move(fatal));
 }
 
 actor_host::actor_host(caf::scheduled_actor& self, environment_ptr environment) : host_environment_{std::move(environment)} {

@@ -1,4 +1,4 @@
-// What keeps a role alive, and what ends it.
+// How roles handle unexpected messages, errors and exceptions.
 #pragma once
 
 #include "synod/actors/role/definition.hpp"
@@ -16,10 +16,10 @@ namespace synod {
 /// An exception from one of its handlers stops the process with the reason, because a node must not run without one of its roles.
 void install_error_handlers(caf::scheduled_actor& self, environment_ptr environment);
 
-/// For a part of a role that is an actor of its own, as a scout: an exception out of one of its handlers ends the process, too.
+/// Makes an exception in a role's child actor, such as a scout, stop the process.
 void install_child_error_handlers(caf::scheduled_actor& self, environment_ptr environment);
 
-/// The same for what is no role: `fatal` ends the process.
+/// Overload for actors without an environment. `fatal` must stop the process.
 void install_error_handlers(caf::scheduled_actor& self, std::function<void(const std::string& why)> fatal);
 
 /// The part of `hosted_actor` that does not depend on the actor's class.
@@ -49,8 +49,8 @@ template <class Actor>
 class hosted_actor : public Actor, public actor_host {
 public:
   template <class... Ts>
-  hosted_actor(caf::actor_config& config, environment_ptr environment, Ts&&... xs)
-    : Actor{config, std::forward<Ts>(xs)...}, actor_host{*this, std::move(environment)} {}
+  hosted_actor(caf::actor_config& config, environment_ptr environment, Ts&&... args)
+    : Actor{config, std::forward<Ts>(args)...}, actor_host{*this, std::move(environment)} {}
 
   using Actor::enqueue;
   void enqueue(caf::mailbox_element_ptr incoming, caf::execution_unit* unit) override {
@@ -71,11 +71,11 @@ public:
   }
 };
 
-/// Spawns a user's role, as `role_definition::spawn` does: `Role` is a typed actor class, its constructor takes
-/// `caf::actor_config&` and `xs`.
+/// Spawns a user's role; call it from `role_definition::spawn`. `Role` is a typed actor class whose constructor takes
+/// `caf::actor_config&` and `args`.
 template <class Role, class... Ts>
-caf::expected<caf::actor> spawn_role(const role_context& context, Ts&&... xs) {
-  auto spawned = context.environment->system().spawn<robust_role<Role>>(context.environment, std::forward<Ts>(xs)...);
+caf::expected<caf::actor> spawn_role(const role_context& context, Ts&&... args) {
+  auto spawned = context.environment->system().spawn<robust_role<Role>>(context.environment, std::forward<Ts>(args)...);
   return caf::actor_cast<caf::actor>(spawned);
 }
 

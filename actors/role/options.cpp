@@ -8,7 +8,7 @@ namespace synod {
 
 namespace {
 
-/// In ms. No clock that a duration is added to overflows, in nanoseconds either.
+/// Ten years in milliseconds. Adding this to a clock cannot overflow, even in nanoseconds.
 constexpr int64_t max_duration = int64_t{10} * 365 * 24 * 3'600'000;
 
 using units = std::vector<std::pair<const char*, int64_t>>;
@@ -43,7 +43,7 @@ option_values::option_values(const std::vector<option_spec>& specs) {
   for (auto& spec : specs) {
     std::variant<int64_t, std::string> value;
     if (parse(spec, spec.initial, value))
-      std::abort(); // A role declared a default that is not one of its own values.
+      std::abort(); // The role declared an invalid default.
     values_[spec.name] = std::move(value);
   }
 }

@@ -1,4 +1,4 @@
-// Options of roles and state machines: what they may be, and what a cluster file says.
+// Declarations and values of the options of roles and state machines.
 #pragma once
 
 #include <chrono>
@@ -11,26 +11,29 @@
 
 namespace synod {
 
-/// One option that a role or state machine declares. In a cluster file a duration is written "250ms", "5s", "2min" or "1h", and
-/// is ten years at most, whatever `max_value` says; a size is written "64KiB", "1MiB" or as a number of bytes.
+/// Declares one option. In a cluster file, a duration is written "250ms", "5s", "2min" or "1h". A size is written "64KiB", "1MiB"
+/// or as a number of bytes. The limits are inclusive, in milliseconds for durations and in bytes for sizes. A duration is also
+/// limited to ten years.
 struct option_spec {
   enum class kind { duration, bytes, number, flag, text };
 
   std::string name;
   kind type;
-  std::string initial; ///< as written in a cluster file
+  std::string initial; ///< the default, written as in a cluster file
   std::string help;
   int64_t min_value = 0;
   int64_t max_value = INT64_MAX;
 };
 
-/// The values in force: the defaults, overwritten by the cluster file's.
+/// The effective options: the defaults, overridden by the cluster file. The getters throw if the option was not declared, or if a
+/// text is read as a number or vice versa.
 class option_values {
 public:
   option_values() = default;
+  /// Sets all options to their defaults. Aborts if a default is invalid.
   explicit option_values(const std::vector<option_spec>& specs);
 
-  /// Sets one option from its text; returns what is wrong with it, or nothing.
+  /// Parses `text` into `value`. Returns an error message, or `nullopt` on success.
   static std::optional<std::string> parse(const option_spec& spec, const std::string& text,
                                           std::variant<int64_t, std::string>& value);
   void set(const std::string& name, std::variant<int64_t, std::string> value) { values_[name] = std::move(value); }
@@ -39,7 +42,7 @@ public:
   size_t bytes(const std::string& name) const { return static_cast<size_t>(number(name)); }
   int64_t number(const std::string& name) const { return std::get<int64_t>(values_.at(name)); }
   bool flag(const std::string& name) const { return number(name) != 0; }
-  /// All of them, each as text.
+  /// Returns all values as text, by name.
   std::map<std::string, std::string> all() const;
   const std::string& text(const std::string& name) const { return std::get<std::string>(values_.at(name)); }
 

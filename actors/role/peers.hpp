@@ -1,4 +1,4 @@
-// How a role reaches another role on every node.
+// The handles of one role on all connected nodes.
 #pragma once
 
 #include "synod/actors/role/flow_control.hpp"
@@ -10,13 +10,13 @@
 
 namespace synod {
 
-/// Whoever sends messages with marks. They are returned with `send`, not anonymously: it looks at who returns them.
+/// An actor that receives acknowledgements. Do not send them anonymously, because the receiver checks the sender.
 using ack_receiver = caf::typed_actor<caf::reacts_to<message<schema::Received>>>;
 
-/// Returns the marks that a role has noted to those who sent them; `node` is its own.
+/// Sends all pending acknowledgements of the role `self`, which runs on `node`.
 template <class Role>
-void send_acks(Role& self, pending_acks& noted, node_id node) {
-  for (auto& [sender, ack_offset] : noted.take()) {
+void send_acks(Role& self, pending_acks& acks, node_id node) {
+  for (auto& [sender, ack_offset] : acks.take()) {
     builder<schema::Received> received;
     received->setNode(node);
     received->setAckOffset(ack_offset);
@@ -24,9 +24,8 @@ void send_acks(Role& self, pending_acks& noted, node_id node) {
   }
 }
 
-/// One role of all nodes that have it: its handle as long as it is reached, and what is owed to it. Handles are renewed when a
-/// host comes back; nothing is owed to a fresh one. Copies share the flow control of their entries, so a scout or a commander
-/// may have one.
+/// Holds a handle and a `flow_control` for each reachable instance of one role. A peer that reconnects gets a new entry without
+/// unacknowledged bytes. Copies share the `flow_control` objects, so a scout or commander can send through its own copy.
 template <class Handle>
 class peers {
 public:
@@ -36,28 +35,31 @@ public:
     std::shared_ptr<flow_control> flow;
   };
 
+  /// `limit_bytes` limits the unacknowledged bytes of each peer.
   explicit peers(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
-  /// Takes what a node tells of the role (messages/roles.hpp): reached at this handle, or not any more.
-  void renew(const peer& x) {
-    std::erase_if(entries_, [&](auto& known) { return known.node == x.node; });
-    if (!x.handle)
+  /// Applies a `peer` message: replaces the node's entry, or removes it if the handle is null. Invalidates pointers to entries.
+  void renew(const peer& update) {
+    std::erase_if(entries_, [&](auto& known) { return known.node == update.node; });
+    if (!update.handle)
       return;
-    auto place = std::find_if(entries_.begin(), entries_.end(), [&](auto& known) { return known.node > x.node; });
-    entries_.insert(place, {x.node, caf::actor_cast<Handle>(x.handle), std::make_shared<flow_control>(limit_bytes_)});
+    auto position = std::find_if(entries_.begin(), entries_.end(), [&](auto& known) { return known.node > update.node; });
+    entries_.insert(position,
+                    {update.node, caf::actor_cast<Handle>(update.handle), std::make_shared<flow_control>(limit_bytes_)});
   }
 
-  // In the order of nodes.
+  // Entries are sorted by node id.
   auto begin() const { return entries_.begin(); }
   auto end() const { return entries_.end(); }
   size_t size() const { return entries_.size(); }
   bool empty() const { return entries_.empty(); }
 
-  /// Null: that node's is not reached.
+  /// Returns the node's entry, or null if the peer is unreachable.
   const entry* find(node_id node) const {
     auto found = std::find_if(begin(), end(), [&](auto& x) { return x.node == node; });
     return found == end() ? nullptr : &*found;
   }
+  /// Returns the node's handle, or a null handle if the peer is unreachable.
   Handle handle_of(node_id node) const {
     auto* found = find(node);
     return found ? found->handle : Handle{};
@@ -66,7 +68,7 @@ public:
     return std::any_of(begin(), end(), [&](auto& x) { return caf::actor_cast<caf::strong_actor_ptr>(x.handle) == handle; });
   }
 
-  /// The nodes that are reached.
+  /// Returns the nodes of all reachable peers.
   node_set nodes() const {
     node_set all;
     for (auto& each : entries_)
@@ -74,21 +76,21 @@ public:
     return all;
   }
 
-  /// That node's role has everything up to `ack_offset`. True: there is credit again for what was not admitted.
+  /// Records an acknowledgement from `node`. Returns whether blocked sending can resume (see `flow_control::received`).
   bool received(node_id node, uint64_t ack_offset) const {
     auto* found = find(node);
     return found && found->flow->received(ack_offset);
   }
 
-  /// To the one with the most on its way.
+  /// Returns the maximum over all peers.
   uint64_t max_unacknowledged_bytes() const {
-    uint64_t most = 0;
+    uint64_t max_bytes = 0;
     for (auto& each : entries_)
-      most = std::max(most, each.flow->unacknowledged_bytes());
-    return most;
+      max_bytes = std::max(max_bytes, each.flow->unacknowledged_bytes());
+    return max_bytes;
   }
 
-  /// Handles that roles hold of each other would keep all of them alive: called when the role ends.
+  /// Drops all handles. Call it in `on_exit`, or roles that hold each other's handles are never destroyed.
   void clear() { entries_.clear(); }
 
 private:

@@ -8,19 +8,20 @@
 
 namespace synod {
 
-void progress_reporter::operator()(uint64_t bytes, uint64_t of_bytes) {
+void progress_reporter::operator()(uint64_t bytes, uint64_t total_bytes) {
   auto now = now_();
-  if (now - told_at_ < interval.count() && now >= told_at_)
+  if (now - reported_at_ < interval.count() && now >= reported_at_)
     return;
-  told_at_ = now;
+  reported_at_ = now;
   constexpr uint64_t mib = 1u << 20;
-  bytes = std::min(bytes, of_bytes);
-  tell_(fmt::format("{}: {} %, {} of {} MiB", what_, of_bytes == 0 ? 100 : bytes * 100 / of_bytes, bytes / mib, of_bytes / mib));
+  bytes = std::min(bytes, total_bytes);
+  print_(fmt::format("{}: {} %, {} of {} MiB", what_, total_bytes == 0 ? 100 : bytes * 100 / total_bytes, bytes / mib,
+                     total_bytes / mib));
 }
 
-progress log_progress(environment& here, std::string what) {
-  return progress_reporter{std::move(what), [&here] { return here.wall_clock_us(); },
-                         [&here](const std::string& text) { here.log().info("{}", text); }};
+progress log_progress(environment& host, std::string what) {
+  return progress_reporter{std::move(what), [&host] { return host.wall_clock_us(); },
+                           [&host](const std::string& text) { host.log().info("{}", text); }};
 }
 
 } // namespace synod

@@ -23,7 +23,7 @@ std::optional<int64_t> parse_integer(std::string_view text) {
 
 namespace {
 
-constexpr size_t float_bytes = 5 * 1024; // As many digits as the largest number has, and those behind the point.
+constexpr size_t float_bytes = 5 * 1024; // Enough for the largest long double and its decimals.
 
 } // namespace
 
@@ -92,7 +92,7 @@ bool matches_set(std::string_view& pattern, char c) {
   return found != negated;
 }
 
-/// Matches one element that is not a star; moves `pattern` behind it.
+/// Matches one element other than a star, and removes it from `pattern`.
 bool matches_one(std::string_view& pattern, char c) {
   switch (pattern[0]) {
     case '?':
@@ -115,10 +115,10 @@ bool matches_one(std::string_view& pattern, char c) {
 } // namespace
 
 bool matches(std::string_view pattern, std::string_view text, uint64_t& bytes_left) {
-  if (text.empty()) // As with Redis: of all patterns with stars only the single one fits it.
+  if (text.empty()) // As in Redis, "*" matches the empty text, but "**" does not.
     return pattern.empty() || pattern == "*";
-  // Going back to the last star alone is enough, and keeps the time bounded by the product of the lengths.
-  std::optional<std::pair<std::string_view, std::string_view>> star; // pattern behind it, text it ends at
+  // Backtracking to the last star is sufficient, and bounds the time by the product of the lengths.
+  std::optional<std::pair<std::string_view, std::string_view>> star; // the remaining pattern and text after the last star
   while (bytes_left > 0) {
     auto size = pattern.size();
     if (!pattern.empty() && pattern[0] == '*') {

@@ -1,4 +1,4 @@
-// Numbers, patterns and error texts as Redis has them: for gateways and state machines.
+// Redis-compatible numbers, patterns and error texts, for gateways and state machines.
 #pragma once
 
 #include <array>
@@ -10,7 +10,7 @@
 
 namespace synod {
 
-/// A command's name in lower case, without an allocation; empty for one that is longer than any command's.
+/// A command name in lower case, without an allocation. Empty if the name is longer than 64 bytes.
 class folded_name {
 public:
   explicit folded_name(std::string_view name) : size_{name.size() > bytes_.size() ? 0 : name.size()} {
@@ -29,35 +29,35 @@ private:
 
 namespace synod::redis {
 
-/// A 64-bit integer in the one form Redis takes: no sign but minus, no leading zeros, no blanks.
+/// Returns the integer, or `nullopt` if Redis would reject it. Plus signs, leading zeros and spaces are not allowed.
 std::optional<int64_t> parse_integer(std::string_view text);
 
-/// A number with nothing around it, of 5 KiB at most; infinite if it says so, not if it is too large.
+/// Returns the number, or `nullopt` if it is malformed, NaN, out of range, or 5 KiB or longer. Accepts "inf", but no spaces.
 std::optional<long double> parse_float(std::string_view text);
 
-/// SCAN's cursor: no text is zero, and a sign is taken.
+/// Returns a cursor of SCAN, or `nullopt` if it is invalid. An empty text means 0, and a sign is allowed.
 std::optional<uint64_t> parse_cursor(std::string_view text);
 
-/// As INCRBYFLOAT writes it: 17 digits behind the point at most, no trailing zeros, no exponent.
+/// Formats like INCRBYFLOAT: at most 17 decimals, no trailing zeros, no exponent.
 std::string format_float(long double number);
 
-/// Glob patterns: * ? [a-c] [^a] and \ to take a character literally. `bytes_left` is how many bytes of patterns may still be
-/// looked at, which are at worst as many as the product of both lengths; when none are left what is returned is of no use.
+/// Returns whether `text` matches a glob pattern with `*`, `?`, `[a-c]`, `[^a]` and backslash escapes. Subtracts the examined
+/// pattern bytes, at worst the product of both lengths, from `bytes_left`. If `bytes_left` reaches 0, the result is meaningless.
 bool matches(std::string_view pattern, std::string_view text, uint64_t& bytes_left);
 
-/// The same for those that are known to be short.
+/// Overload without a work limit, for input that is known to be short.
 inline bool matches(std::string_view pattern, std::string_view text) {
   uint64_t any = UINT64_MAX;
   return matches(pattern, text, any);
 }
 
-/// What is wrong with the number of a database, if anything: there is one, 0.
+/// Returns Redis's error for an invalid database index, or an empty string for 0, the only database.
 std::string check_database_index(std::string_view number);
 
-/// Whether INFO with these arguments, behind its name, tells a section; `section` in lower case.
+/// Returns whether INFO with the arguments `sections` includes `section`, which must be in lower case.
 bool wants_section(std::span<const std::string_view> sections, std::string_view section);
 
-/// What an error tells of a client's text: Redis ends it at a zero.
+/// Returns `text` up to its first zero byte. Redis quotes client input in errors this way.
 inline std::string before_nul(std::string_view text) {
   return std::string{text.substr(0, text.find('\0'))};
 }

@@ -19,6 +19,7 @@ public:
   /// Spawns an actor. Returns null if the arguments have the wrong types.
   using actor_factory = std::function<caf::strong_actor_ptr(const environment_ptr&, caf::message arguments)>;
 
+  /// Registers a definition, replacing an earlier one of the same name.
   void add(role_definition role) { roles_[role.name] = std::move(role); }
   void add(state_machine_definition machine) { machines_[machine.name] = std::move(machine); }
 
@@ -48,14 +49,15 @@ public:
       each(config);
   }
 
-  /// Lets cluster files name roles, state machines and their options that are not known here: for tools that only look
-  /// at a cluster. Such options are not checked.
+  /// Lets cluster files name unregistered roles and state machines, whose options are then not checked. This is for tools that
+  /// only inspect a cluster.
   registry& accept_unknown() {
     accepts_unknown_ = true;
     return *this;
   }
   bool accepts_unknown() const { return accepts_unknown_; }
 
+  /// Each lookup returns null if the name is not registered.
   const role_definition* role(const std::string& name) const { return find(roles_, name); }
   const state_machine_definition* machine(const std::string& name) const { return find(machines_, name); }
   const actor_factory* actor_type(const std::string& name) const { return find(actor_types_, name); }

@@ -1,4 +1,4 @@
-// What a gateway needs of its clients' sockets.
+// The interface between a gateway and its clients' sockets.
 #pragma once
 
 #include <cstdint>
@@ -7,44 +7,46 @@
 
 namespace synod {
 
-/// What happens at the sockets; called in the thread of the actors, between two of them.
+/// Callbacks for socket events. They run in the actors' thread, never during an actor's message handler.
 class socket_events {
 public:
   virtual ~socket_events() = default;
-  /// A client connected; false: it is refused with `refusal`.
+  /// A client connected. Return false to send `refusal` to the client and close the connection.
   virtual bool on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) = 0;
+  /// `bytes` is valid only during the call.
   virtual void on_bytes(uint64_t id, std::string_view bytes) = 0;
-  /// No bytes will come from this client any more; it may still wait for replies.
+  /// The client has closed its sending side. It may still wait for replies.
   virtual void on_end(uint64_t id) = 0;
+  /// A buffered write has completed, so `unsent_bytes` has decreased.
   virtual void on_sent(uint64_t id) = 0;
   virtual void on_close(uint64_t id) = 0;
-  /// All that happened was told; nothing more for now.
+  /// All events of this event loop iteration have been delivered.
   virtual void on_turn_end() = 0;
 };
 
-/// A listening socket and those of its clients: `socket_server` on a host, the simulator's own in a simulation. Clients have
-/// numbers that are not used twice.
+/// A listening socket and its client connections. `socket_server` is the real implementation; the simulator has its own.
+/// Connection ids are never reused.
 class sockets {
 public:
   virtual ~sockets() = default;
 
-  /// The port it listens at, for one that was given as 0.
+  /// Returns the listening port. This is useful if port 0 was requested.
   virtual uint16_t port() const = 0;
-  /// Whom to tell what happens. Called first.
+  /// Sets the callbacks, without taking ownership. Call it before `start`.
   virtual void events(socket_events* events) = 0;
-  /// Serves from now on, until `stop`; called once, from any thread.
+  /// Starts accepting clients. Call it once, from any thread.
   virtual void start() = 0;
 
-  // In the thread of the actors:
+  // Call the remaining functions only in the actors' thread.
   virtual void stop() = 0;
-  /// Sends `bytes` and takes them out; what the socket does not take at once is sent later.
+  /// Sends `bytes` and leaves the string empty. Buffers the part that the socket does not accept immediately.
   virtual void send(uint64_t id, std::string& bytes) = 0;
-  /// Bytes given to `send` that have not left yet.
+  /// Returns how many bytes from `send` are still buffered.
   virtual size_t unsent_bytes(uint64_t id) const = 0;
-  /// Whether bytes from this client are wanted now.
+  /// Resumes or pauses reading from this client.
   virtual void read(uint64_t id, bool on) = 0;
   virtual void close(uint64_t id) = 0;
-  /// Its user's messages may have brought something to send: it is told of a turn's end when others have had theirs.
+  /// Requests a call of `on_turn_end` after the other ready actors have run, so that replies can be sent together.
   virtual void end_turn_soon() = 0;
 };
 

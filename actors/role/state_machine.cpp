@@ -7,33 +7,33 @@ namespace synod {
 
 namespace {
 
-/// All pieces of a snapshot that was written at once.
-class written_snapshot : public snapshot_source {
+/// The default `snapshot_source`: holds a complete snapshot in memory.
+class buffered_snapshot : public snapshot_source {
 public:
-  explicit written_snapshot(const state_machine& of) {
-    of.snapshot([this](std::string_view piece) {
-      if (!piece.empty()) // That would be the end.
-        pieces_.emplace_back(piece);
+  explicit buffered_snapshot(const state_machine& machine) {
+    machine.snapshot([this](std::string_view chunk) {
+      if (!chunk.empty()) // An empty chunk would signal the end.
+        chunks_.emplace_back(chunk);
     });
   }
 
   std::string_view next() override {
-    if (pieces_.empty())
+    if (chunks_.empty())
       return {};
-    present_ = std::move(pieces_.front());
-    pieces_.pop_front();
-    return present_;
+    current_ = std::move(chunks_.front());
+    chunks_.pop_front();
+    return current_;
   }
 
 private:
-  std::deque<std::string> pieces_;
-  std::string present_;
+  std::deque<std::string> chunks_;
+  std::string current_;
 };
 
 } // namespace
 
 std::unique_ptr<snapshot_source> state_machine::begin_snapshot() {
-  return std::make_unique<written_snapshot>(*this);
+  return std::make_unique<buffered_snapshot>(*this);
 }
 
 void reply::copy(schema::Reply::Reader other) {

@@ -1,4 +1,4 @@
-// The interface of a state machine, the built-in one and a user's.
+// The interface that every replicated state machine implements.
 #pragma once
 
 #include "synod/messages/client.capnp.h"
@@ -16,21 +16,21 @@
 
 namespace synod {
 
-/// How many bytes an answer may have. What goes beyond is left out, so that no answer grows without bound while it is written;
-/// who gave the room looks whether that happened, and answers with an error instead.
+/// Limits the size of a reply while it is written. Content above the limit is dropped. The owner of the budget must check
+/// `exceeded` afterwards and send an error instead.
 class reply_budget {
 public:
   explicit reply_budget(size_t bytes) : limit_{bytes} {}
 
-  /// False: there is no room for so much, nor for anything after it.
+  /// Charges `bytes` to the budget. Returns false if the budget is exceeded; later calls then fail, too.
   bool take(size_t bytes) {
     taken_ += bytes;
     return taken_ <= limit_;
   }
   bool exceeded() const { return taken_ > limit_; }
-  /// Of what was written and of what was left out.
+  /// Returns the charged bytes, including those of dropped content.
   size_t taken() const { return taken_; }
-  /// So much was taken before what is dropped now.
+  /// Restores an earlier value of `taken()`.
   void back_to(size_t taken) { taken_ = taken; }
 
 private:
@@ -38,17 +38,17 @@ private:
   size_t taken_ = 0;
 };
 
-/// Largest answer to a command, or to a transaction: with what a message has beside it, less than a message may have.
+/// The maximum size of the reply to a command or transaction. Leaves space for the other fields within the message size limit.
 constexpr size_t reply_limit_bytes = 60u << 20;
 
-/// Where a state machine writes the answer to one command. Each answer is written
-/// once; none at all is nil. On replicas that nobody waits at, writing does nothing.
+/// Writes the reply to one command. Call at most one setter; the default is nil. Setters copy their argument. On a replica where
+/// no client waits for the reply, they do nothing. Do not keep this object after `apply` or `query` returns.
 class reply {
 public:
   reply() = default;
   explicit reply(schema::Reply::Builder target) : target_{target} {}
-  /// `room`, which outlives it, is shared by all elements of the answer.
-  reply(schema::Reply::Builder target, reply_budget& room) : target_{target}, room_{&room} {}
+  /// All elements of the reply share `budget`, which must outlive them.
+  reply(schema::Reply::Builder target, reply_budget& budget) : target_{target}, budget_{&budget} {}
 
   void nil() {
     if (target_)
@@ -58,7 +58,7 @@ public:
     if (fits(std::char_traits<char>::length(text)))
       target_->setStatus(text);
   }
-  /// An error as clients see it, with its code first: "ERR no such account".
+  /// Sets an error. The text starts with the error code: "ERR no such account".
   void error(const std::string& text) {
     if (fits(text.size()))
       target_->setError(text.c_str());
@@ -71,135 +71,139 @@ public:
     if (fits(bytes.size()))
       target_->setBulk(as_data(bytes));
   }
+  /// Sets Redis's null array.
   void no_array() {
     if (target_)
       target_->setNoArray();
   }
-  /// Gives the same answer as `other`.
+  /// Sets a copy of `other`.
   void copy(schema::Reply::Reader other);
-  /// Begins a list of `size` replies; `element` gives each.
+  /// Sets an array of `size` replies. Write each of them through `element`.
   void array(size_t size) {
     if (fits(size * element_bytes))
       elements_ = target_->initArray(static_cast<unsigned>(size));
   }
-  reply element(size_t index) { return elements_ ? reply{(*elements_)[static_cast<unsigned>(index)], room_} : reply{}; }
+  reply element(size_t index) { return elements_ ? reply{(*elements_)[static_cast<unsigned>(index)], budget_} : reply{}; }
 
-  /// Of the room that it shares.
-  size_t taken() const { return room_ ? room_->taken() : 0; }
-  /// Drops whatever was written, since so much was taken.
+  /// Returns the bytes charged to the shared budget.
+  size_t taken() const { return budget_ ? budget_->taken() : 0; }
+  /// Replaces the reply with an error. `taken` is the value of `taken()` before the reply was written.
   void replace_by_error(const char* text, size_t taken) {
-    if (room_)
-      room_->back_to(taken);
+    if (budget_)
+      budget_->back_to(taken);
     error(text);
   }
 
-  /// False where nobody will read it.
-  bool wanted() const { return target_ && !(room_ && room_->exceeded()); }
+  /// Returns false if the reply will be discarded. The state machine may then skip building it, but must make the same changes.
+  bool wanted() const { return target_ && !(budget_ && budget_->exceeded()); }
 
 private:
-  static constexpr size_t element_bytes = 24; // in its list
-  static constexpr size_t text_bytes = 16;    // beside a text: its end, and up to a whole word
+  static constexpr size_t element_bytes = 24; // size of an array element
+  static constexpr size_t text_bytes = 16;    // overhead of a text: terminator and padding
 
-  reply(schema::Reply::Builder target, reply_budget* room) : target_{target}, room_{room} {}
+  reply(schema::Reply::Builder target, reply_budget* budget) : target_{target}, budget_{budget} {}
 
-  bool fits(size_t bytes) { return target_ && (!room_ || room_->take(text_bytes + bytes)); }
+  bool fits(size_t bytes) { return target_ && (!budget_ || budget_->take(text_bytes + bytes)); }
 
   std::optional<schema::Reply::Builder> target_;
   std::optional<capnp::List<schema::Reply>::Builder> elements_;
-  reply_budget* room_ = nullptr; // null: there is no limit
+  reply_budget* budget_ = nullptr; // null for no limit
 };
 
-/// How a command is treated before it reaches the state machine.
+/// Describes a command, so that gateways and replicas can validate and route it.
 struct command_spec {
   enum kind : uint8_t {
     read,  ///< changes nothing: answered by `query`, takes no slot
-    write, ///< answered by `apply`
-    timed, ///< changes nothing but needs the log time to be now: decided like a write
+    write, ///< decided in a slot, then performed by `apply`
+    timed, ///< changes nothing, but needs the current log time: decided like a write
   };
   const char* name; ///< in lower case
-  int arity;        ///< number of arguments with the name; negative: at least so many
+  int arity;        ///< number of arguments, including the name; -N means at least N
   kind access;
-  int first_key = 0; ///< index of the first argument that is a key; 0: none
-  int last_key = 0;  ///< of the last one; negative: counted from the end
-  int key_step = 0;
+  int first_key = 0; ///< index of the first key argument; 0 if there is none
+  int last_key = 0;  ///< index of the last key argument; negative counts from the end
+  int key_step = 0;  ///< distance between key arguments
 
-  /// `arguments`: with the name.
+  /// Returns whether `arity` allows this number of arguments, including the name.
   bool accepts_count(size_t arguments) const {
     auto count = static_cast<int>(arguments);
     return arity >= 0 ? count == arity : count >= -arity;
   }
 };
 
-/// A state machine's state at one moment, told piece by piece while the state machine goes on. Used by the thread that uses the
-/// state machine, and gone before that.
+/// Produces a point-in-time snapshot in chunks while the state machine continues to perform commands. The replica uses it in the
+/// state machine's thread, and destroys it before the state machine.
 class snapshot_source {
 public:
   virtual ~snapshot_source() = default;
-  /// The next piece, in the state machine's own format; better about `snapshot_piece_bytes` than more. Empty: there is no more.
-  /// Valid until the next call.
+  /// Returns the next chunk in the state machine's own format, or an empty view at the end. The view is valid until the next
+  /// call. Aim for chunks of `snapshot_piece_bytes`.
   virtual std::string_view next() = 0;
-  /// Bytes that are in memory only because the state machine has changed what they tell of since that moment. The snapshot is
-  /// given up when they grow too many.
+  /// Returns the memory used to preserve data that has changed since the snapshot started. The replica abandons the snapshot if
+  /// this grows too large.
   virtual size_t held_bytes() const { return 0; }
 };
 
-/// Each piece holds up the state machine for as long as it takes to tell it.
+/// The recommended size of a snapshot chunk. Commands wait while a chunk is produced.
 constexpr size_t snapshot_piece_bytes = 256u << 10;
 
-/// What the replicas replicate. Deterministic: the outcome of `apply` depends only on
-/// the state, the arguments and the log time, never on a clock, an address or an order
-/// of hashing that differs between hosts. Used by one thread at a time.
+/// The replicated application state. It must be deterministic: the outcome of `apply` may depend only on the state, the arguments
+/// and the log time. Clocks, addresses and hash table order differ between hosts. One thread at a time uses the object.
 ///
-/// Batches are atomic: queries and snapshots never see the state within one.
+/// Batches are atomic: queries and snapshots never see a partly performed batch.
 class state_machine {
 public:
   virtual ~state_machine() = default;
 
-  /// The commands it understands, for gateways; the same for all its life.
+  /// Returns the supported commands. The list must stay valid and unchanged while the state machine lives.
   virtual std::span<const command_spec> commands() const = 0;
 
-  /// A batch begins: log time, in milliseconds since 1970, has moved on to `now`; it
-  /// never goes back. `sequence` numbers the batches (their slot).
+  /// Called before each batch. `now` is the log time in milliseconds since 1970, which never decreases. `sequence` is the batch's
+  /// slot.
   virtual void begin_batch(int64_t now, uint64_t sequence) {
     (void) now;
     (void) sequence;
   }
 
-  /// These commands are likely to be performed or answered soon, in this order, `max_prefetched` of them at most; not those
-  /// within transactions. Whatever they need can be brought near together, where one after the other each would wait for memory.
-  /// Changes nothing and does not throw, whatever they are: one may have no arguments, or never be performed.
+  /// Announces up to `max_prefetched` commands that will probably run next, in order, excluding those in transactions. An
+  /// override can prefetch their data, so that cache misses overlap. It must not throw or change the state. The commands are not
+  /// validated: one may be empty, or may never run.
   virtual void prefetch(std::span<const arguments> commands) const { (void) commands; }
   static constexpr size_t max_prefetched = 16;
 
-  /// Performs one decided command, which is one of `commands` with as many arguments as that takes, and answers it. What it
-  /// throws (a std::exception but for bad_alloc and system_error, which end the process) is the command's result: the client gets
-  /// an error, the log tells `what()`, and what was changed before stays. So it must be thrown at every replica, or at none.
+  /// Performs one decided command and writes its reply. The name and the number of arguments match `commands()`. The arguments
+  /// are valid only during the call.
+  ///
+  /// If this throws a `std::exception`, the client gets an error, `what()` is logged, and earlier changes remain. A command must
+  /// therefore throw on all replicas or on none. `std::bad_alloc` and `std::system_error` stop the process.
   virtual void apply(arguments command, reply answer) = 0;
 
-  /// Answers a command of kind `read` from the present state. Exceptions as above.
+  /// Answers a command of kind `read` from the current state. Exceptions are handled as for `apply`.
   virtual void query(arguments command, reply answer) const = 0;
 
-  /// The version of a key, for watched transactions: differs whenever the key may have changed in between, also for one that
-  /// is absent again. A state machine that has none (`no_versions`, for every key) has gateways refuse WATCH.
+  /// Returns the version of a key, for WATCH. The version must change whenever the key changes, even if the key is created and
+  /// deleted again. The default returns `no_versions` for every key, which makes gateways refuse WATCH.
   virtual uint64_t version(std::string_view key) const {
     (void) key;
     return no_versions;
   }
   static constexpr uint64_t no_versions = UINT64_MAX - 1;
 
-  /// When log time next has to move on by itself (an expiry), if ever.
+  /// Returns the next log time at which a batch is needed even without commands, such as an expiry, or `nullopt` if there is
+  /// none.
   virtual std::optional<int64_t> next_deadline() const { return std::nullopt; }
 
-  /// Writes the whole state, in pieces of the state machine's own format. The same state is to be written in the same way,
-  /// however it was come to: the simulator compares states by it.
-  virtual void snapshot(const std::function<void(std::string_view piece)>& write) const = 0;
+  /// Writes the whole state in chunks of the state machine's own format. Equal states must produce equal output regardless of
+  /// their history, because the simulator compares states this way.
+  virtual void snapshot(const std::function<void(std::string_view chunk)>& write) const = 0;
 
-  /// The state as it is now, told while commands go on: one at a time. Unless a state machine has a better way, this takes all
-  /// that `snapshot` writes, at once: the state machine stops for it, and the pieces are in memory together until they are told.
+  /// Starts a snapshot of the current state. At most one `snapshot_source` exists at a time. The default copies the whole output
+  /// of `snapshot` into memory, and commands wait meanwhile. Override it if the state is large.
   virtual std::unique_ptr<snapshot_source> begin_snapshot();
 
-  /// Replaces the state by what `snapshot` wrote, or a snapshot source told; `read` gives the pieces in order, an empty one at
-  /// the end. Returns what is wrong with them, or nothing. It may be called in another thread than the rest, before it.
+  /// Replaces the state with the output of `snapshot` or a `snapshot_source`. `read` returns the chunks in order, and an empty
+  /// string at the end. Returns an error message, or `nullopt` on success. May run in another thread, before the state machine is
+  /// used.
   virtual std::optional<std::string> restore(const std::function<std::string()>& read) = 0;
 };
 

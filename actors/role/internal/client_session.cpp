@@ -6,19 +6,19 @@
 
 namespace synod {
 
-client_session::submission client_session::submission_of(ticket whose, const operation_buffer& in, time_point now) {
-  submitted_ += whose.connection != 0; // Keep-alives are nobody's.
-  return {whose, options_.timeout ? now + *options_.timeout : time_point::max(), in.back().count};
+client_session::submission client_session::submission_of(ticket origin, const operation_buffer& in, time_point now) {
+  submitted_ += origin.connection != 0; // Keep-alives do not count.
+  return {origin, options_.timeout ? now + *options_.timeout : time_point::max(), in.back().count};
 }
 
 // -- operations to be decided -----------------------------------------------------
 
 std::optional<message<schema::Request>> client_session::next_request(time_point now) {
-  if (!reached_)
+  if (!has_replica_)
     return std::nullopt;
   if (session_ == 0) {
-    auto is_wanted = !options_.keep_results || !submissions_.empty(); // Kept results take memory, so only when it is needed.
-    return is_wanted && opening_pauses_.due(now) ? std::optional{opening(now)} : std::nullopt;
+    auto is_wanted = !options_.keep_results || !submissions_.empty(); // Kept results cost memory, so open on demand.
+    return is_wanted && opening_pauses_.due(now) ? std::optional{open_request(now)} : std::nullopt;
   }
   if (refused_ && !request_pauses_.due(now))
     return std::nullopt;
@@ -26,50 +26,50 @@ std::optional<message<schema::Request>> client_session::next_request(time_point 
     next_sent_ = 0;
   if (next_sent_ < sent_.size())
     return sent_[next_sent_++].request;
-  auto room = options_.max_in_flight - std::min(options_.max_in_flight, in_flight());
-  if (unsent_.empty() || (in_flight() > 0 && unsent_.front().count > room))
+  auto capacity = options_.max_in_flight - std::min(options_.max_in_flight, in_flight());
+  if (unsent_.empty() || (in_flight() > 0 && unsent_.front().count > capacity))
     return std::nullopt;
-  auto request = unsent_.take_request(session_, next_cid_, room);
+  auto request = unsent_.take_request(session_, next_cid_, capacity);
   next_cid_ += request->getCommands().getOperations().getCount();
   sent_.push_back({next_cid_, request});
   next_sent_ = sent_.size();
   sent_bytes_ += request.size_bytes();
-  used_ = now;
+  last_used_ = now;
   return request;
 }
 
-message<schema::Request> client_session::opening(time_point now) {
-  if (opening_ == 0)
-    opening_ = random_() | 1; // Never 0.
+message<schema::Request> client_session::open_request(time_point now) {
+  if (open_number_ == 0)
+    open_number_ = random_() | 1; // Never 0.
   opening_pauses_.tried(now);
   builder<schema::Request> open;
-  auto asked = open->initOpen();
-  asked.setNumber(opening_);
-  asked.setKeepResults(options_.keep_results);
-  asked.setReplaces(replaces_);
+  auto request = open->initOpen();
+  request.setNumber(open_number_);
+  request.setKeepResults(options_.keep_results);
+  request.setReplaces(replaces_);
   return open.finish();
 }
 
 void client_session::on_opened(const message<schema::Opened>& opened, time_point now, recipient& to) {
-  if (opening_ == 0 || opened->getNumber() != opening_)
+  if (open_number_ == 0 || opened->getNumber() != open_number_)
     return;
   if (opened->isTooMany())
     return fail_unsent(session_failure::too_many_sessions, {}, to);
-  if (opened->isRefused() && opened->getWhy().size() > 0) // Otherwise the replica may have room soon.
+  if (opened->isRefused() && opened->getWhy().size() > 0) // Without a reason, the refusal is temporary.
     return fail_unsent(session_failure::refused, opened->getWhy().cStr(), to);
   if (!opened->isSession() || opened->getSession() == 0)
     return;
   check_invariant(session_ == 0, "one session", "session {} is opened while {} is in use", opened->getSession(), session_);
   session_ = opened->getSession();
-  opening_ = 0;
-  used_ = now;
+  open_number_ = 0;
+  last_used_ = now;
 }
 
-void client_session::fail_unsent(session_failure what, std::string_view why, recipient& to) {
+void client_session::fail_unsent(session_failure failure, std::string_view why, recipient& to) {
   unsent_.clear();
   for (auto& each : std::exchange(submissions_, {}))
-    if (each.whose.connection != 0)
-      to.fail(each.whose, what, why);
+    if (each.origin.connection != 0)
+      to.fail(each.origin, failure, why);
 }
 
 bool client_session::on_responses(const message<schema::Responses>& responses, time_point now, recipient& to) {
@@ -85,7 +85,7 @@ bool client_session::on_responses(const message<schema::Responses>& responses, t
   }
   auto in_order = first <= first_waiting_cid_ && answered <= next_cid_ - std::min(first, next_cid_);
   if (!in_order && options_.keep_results && !responses->getSessionEnded())
-    return true; // From an earlier replica. The present one will answer all.
+    return true; // From the previous replica. The current one will send all replies.
   if (responses->getSessionEnded() || responses->getRefused() || !in_order) {
     auto refused_from = responses->getRefused() && first >= first_waiting_cid_ ? first : UINT64_MAX;
     lose_session(to, refused_from, responses->getWhy().cStr());
@@ -94,12 +94,12 @@ bool client_session::on_responses(const message<schema::Responses>& responses, t
   request_pauses_.reset();
   for (auto end = first + answered; first_waiting_cid_ < end;) {
     auto& front = submissions_.front();
-    auto whose = front.next();
+    auto origin = front.next();
     if (++front.answered == front.operations) {
       submissions_.pop_front();
       expired_ -= expired_ > 0;
     }
-    to.deliver(whose, replies[static_cast<unsigned>(first_waiting_cid_++ - first)]);
+    to.deliver(origin, replies[static_cast<unsigned>(first_waiting_cid_++ - first)]);
   }
   forget_answered();
   return true;
@@ -108,7 +108,8 @@ bool client_session::on_responses(const message<schema::Responses>& responses, t
 void client_session::forget_answered() {
   for (; !sent_.empty() && sent_.front().end_cid <= first_waiting_cid_; sent_.pop_front()) {
     auto bytes = sent_.front().request.size_bytes();
-    check_invariant(sent_bytes_ >= bytes, "sent bytes", "a request of {} is answered, {} are outstanding", bytes, sent_bytes_);
+    check_invariant(sent_bytes_ >= bytes, "sent bytes", "a request of {} bytes completed, but only {} are in flight", bytes,
+                    sent_bytes_);
     sent_bytes_ -= bytes;
     next_sent_ -= next_sent_ > 0;
   }
@@ -116,42 +117,42 @@ void client_session::forget_answered() {
 
 // -- reads ------------------------------------------------------------------------
 
-uint64_t client_session::add_query(message<schema::Query> asked, std::vector<submission> submissions) {
-  asked_bytes_ += asked.size_bytes();
-  queries_.emplace_hint(queries_.end(), next_query_, query{std::move(submissions), std::move(asked)});
+uint64_t client_session::add_query(message<schema::Query> request, std::vector<submission> submissions) {
+  query_bytes_ += request.size_bytes();
+  queries_.emplace_hint(queries_.end(), next_query_, query{std::move(submissions), std::move(request)});
   return next_query_++;
 }
 
 std::optional<message<schema::Query>> client_session::next_query(time_point now) {
-  if (!reached_)
+  if (!has_replica_)
     return std::nullopt;
   if (!refused_reads_.empty() && read_pauses_.due(now)) {
-    to_ask_.insert(to_ask_.end(), refused_reads_.begin(), refused_reads_.end());
+    queries_to_send_.insert(queries_to_send_.end(), refused_reads_.begin(), refused_reads_.end());
     refused_reads_.clear();
   }
-  while (!to_ask_.empty()) {
-    auto next = queries_.find(to_ask_.front());
-    to_ask_.pop_front();
+  while (!queries_to_send_.empty()) {
+    auto next = queries_.find(queries_to_send_.front());
+    queries_to_send_.pop_front();
     if (next != queries_.end()) // Otherwise it has timed out.
-      return next->second.asked;
+      return next->second.request;
   }
-  if (unasked_.empty())
+  if (unsent_reads_.empty())
     return std::nullopt;
-  auto before = unasked_.size();
-  auto asked = unasked_.take_query(next_query_);
-  auto count = static_cast<ptrdiff_t>(before - unasked_.size());
+  auto before = unsent_reads_.size();
+  auto request = unsent_reads_.take_query(next_query_);
+  auto count = static_cast<ptrdiff_t>(before - unsent_reads_.size());
   std::vector<submission> submissions;
-  if (unasked_.empty()) {
-    submissions.swap(reading_);
+  if (unsent_reads_.empty()) {
+    submissions.swap(read_submissions_);
   } else {
-    submissions.assign(reading_.begin(), reading_.begin() + count);
-    reading_.erase(reading_.begin(), reading_.begin() + count);
+    submissions.assign(read_submissions_.begin(), read_submissions_.begin() + count);
+    read_submissions_.erase(read_submissions_.begin(), read_submissions_.begin() + count);
   }
-  add_query(asked, std::move(submissions));
-  return asked;
+  add_query(request, std::move(submissions));
+  return request;
 }
 
-/// Replies come in the order of the operations, a message's worth at a time.
+/// Replies arrive in the order of the operations, possibly in several messages.
 void client_session::on_answers(const message<schema::Answers>& answers, time_point now, recipient& to) {
   auto found = queries_.find(answers->getNumber());
   if (found == queries_.end())
@@ -159,7 +160,7 @@ void client_session::on_answers(const message<schema::Answers>& answers, time_po
   auto& x = found->second;
   if (answers->getRefused()) {
     if (!options_.keep_results)
-      return end_query(found, session_failure::read_refused, to);
+      return fail_query(found, session_failure::read_refused, to);
     if (refused_reads_.empty())
       read_pauses_.tried(now);
     refused_reads_.push_back(found->first);
@@ -169,36 +170,37 @@ void client_session::on_answers(const message<schema::Answers>& answers, time_po
   auto replies = answers->getReplies();
   auto first = answers->getFirst();
   if (first > x.received)
-    return; // What comes before is lost, so the query will time out.
+    return; // An earlier message was lost, so the query will time out.
   x.received = std::max(x.received, first + std::min(answers->getAnswered(), replies.size()));
   while (x.answered < x.received && x.complete < x.submissions.size()) {
     auto& next = x.submissions[x.complete];
-    auto whose = next.next();
+    auto origin = next.next();
     x.complete += ++next.answered == next.operations;
-    to.deliver(whose, replies[x.answered++ - first]);
+    to.deliver(origin, replies[x.answered++ - first]);
   }
   if (x.complete == x.submissions.size())
     remove_query(found);
 }
 
-void client_session::end_query(query_map::iterator which, session_failure what, recipient& to) {
+void client_session::fail_query(query_map::iterator which, session_failure failure, recipient& to) {
   auto& x = which->second;
   for (; x.complete < x.submissions.size(); ++x.complete)
-    to.fail(x.submissions[x.complete].whose, what, {});
+    to.fail(x.submissions[x.complete].origin, failure, {});
   remove_query(which);
 }
 
 void client_session::remove_query(query_map::iterator which) {
-  auto bytes = which->second.asked.size_bytes();
-  check_invariant(asked_bytes_ >= bytes, "read bytes", "a query of {} has ended, {} are in flight", bytes, asked_bytes_);
-  asked_bytes_ -= bytes;
+  auto bytes = which->second.request.size_bytes();
+  check_invariant(query_bytes_ >= bytes, "read bytes", "a query of {} bytes completed, but only {} are in flight", bytes,
+                  query_bytes_);
+  query_bytes_ -= bytes;
   queries_.erase(which);
 }
 
 // -- losses -----------------------------------------------------------------------
 
 void client_session::lose_replica(recipient& to) {
-  reached_ = false;
+  has_replica_ = false;
   renumber_queries();
   opening_pauses_ = {first_pause, last_pause}; // The next replica is asked at once.
   if (!options_.keep_results)
@@ -207,52 +209,52 @@ void client_session::lose_replica(recipient& to) {
   next_sent_ = 0;
 }
 
-/// The next replica is asked under new numbers: a late answer of this one may be older than what the next one has answered by
-/// then. The replies to one submission must be of one state, so those of an incomplete one are forgotten.
+/// Gives all queries new numbers, because a late answer of the lost replica may be older than answers of the next one. An
+/// incomplete submission starts over, because all its replies must come from the same state.
 void client_session::renumber_queries() {
-  to_ask_.clear();
+  queries_to_send_.clear();
   refused_reads_.clear();
-  asked_bytes_ = 0;
+  query_bytes_ = 0;
   for (auto& [number, x] : std::exchange(queries_, {})) {
-    builder<schema::Query> again{x.asked.size_bytes()};
+    builder<schema::Query> again{x.request.size_bytes()};
     again->setNumber(next_query_);
-    again->setOperations(x.asked->getOperations());
-    to_ask_.push_back(add_query(again.finish(), std::move(x.submissions)));
+    again->setOperations(x.request->getOperations());
+    queries_to_send_.push_back(add_query(again.finish(), std::move(x.submissions)));
     auto& next = queries_.rbegin()->second;
     next.complete = x.complete;
     next.answered = x.answered - std::exchange(next.submissions[x.complete].answered, 0);
   }
 }
 
-/// What was sent has an unknown outcome, except for what was refused, with all that came after it. What was not sent waits for
-/// the next session.
+/// Fails all sent operations. Those from `refused_from_cid` on were not performed; the outcome of the others is unknown. Unsent
+/// operations wait for the next session.
 void client_session::lose_session(recipient& to, uint64_t refused_from_cid, std::string_view why) {
   auto cid = first_waiting_cid_;
   for (auto left = sent_submissions(); left > 0; --left) {
     auto lost = submissions_.front();
     submissions_.pop_front();
     expired_ -= expired_ > 0;
-    to.fail(lost.whose, cid < refused_from_cid ? session_failure::session_lost : session_failure::refused, why);
+    to.fail(lost.origin, cid < refused_from_cid ? session_failure::session_lost : session_failure::refused, why);
     cid += lost.operations - lost.answered;
   }
   sent_.clear();
   next_sent_ = sent_bytes_ = 0;
   refused_ = false;
   if (session_ != 0)
-    replaces_ = std::exchange(session_, 0); // While one is being opened, it is still the one before.
+    replaces_ = std::exchange(session_, 0); // Without an open session, the earlier one still needs replacing.
   first_waiting_cid_ = next_cid_ = 1;
   opening_pauses_ = {first_pause, last_pause};
 }
 
 void client_session::end(recipient& to) {
   for (; sent_submissions() > 0; submissions_.pop_front())
-    to.fail(submissions_.front().whose, session_failure::session_lost, {});
+    to.fail(submissions_.front().origin, session_failure::session_lost, {});
   while (!queries_.empty())
-    end_query(queries_.begin(), session_failure::not_read, to);
-  for (auto& each : std::exchange(reading_, {}))
-    to.fail(each.whose, session_failure::not_read, {});
+    fail_query(queries_.begin(), session_failure::not_read, to);
+  for (auto& each : std::exchange(read_submissions_, {}))
+    to.fail(each.origin, session_failure::not_read, {});
   fail_unsent(session_failure::not_sent, {}, to);
-  unasked_.clear();
+  unsent_reads_.clear();
   sent_.clear();
   next_sent_ = sent_bytes_ = expired_ = 0;
 }
@@ -270,18 +272,18 @@ std::optional<message<schema::Request>> client_session::closing_request() {
 void client_session::on_tick(time_point now, recipient& to) {
   expire_operations(now, to);
   expire_reads(now, to);
-  if (session_ == 0 || now - used_ <= options_.lifetime / 4)
+  if (session_ == 0 || now - last_used_ <= options_.lifetime / 4)
     return;
   unsent_.add([](auto& packed) { packed.keep_alive(); });
   submissions_.push_back(submission_of({}, unsent_, now));
-  used_ = now;
+  last_used_ = now;
 }
 
-/// Deadlines are in the order of submission. What was sent keeps its cid, because it may be performed. What was not sent is
-/// removed, so that it is not performed long after its client was told.
+/// Deadlines increase in the order of submission. A sent operation keeps its cid, because it may still be performed. An unsent
+/// operation is removed, because its client is notified that it was not performed.
 void client_session::expire_operations(time_point now, recipient& to) {
   while (expired_ < submissions_.size() && submissions_[expired_].deadline <= now) {
-    auto whose = std::exchange(submissions_[expired_].whose, {});
+    auto origin = std::exchange(submissions_[expired_].origin, {});
     auto sent = expired_ < sent_submissions();
     if (sent) {
       ++expired_;
@@ -289,28 +291,28 @@ void client_session::expire_operations(time_point now, recipient& to) {
       submissions_.erase(submissions_.begin() + static_cast<ptrdiff_t>(expired_));
       unsent_.drop();
     }
-    if (whose.connection == 0)
+    if (origin.connection == 0)
       continue; // A keep-alive.
     ++timed_out_;
-    to.fail(whose, sent ? session_failure::timed_out : session_failure::not_sent, {});
+    to.fail(origin, sent ? session_failure::timed_out : session_failure::not_sent, {});
   }
 }
 
-/// The reads of a query time out together, with the last one. Reads that no replica could be asked time out with the first one.
+/// The reads of a query time out together, at the last deadline. Unsent reads time out together, at the first deadline.
 void client_session::expire_reads(time_point now, recipient& to) {
   for (auto i = queries_.begin(); i != queries_.end();) {
     auto each = i++;
     if (each->second.submissions.back().deadline > now)
       continue;
     timed_out_ += each->second.submissions.size() - each->second.complete;
-    end_query(each, session_failure::not_read, to);
+    fail_query(each, session_failure::not_read, to);
   }
-  if (reading_.empty() || reading_.front().deadline > now)
+  if (read_submissions_.empty() || read_submissions_.front().deadline > now)
     return;
-  timed_out_ += reading_.size();
-  for (auto& each : std::exchange(reading_, {}))
-    to.fail(each.whose, session_failure::not_read, {});
-  unasked_.clear();
+  timed_out_ += read_submissions_.size();
+  for (auto& each : std::exchange(read_submissions_, {}))
+    to.fail(each.origin, session_failure::not_read, {});
+  unsent_reads_.clear();
 }
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// A client's session with the replicas: what is in flight, and what becomes of it.
+// The client's side of a session with the replicas.
 #pragma once
 
 #include "synod/actors/role/backoff.hpp"
@@ -16,49 +16,48 @@
 
 namespace synod {
 
-/// Names an operation. Comes back with its reply.
+/// Identifies an operation. The recipient gets the ticket back with the reply.
 struct ticket {
-  uint64_t connection = 0; ///< 0: nobody waits
+  uint64_t connection = 0; ///< 0 if no connection waits for the reply
   uint64_t number = 0;     ///< chosen by the connection
 };
 
 /// Why an operation has no reply.
 enum class session_failure : uint8_t {
-  not_sent,          ///< not performed: no replica took it within the timeout
+  not_sent,          ///< not performed: could not be sent within the timeout
   refused,           ///< not performed: the replica's queue was full, or `why`
-  too_many_sessions, ///< not performed: the replicas open no further session
+  too_many_sessions, ///< not performed: the replicas' session limit is reached
   timed_out,         ///< perhaps performed: it was sent, and no reply came within the timeout
   session_lost,      ///< perhaps performed before the session was lost; it will not be performed later
   not_read,          ///< a read was not answered within the timeout
   read_refused,      ///< a read was not answered: too many wait at the replica
 };
 
-/// Receives what becomes of operations. An operation that has timed out may get its reply later: that is to be ignored.
+/// Receives the outcomes of operations. Must ignore a late reply to an operation that has timed out.
 class recipient {
 public:
   virtual ~recipient() = default;
 
-  virtual void deliver(ticket whose, schema::Reply::Reader reply) = 0;
-  virtual void fail(ticket whose, session_failure what, std::string_view why) = 0;
+  virtual void deliver(ticket origin, schema::Reply::Reader reply) = 0;
+  virtual void fail(ticket origin, session_failure failure, std::string_view why) = 0;
 };
 
-/// Submits a client's operations to the replicas (PMMC section 2.1, messages/protocol.md). Used by gateways, with one session for
-/// all of their connections, and by client actors. It has no clock and sends nothing: its owner asks for the next messages, and
-/// passes on what comes back.
+/// Submits a client's operations to the replicas (PMMC section 2.1, messages/protocol.md). A gateway uses one session for all its
+/// connections, and each client actor has its own. This class has no clock and sends nothing. Its owner polls for outgoing
+/// messages and passes in the replies.
 ///
-/// Operations to be decided get consecutive numbers (cids) in the order of submission, so each is performed once and in that
-/// order. The operations of one submission go in one request. Reads need no session; they are sent in queries.
+/// Operations to be decided get consecutive numbers (cids), so each is performed once and in the order of submission. The
+/// operations of one submission travel in one request. Reads need no session and travel in queries.
 ///
-/// One replica at a time has the session. When that replica is lost, the next one is asked all reads that have no answer. What
-/// becomes of the other operations depends on `keep_results`:
-/// - if the replicas keep results, the next replica is sent all that has no reply, and returns the results of what was performed
-///   already. Refused requests are sent again, too. That costs memory in the replicated state.
-/// - otherwise the session is lost, and operations in flight have an unknown outcome. The next session replaces the lost one, so
-/// that
-///   none of them is performed after anything of the next session.
+/// The session uses one replica at a time. If that replica is lost, all unanswered reads go to the next one. For the other
+/// operations, `keep_results` selects the behaviour:
+/// - If true, unanswered requests go to the next replica, which returns the kept results of operations already performed. Refused
+///   requests are retried, too. This costs memory in the replicated state.
+/// - If false, the session is lost, and operations in flight have an unknown outcome. The next session replaces the lost one, so
+///   no old operation is performed after a new one.
 ///
-/// Bounds: `outstanding_limit_bytes` of operations, and as many bytes of reads, in `max_queries` queries. One submission may
-/// exceed it; the next one is refused.
+/// Bounds: `outstanding_limit_bytes` of operations, the same amount of reads, and `max_queries` queries. One submission may
+/// exceed a limit; the next one is refused.
 class client_session {
 public:
   using time_point = backoff::time_point;
@@ -67,53 +66,55 @@ public:
 
   struct options {
     bool keep_results = false;
-    std::optional<std::chrono::milliseconds> timeout{}; ///< for a reply; none: operations wait without limit
-    std::chrono::milliseconds lifetime{};               ///< replicas end a session that is not used for so long
+    std::optional<std::chrono::milliseconds> timeout{}; ///< for a reply; `nullopt` waits forever
+    std::chrono::milliseconds lifetime{};               ///< replicas expire a session after this idle time
     size_t outstanding_limit_bytes = 0;
-    size_t max_in_flight = SIZE_MAX; ///< operations that were sent and have no reply, unless one submission has more
-    uint64_t seed = 0;               ///< for the numbers that name openings
+    size_t max_in_flight = SIZE_MAX; ///< sent, unanswered operations; a single submission may exceed this
+    uint64_t seed = 0;               ///< for the random numbers that identify open requests
   };
 
   explicit client_session(options opts) : options_{opts}, random_{opts.seed} {}
 
-  // -- submission. Each takes the operations that `pack` writes to an `operation_writer`, and returns false if there is no room.
-  // The replies come with `whose`, and for further operations of the same submission with the numbers after it.
+  // -- submission
+  // Each function queues the operations that `pack` writes to an `operation_writer`, or returns false if a limit is reached. The
+  // first reply carries the ticket `origin`; further replies of the submission carry the following numbers.
 
   template <class Pack>
-  bool submit(ticket whose, time_point now, Pack pack) {
+  bool submit(ticket origin, time_point now, Pack pack) {
     if (outstanding_bytes() >= options_.outstanding_limit_bytes)
       return false;
     unsent_.add(pack);
-    submissions_.push_back(submission_of(whose, unsent_, now));
+    submissions_.push_back(submission_of(origin, unsent_, now));
     return true;
   }
   template <class Pack>
-  bool read(ticket whose, time_point now, Pack pack) {
-    if (!has_room_for_reads())
+  bool read(ticket origin, time_point now, Pack pack) {
+    if (!can_queue_read())
       return false;
-    unasked_.add(pack);
-    reading_.push_back(submission_of(whose, unasked_, now));
+    unsent_reads_.add(pack);
+    read_submissions_.push_back(submission_of(origin, unsent_reads_, now));
     return true;
   }
-  /// In a query of its own, because replicas answer a query with versions from one state, whatever room there is for the answers.
+  /// Like `read`, but uses a separate query. Replicas answer a query that asks for versions from one state, regardless of its
+  /// size.
   template <class Pack>
-  bool read_alone(ticket whose, time_point now, Pack pack) {
-    if (!has_room_for_reads())
+  bool read_alone(ticket origin, time_point now, Pack pack) {
+    if (!can_queue_read())
       return false;
     operation_buffer alone;
     alone.add(pack);
-    auto waiting = submission_of(whose, alone, now);
-    to_ask_.push_back(add_query(alone.take_query(next_query_), {waiting}));
+    auto waiting = submission_of(origin, alone, now);
+    queries_to_send_.push_back(add_query(alone.take_query(next_query_), {waiting}));
     return true;
   }
-  /// So much waits that it should be sent now.
-  bool full() const { return unsent_.full() || unasked_.full(); }
+  /// Returns whether a full message is queued and should be sent now.
+  bool full() const { return unsent_.full() || unsent_reads_.full(); }
 
   // -- for the replica: the next message to send, or `nullopt`
 
   std::optional<message<schema::Request>> next_request(time_point now);
   std::optional<message<schema::Query>> next_query(time_point now);
-  /// Ends the session in order, so that another one can have its place. To be called after `end`.
+  /// Returns the request that frees the session at the replicas, or `nullopt` if no session is open. Call it after `end`.
   std::optional<message<schema::Request>> closing_request();
 
   // -- from the replica
@@ -123,37 +124,38 @@ public:
   bool on_responses(const message<schema::Responses>& responses, time_point now, recipient& to);
   void on_answers(const message<schema::Answers>& answers, time_point now, recipient& to);
 
-  /// A replica is reached: from now on messages are for it.
-  void begin() { reached_ = true; }
+  /// Starts producing messages. Call it when a replica is reachable.
+  void begin() { has_replica_ = true; }
+  /// Stops producing messages until the next `begin`. The class comment describes the effect on pending operations.
   void lose_replica(recipient& to);
-  /// Fails everything that waits.
+  /// Fails all pending operations.
   void end(recipient& to);
-  /// Fails what has timed out, and keeps an idle session alive.
+  /// Fails operations that have timed out, and keeps an idle session alive.
   void on_tick(time_point now, recipient& to);
 
-  // -- to look at
+  // -- status
 
-  uint64_t session() const { return session_; } ///< 0: none is open
+  uint64_t session() const { return session_; } ///< 0 if no session is open
   uint64_t timed_out() const { return timed_out_; }
   uint64_t submitted() const { return submitted_; }
-  /// Submissions to be decided that have no reply.
+  /// Returns the number of unanswered submissions, excluding reads.
   size_t waiting() const { return submissions_.size(); }
-  bool has_pending_reads() const { return !reading_.empty() || !queries_.empty(); }
+  bool has_pending_reads() const { return !read_submissions_.empty() || !queries_.empty(); }
   bool idle() const { return submissions_.empty() && !has_pending_reads(); }
-  /// Operations that were sent and have no reply.
+  /// Returns the number of sent, unanswered operations, excluding reads.
   size_t in_flight() const { return next_cid_ - first_waiting_cid_; }
   size_t bytes_at_replica() const { return sent_bytes_; }
   size_t outstanding_bytes() const { return sent_bytes_ + unsent_.bytes(); }
-  size_t read_bytes() const { return asked_bytes_ + unasked_.bytes(); }
+  size_t read_bytes() const { return query_bytes_ + unsent_reads_.bytes(); }
 
 private:
   struct submission {
-    ticket whose;
+    ticket origin;
     time_point deadline;
     uint32_t operations;
     uint32_t answered = 0;
 
-    ticket next() const { return whose.connection == 0 ? ticket{} : ticket{whose.connection, whose.number + answered}; }
+    ticket next() const { return origin.connection == 0 ? ticket{} : ticket{origin.connection, origin.number + answered}; }
   };
 
   struct sent_request {
@@ -163,64 +165,64 @@ private:
 
   struct query {
     std::vector<submission> submissions;
-    message<schema::Query> asked;
+    message<schema::Query> request;
     size_t complete = 0;   // submissions, from the front
     uint32_t answered = 0; // operations, from the front
-    uint32_t received = 0; // replies of the present replica, from the front
+    uint32_t received = 0; // replies of the current replica, from the front
   };
   using query_map = std::map<uint64_t, query>;
 
-  submission submission_of(ticket whose, const operation_buffer& in, time_point now);
-  bool has_room_for_reads() const { return queries_.size() < max_queries && read_bytes() < options_.outstanding_limit_bytes; }
+  submission submission_of(ticket origin, const operation_buffer& in, time_point now);
+  bool can_queue_read() const { return queries_.size() < max_queries && read_bytes() < options_.outstanding_limit_bytes; }
   size_t sent_submissions() const { return submissions_.size() - unsent_.size(); }
-  message<schema::Request> opening(time_point now);
-  void fail_unsent(session_failure what, std::string_view why, recipient& to);
+  message<schema::Request> open_request(time_point now);
+  void fail_unsent(session_failure failure, std::string_view why, recipient& to);
   void forget_answered();
   void lose_session(recipient& to, uint64_t refused_from_cid = UINT64_MAX, std::string_view why = {});
   void expire_operations(time_point now, recipient& to);
   void expire_reads(time_point now, recipient& to);
-  uint64_t add_query(message<schema::Query> asked, std::vector<submission> submissions);
+  uint64_t add_query(message<schema::Query> request, std::vector<submission> submissions);
   void renumber_queries();
-  void end_query(query_map::iterator which, session_failure what, recipient& to);
+  void fail_query(query_map::iterator which, session_failure failure, recipient& to);
   void remove_query(query_map::iterator which);
 
   static constexpr std::chrono::milliseconds first_pause{100};
   static constexpr std::chrono::milliseconds last_pause{1000};
 
   options options_;
-  bool reached_ = false;
+  bool has_replica_ = false;
   uint64_t submitted_ = 0;
   uint64_t timed_out_ = 0;
 
   // the session
   uint64_t session_ = 0;
-  uint64_t first_waiting_cid_ = 1; // the first one without a reply
-  uint64_t next_cid_ = 1;          // for what is sent next
-  time_point used_{};
+  uint64_t first_waiting_cid_ = 1; // the first cid without a reply
+  uint64_t next_cid_ = 1;          // of the next operation to send
+  time_point last_used_{};
   operation_buffer unsent_;
   std::deque<submission> submissions_; // those that were sent, then those in unsent_
-  size_t expired_ = 0;                 // so many of them, from the front, have failed already
+  size_t expired_ = 0;                 // number of leading submissions that have timed out
   std::deque<sent_request> sent_;
-  size_t next_sent_ = 0; // from here on they are to be sent again
+  size_t next_sent_ = 0; // index of the first request in sent_ that must be resent
   size_t sent_bytes_ = 0;
-  bool refused_ = false; // they are sent again after a pause
+  bool refused_ = false; // resend all of sent_ after a pause
   backoff request_pauses_{first_pause, last_pause};
 
-  // opening one
+  // opening a session
   std::mt19937_64 random_;
-  uint64_t opening_ = 0;  // names it for the replicas: the same until it is answered, so that one session comes of it
-  uint64_t replaces_ = 0; // the session that was lost last
+  uint64_t open_number_ = 0; // identifies the open request; retries reuse it, so that they open only one session
+  uint64_t replaces_ = 0;    // the session that was lost last
   backoff opening_pauses_{first_pause, last_pause};
 
   // reads
-  operation_buffer unasked_; // not asked yet
-  std::vector<submission> reading_;
-  query_map queries_; // by number
+  operation_buffer unsent_reads_;
+  std::vector<submission> read_submissions_; // the submissions in unsent_reads_
+  query_map queries_;                        // by number
   uint64_t next_query_ = 1;
-  std::deque<uint64_t> to_ask_;         // of queries_
-  std::vector<uint64_t> refused_reads_; // of queries_: they are asked again after a pause
+  std::deque<uint64_t> queries_to_send_; // keys of queries_
+  std::vector<uint64_t> refused_reads_;  // keys of queries_, to resend after a pause
   backoff read_pauses_{first_pause, last_pause};
-  size_t asked_bytes_ = 0; // of queries_
+  size_t query_bytes_ = 0; // total size of queries_
 };
 
 } // namespace synod

@@ -9,7 +9,7 @@
 namespace synod {
 
 caf::error damaged_message(const std::filesystem::path& path) {
-  return caf::make_error(caf::sec::invalid_argument, path.string() + ": is damaged: its checksum does not fit");
+  return caf::make_error(caf::sec::invalid_argument, path.string() + ": is damaged: checksum mismatch or invalid content");
 }
 
 caf::error write_message(disk& files, const std::filesystem::path& path, const block_ptr& content) {
@@ -31,7 +31,7 @@ uint64_t sum_of(std::span<const uint64_t> words) {
   return XXH3_64bits(words.data(), words.size_bytes());
 }
 
-/// The words of a copy that is whole.
+/// Returns the message in one copy, or `nullopt` if the copy is damaged.
 std::optional<std::vector<uint64_t>> words_of_copy(std::span<const uint64_t> copy) {
   auto count = copy[1];
   if (count == 0 || count > copy.size() - head_words || copy[0] != sum_of(copy.subspan(1, count + 1)))
@@ -40,7 +40,7 @@ std::optional<std::vector<uint64_t>> words_of_copy(std::span<const uint64_t> cop
   return std::vector<uint64_t>{words.begin(), words.end()};
 }
 
-/// The words of a file that holds a message twice, of the first copy that is whole.
+/// Returns the message in the first intact copy, or `nullopt` if the file has none.
 std::optional<std::vector<uint64_t>> words_of_copies(std::span<const uint64_t> file) {
   if (file.empty() || file.size() % (2 * unit_words) != 0)
     return std::nullopt;
@@ -48,7 +48,7 @@ std::optional<std::vector<uint64_t>> words_of_copies(std::span<const uint64_t> f
   return first ? first : words_of_copy(file.last(file.size() / 2));
 }
 
-/// All that is in a file that may hold a message.
+/// Reads the whole file. Returns an error if its size is impossible for a message file.
 caf::expected<std::vector<uint64_t>> read_all(const disk::file& file, const std::filesystem::path& path) {
   std::vector<uint64_t> words(std::min(file.size(), durable_message_limit_bytes) / sizeof(uint64_t));
   if (auto failure = file.read(0, std::as_writable_bytes(std::span{words})))
@@ -58,14 +58,14 @@ caf::expected<std::vector<uint64_t>> read_all(const disk::file& file, const std:
   return words;
 }
 
-/// So large is a copy in that file; 0: it is no file of copies.
+/// Returns the size of one copy in words, or 0 if the file has no intact copy.
 size_t copy_words_of(const disk::file& file, const std::filesystem::path& path) {
   auto words = read_all(file, path);
   return words && words_of_copies(*words) ? words->size() / 2 : 0;
 }
 
-/// Both copies, as they lie in the file.
-std::vector<uint64_t> laid_out(std::span<const uint64_t> words, size_t copy_words) {
+/// Returns the file content with both copies.
+std::vector<uint64_t> encode_copies(std::span<const uint64_t> words, size_t copy_words) {
   std::vector<uint64_t> both(2 * copy_words);
   both[1] = words.size();
   std::copy(words.begin(), words.end(), both.begin() + head_words);
@@ -78,14 +78,14 @@ std::vector<uint64_t> laid_out(std::span<const uint64_t> words, size_t copy_word
 
 caf::error write_in_place(disk& files, const std::filesystem::path& path, const block_ptr& content) {
   auto words = content->words();
-  auto file = files.open(path); // Whatever is wrong with it, another one takes its place.
+  auto file = files.open(path); // If this fails, a new file replaces the old one.
   auto copy_words = file ? copy_words_of(**file, path) : 0;
   auto is_in_place = head_words + words.size() <= copy_words;
   if (!is_in_place)
     copy_words = (head_words + words.size() + words_to_grow + unit_words - 1) / unit_words * unit_words;
   if (2 * copy_words * sizeof(uint64_t) > durable_message_limit_bytes)
     return write_message(files, path, content);
-  auto both = laid_out(words, copy_words);
+  auto both = encode_copies(words, copy_words);
   auto bytes = std::as_bytes(std::span{both});
   if (!is_in_place)
     return write_atomically(files, path, bytes);
@@ -93,7 +93,7 @@ caf::error write_in_place(disk& files, const std::filesystem::path& path, const 
     auto copy = bytes.subspan(offset, bytes.size() / 2);
     if (auto failure = (*file)->write(offset, {&copy, 1}))
       return failure;
-    if (auto failure = (*file)->sync()) // Before the other copy is touched.
+    if (auto failure = (*file)->sync()) // A crash must not tear both copies.
       return failure;
   }
   return caf::none;

@@ -6,29 +6,27 @@
 
 namespace synod {
 
-/// Largest file of this kind.
+/// The maximum size of a message file.
 constexpr size_t durable_message_limit_bytes = 64u << 10;
 
-/// Writes one Cap'n Proto message behind its XXH3 checksum (8 bytes, little-endian), whole or not at all (`write_atomically`). Blocks.
+/// Atomically writes an XXH3 checksum (8 bytes, little-endian), followed by one Cap'n Proto message. Blocks.
 caf::error write_message(disk& files, const std::filesystem::path& path, const block_ptr& content);
 
-/// The same, but in place once the file is there: then it needs no room, and so can be written on a full disk.
+/// Like `write_message`, but overwrites an existing file in place, so that it works on a full disk. Blocks.
 ///
-/// The file holds the message twice, a copy in each half, which is a multiple of `copy_unit_bytes`: the XXH3 checksum of what
-/// follows, the number of words (8 bytes each, little-endian), the words, zeros. The first copy is written and synced, then the
-/// second. So a crash leaves one that is whole, and the first of these that is read is no older than what anybody was told of; a
-/// block that goes bad later takes nothing away. What has grown out of its half, and a file that is not such a one yet, is
-/// written whole, with some room to grow.
+/// Each half of the file is a multiple of `copy_unit_bytes` and holds one copy. A copy consists of an XXH3 checksum and a word
+/// count (8 bytes each, little-endian), the words, and zeros. The first copy is synced before the second is written. After a
+/// crash, the first intact copy is therefore at least as new as the last completed write. One bad block loses nothing. If the
+/// message outgrows its half, or the file has another format, the file is replaced atomically, with space to grow.
 ///
-/// What an earlier process wrote, and was killed before it synced, is read and may not be durable: who relies on what it has read
-/// writes it once more. Blocks.
+/// A reader may see a message that a killed process wrote but did not sync. Write the message again before relying on it.
 caf::error write_in_place(disk& files, const std::filesystem::path& path, const block_ptr& content);
 constexpr size_t copy_unit_bytes = 4096;
 
-/// The words of a message that was written either way; an error when they are not those, or there is no such file. Blocks.
+/// Returns the words written by `write_message` or `write_in_place`, or an error if the file is missing or damaged. Blocks.
 caf::expected<std::vector<uint64_t>> read_message_words(disk& files, const std::filesystem::path& path);
 
-/// Says that the file is not what was written there.
+/// Returns the error for a damaged message file.
 caf::error damaged_message(const std::filesystem::path& path);
 
 template <class Schema>

@@ -9,7 +9,7 @@ namespace synod {
 
 namespace {
 
-/// What CAF calls its own errors, as words.
+/// Returns CAF's name for the error code, with spaces instead of underscores.
 std::string name_of(const caf::error& problem) {
   std::string name;
   if (problem.category() == caf::error{caf::sec::runtime_error}.category())
@@ -29,7 +29,7 @@ std::string text_of(const caf::error& problem) {
     return "no error";
   std::string text;
   auto context = problem.context();
-  if (context.size() > 0 && context.match_element<std::string>(0)) // What is behind it is for programs.
+  if (context.size() > 0 && context.match_element<std::string>(0)) // Further elements are not meant for users.
     text = context.get_as<std::string>(0);
   return text.empty() ? name_of(problem) : text;
 }
@@ -43,7 +43,7 @@ std::string text_of(const std::exception_ptr& thrown) {
     if (x.code() != std::errc::resource_unavailable_try_again)
       return x.what();
     return std::string{"cannot create a thread: "} + x.what()
-           + ": do the limits on processes (ulimit -u, TasksMax of a service) and on memory (ulimit -v) allow so many?";
+           + "; check the limits on processes (ulimit -u, TasksMax of a service) and on memory (ulimit -v)";
   } catch (const std::exception& x) {
     return x.what();
   } catch (...) {

@@ -1,4 +1,4 @@
-// Errors as people read them.
+// Converts errors to text for users.
 #pragma once
 
 #include <caf/error.hpp>
@@ -8,10 +8,10 @@
 
 namespace synod {
 
-/// The text that an error was made with; of one without a text, what it means in a few words. Never empty.
+/// Returns the error's message, or the name of its code if it has no message. The result is never empty.
 std::string text_of(const caf::error& problem);
 
-/// The same for an exception, within a handler of it or not.
+/// Returns the message of an exception. Also works outside a catch block.
 std::string text_of(const std::exception_ptr& thrown);
 
 } // namespace synod

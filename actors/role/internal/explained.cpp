@@ -11,7 +11,7 @@ namespace synod {
 
 namespace {
 
-/// A client may have put any bytes there.
+/// Returns the command's name in upper case. Replaces unprintable bytes, because the name comes from a client.
 std::string name_of(arguments command) {
   if (command.empty())
     return "(no name)";
@@ -21,7 +21,7 @@ std::string name_of(arguments command) {
   return name;
 }
 
-/// Names in the order in which they come.
+/// Counts names, in the order of their first occurrence.
 class counted_names {
 public:
   void add(std::string name) {

@@ -1,4 +1,4 @@
-// What may happen without limit, in a log that is not to be flooded.
+// Rate limiting for log messages.
 #pragma once
 
 #include <chrono>
@@ -9,28 +9,28 @@
 
 namespace synod {
 
-/// Lets a line of one kind into the log every `interval` at most; that one says how many were left out before it.
+/// Allows one log line per `interval`, and appends the number of suppressed lines. Use one object for each kind of message.
 class log_throttle {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
   static constexpr std::chrono::seconds interval{5};
 
-  /// The line, if there is to be one now.
+  /// Returns the line to log, or `nullopt` if it is suppressed.
   std::optional<std::string> line(std::string text, time_point now) {
     if (last_ && now - *last_ < interval) {
-      ++untold_;
+      ++suppressed_;
       return std::nullopt;
     }
     last_ = now;
-    if (auto others = std::exchange(untold_, 0); others > 0)
+    if (auto others = std::exchange(suppressed_, 0); others > 0)
       text += " (" + std::to_string(others) + " similar messages were suppressed)";
     return text;
   }
 
 private:
   std::optional<time_point> last_;
-  size_t untold_ = 0; // since then
+  size_t suppressed_ = 0; // since last_
 };
 
 } // namespace synod

@@ -37,7 +37,7 @@ operation_buffer::part operation_buffer::next_message(size_t max_count) const {
   return x;
 }
 
-/// Memory is released when at least half of it was taken: the buffer may never be empty.
+/// Compacts the buffer once half of it is consumed, because a busy buffer may never become empty.
 void operation_buffer::take(const part& x) {
   taken_submissions_ += x.submissions;
   taken_.count += x.size.count;

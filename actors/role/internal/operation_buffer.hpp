@@ -10,10 +10,10 @@
 
 namespace synod {
 
-/// Packs operations as they are submitted, and cuts requests and queries of them. What was submitted together stays together, in
-/// one message. Reuses its memory: in the steady state an operation costs no allocation.
+/// Packs submitted operations and splits them into requests or queries. A submission is never split. The buffer reuses its
+/// memory, so an operation costs no allocation in the steady state.
 ///
-/// A message takes at most `full_bytes` and `full_count` operations, or a single submission that is larger.
+/// A message holds at most `full_bytes` and `full_count` operations, or a single larger submission.
 class operation_buffer {
 public:
   static constexpr size_t full_bytes = 512u << 10;
@@ -28,30 +28,30 @@ public:
     submissions_.push_back({packed_.count() - before.count, packed_.size_bytes() - before.bytes});
   }
   void clear();
-  /// Removes the oldest submission. Not called when there is none.
+  /// Removes the oldest submission. Requires `!empty()`.
   void drop();
-  /// The size of the oldest submission. Not called when there is none.
+  /// Returns the size of the oldest submission. Requires `!empty()`.
   const extent& front() const { return submissions_[taken_submissions_]; }
-  /// The size of the latest one.
+  /// Returns the size of the newest submission. Requires `!empty()`.
   const extent& back() const { return submissions_.back(); }
 
-  /// Submissions.
+  /// Returns the number of submissions.
   size_t size() const { return submissions_.size() - taken_submissions_; }
   bool empty() const { return size() == 0; }
-  /// Of the operations, in a message.
+  /// Returns the packed size of the queued operations.
   size_t bytes() const { return packed_.size_bytes() - taken_.bytes; }
-  /// Of memory, with what was taken and not released yet: at most about twice `bytes()`.
+  /// Returns `bytes()` plus the consumed bytes that await compaction: at most about twice `bytes()`.
   size_t held_bytes() const { return packed_.size_bytes(); }
-  /// There is enough for a message.
+  /// Returns whether the queued operations fill a message.
   bool full() const { return bytes() >= full_bytes || size() >= full_count; }
 
-  /// Takes the oldest submissions, as many as make a message of at most `max_count` operations, but at least one. Not called when
-  /// there is none.
+  /// Removes the oldest submissions and returns them as a message. Includes at least one submission, and further ones up to
+  /// `max_count` operations. Requires `!empty()`.
   message<schema::Request> take_request(uint64_t session, uint64_t first_cid, size_t max_count = full_count);
   message<schema::Query> take_query(uint64_t number);
 
 private:
-  /// A message's part, from the oldest submission on.
+  /// The leading submissions that form one message.
   struct part {
     size_t submissions = 0;
     extent size{};
@@ -62,7 +62,7 @@ private:
 
   operation_writer packed_;
   std::vector<extent> submissions_;
-  size_t taken_submissions_ = 0; // at the front, not released yet
+  size_t taken_submissions_ = 0; // consumed, awaiting compaction
   extent taken_{};
 };
 

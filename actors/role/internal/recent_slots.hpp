@@ -1,4 +1,4 @@
-// What a role remembers of the slots that it dealt with last.
+// A ring buffer with one entry for each recent slot.
 #pragma once
 
 #include "synod/messages/ballot.hpp"
@@ -9,19 +9,19 @@
 
 namespace synod {
 
-/// An entry for each of the last slots, in memory alone: for who wants to know what became of one (synod-ctl explain).
+/// Keeps the history of recent slots in memory, for `synod-ctl explain`.
 ///
-/// Bounds: `max_entries` entries. A slot takes the place of the one `max_entries` before it; what is that far behind the last ones has none.
+/// Bounds: `max_entries` entries. A slot overwrites the slot that is `max_entries` lower.
 template <class Entry>
 class recent_slots {
 public:
   static constexpr size_t max_entries = 4096;
 
-  /// The slot's entry, a new one if it has none; null: a later slot has its place.
+  /// Returns the slot's entry and creates it if necessary. Returns null if a later slot occupies its position.
   Entry* at(slot_number slot) {
-    if (places_.empty())
-      places_.resize(max_entries);
-    auto& [known, entry] = places_[slot % max_entries];
+    if (entries_.empty())
+      entries_.resize(max_entries);
+    auto& [known, entry] = entries_[slot % max_entries];
     if (known > slot)
       return nullptr;
     if (known < slot) {
@@ -31,15 +31,15 @@ public:
     return &entry;
   }
 
-  /// Null: there is none, or none any more.
+  /// Returns the slot's entry, or null if it was never created or was overwritten.
   const Entry* find(slot_number slot) const {
-    if (places_.empty() || places_[slot % max_entries].first != slot || slot == 0)
+    if (entries_.empty() || entries_[slot % max_entries].first != slot || slot == 0)
       return nullptr;
-    return &places_[slot % max_entries].second;
+    return &entries_[slot % max_entries].second;
   }
 
 private:
-  std::vector<std::pair<slot_number, Entry>> places_; // 0: of no slot
+  std::vector<std::pair<slot_number, Entry>> entries_; // slot 0 means unused
 };
 
 } // namespace synod

@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t checksum_bytes = sizeof(uint64_t);
 
-/// Of a record: its content, seeded with what is behind the checksum in its header, and with the log's token.
+/// Hashes the content, seeded with the other header fields and the token.
 uint64_t checksum_of(const record_header& header, std::span<const std::byte> content, log_token token) {
   auto seed = XXH3_64bits(reinterpret_cast<const char*>(&header) + checksum_bytes, record_header_bytes - checksum_bytes);
   if (header.kind != record_kind::segment_start && header.kind != record_kind::snapshot_head)

@@ -1,4 +1,4 @@
-// One record on disk: of the acceptor's log, of a snapshot.
+// The on-disk record format of acceptor logs and snapshots.
 #pragma once
 
 #include "synod/actors/role/disk.hpp"
@@ -14,16 +14,16 @@ enum class record_kind : uint32_t {
   segment_start = 1, ///< schema::SegmentStart, written and read by the log itself
   pvalue = 2,        ///< schema::Pvalue, accepted
   promise = 3,       ///< schema::Promise
-  closed = 4,        ///< schema::SegmentStart again: everything before it is durable, the log was closed in order
-  collected = 5,     ///< schema::Collected
-  // Of a snapshot, in this order:
+  closed = 4,        ///< schema::SegmentStart; marks a clean shutdown: all earlier records are durable
+  collected = 5,     ///< schema::Collected; records a log truncation
+  // The records of a snapshot, in this order:
   snapshot_head = 6,     ///< schema::SnapshotHead
   snapshot_sessions = 7, ///< schema::SnapshotSessions, any number of them
   snapshot_piece = 8,    ///< schema::SnapshotPiece, any number of them
   snapshot_end = 9,      ///< schema::SnapshotEnd
 };
 
-/// What a record of that kind holds; null: there is no such kind.
+/// Returns the schema of the record's content, or null if `kind` is unknown.
 const capnp::StructSchema* schema_of(record_kind kind);
 
 /// The number of a record in its log or snapshot, from 1, no gaps.
@@ -50,12 +50,12 @@ struct record_header {
 constexpr size_t record_header_bytes = 32;
 static_assert(sizeof(record_header) == record_header_bytes);
 
-/// Largest content of one record.
+/// The maximum size of a record's content.
 constexpr size_t record_limit_bytes = message_limit_bytes;
 
-/// Where a record is in a log.
+/// The position of a record in a log.
 struct record_position {
-  uint64_t segment = 0; ///< its number
+  uint64_t segment = 0; ///< segment number
   uint64_t offset = 0;
   uint64_t bytes = 0; ///< of header and content
 
@@ -66,14 +66,15 @@ inline size_t record_bytes(const block_ptr& content) {
   return record_header_bytes + content->size_bytes();
 }
 
-/// A random number of a log's own, or a snapshot's, which no client knows: so bytes that came as a value are never taken for a
-/// record. The record where the token is read has none: it is at the beginning of a file, or it is nothing.
+/// A random number for each log or snapshot, mixed into its checksums. Clients do not know it, so bytes in a client's value
+/// cannot pass as a record. The record that stores the token is checksummed without it, and is valid only at the start of a file.
 using log_token = uint64_t;
 
-/// The header of a record with this content, checksum included.
+/// Returns the header for a record with this content, including the checksum.
 record_header header_of(record_number sequence, record_number durable, record_kind kind, const block_ptr& content,
                         log_token token);
 
+/// A record with a valid checksum. `content` points into the buffer that was parsed.
 struct record_view {
   record_number sequence;
   record_number durable;
@@ -83,10 +84,10 @@ struct record_view {
   size_t bytes() const { return record_header_bytes + content.size_bytes(); }
 };
 
-/// The record at the beginning of `bytes`, if it is whole; `bytes` lie at an address that is a multiple of 8.
+/// Returns the record at the start of `bytes`, or `nullopt` if it is incomplete or damaged. `bytes` must be aligned to 8.
 std::optional<record_view> record_in(std::span<const std::byte> bytes, log_token token);
 
-/// Reads a record's content back; an error if it is not what was written there. Blocks.
+/// Returns a record's content, or an error if it is unreadable or damaged. Blocks.
 caf::expected<block_ptr> read_record(const disk::file& from, const std::filesystem::path& path, const record_position& where,
                                      log_token token);
 

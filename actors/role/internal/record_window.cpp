@@ -11,11 +11,11 @@ size_t content_bytes(std::span<const std::byte> header) {
   return size_t{words} * sizeof(uint64_t);
 }
 
-caf::expected<std::span<const std::byte>> record_window::from(size_t offset, size_t least) {
-  least = std::min(least, file_.size() - std::min(offset, file_.size()));
-  if (offset < begin_ || offset + least > begin_ + bytes_) {
+caf::expected<std::span<const std::byte>> record_window::from(size_t offset, size_t min_bytes) {
+  min_bytes = std::min(min_bytes, file_.size() - std::min(offset, file_.size()));
+  if (offset < begin_ || offset + min_bytes > begin_ + bytes_) {
     begin_ = offset;
-    bytes_ = std::min(std::max(least, usual_bytes), file_.size() - std::min(offset, file_.size()));
+    bytes_ = std::min(std::max(min_bytes, buffer_bytes), file_.size() - std::min(offset, file_.size()));
     words_.resize(bytes_ / sizeof(uint64_t) + 1);
     if (auto failure = file_.read(begin_, std::as_writable_bytes(std::span{words_}).first(bytes_)))
       return failure;

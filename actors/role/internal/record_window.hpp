@@ -1,4 +1,4 @@
-// Records of a file, one after the other.
+// Buffered reading of a record file.
 #pragma once
 
 #include "synod/actors/role/internal/record.hpp"
@@ -8,25 +8,26 @@
 
 namespace synod {
 
-/// A file of records, a part of it in memory at a time: at most the largest record.
+/// Reads records through a sliding buffer. The buffer holds 1 MiB, or one record if that is larger.
 class record_window {
 public:
-  /// The file outlives it.
+  /// `file` must outlive this object.
   record_window(const disk::file& file, log_token token) : file_{file}, token_{token} {}
 
-  /// From now on records have this one.
+  /// Sets the token for checking subsequent records.
   void set_token(log_token token) { token_ = token; }
   size_t file_bytes() const { return file_.size(); }
 
-  /// The bytes from `offset` on, at least `least` of them where the file has so many; valid until the next call. `offset` is a
-  /// multiple of 8. Blocks.
-  caf::expected<std::span<const std::byte>> from(size_t offset, size_t least);
+  /// Returns at least `min_bytes` starting at `offset`, or fewer at the end of the file. `offset` must be a multiple of 8. The
+  /// result is valid until the next call. Blocks.
+  caf::expected<std::span<const std::byte>> from(size_t offset, size_t min_bytes);
 
-  /// The record at `offset`, if it is whole; its content is valid until the next call. Blocks.
+  /// Returns the record at `offset`, or `nullopt` if it is incomplete or damaged. The content is valid until the next call.
+  /// Blocks.
   caf::expected<std::optional<record_view>> record(size_t offset);
 
 private:
-  static constexpr size_t usual_bytes = 1u << 20;
+  static constexpr size_t buffer_bytes = 1u << 20;
 
   const disk::file& file_;
   log_token token_;
@@ -35,7 +36,7 @@ private:
   size_t bytes_ = 0;
 };
 
-/// What a record's header says, whether or not the record is whole.
+/// Returns the content size that a record header states, without validating the record.
 size_t content_bytes(std::span<const std::byte> header);
 
 } // namespace synod
