@@ -9,7 +9,7 @@ synod_unity(mutants 13)
 add_executable(unit-tests
   main.cpp
   acceptor/accepted_test.cpp
-  acceptor/acceptor_collection_test.cpp
+  acceptor/acceptor_truncation_test.cpp
   acceptor/acceptor_full_test.cpp
   acceptor/acceptor_explain_test.cpp
   acceptor/acceptor_lease_test.cpp

@@ -10,10 +10,10 @@ void accepted_pvalues::accept(const message<schema::Pvalue>& pvalue, record_numb
   auto slot = pvalue->getSlot();
   auto under = ballot_of(pvalue->getBallot());
   auto& x = entries_[slot];
-  check_invariant(under >= x.under, "A3", "slot {} was accepted under <{},{}.{}>, and is to be accepted under <{},{}.{}>", slot,
-                  x.under.round, x.under.leader, x.under.incarnation, under.round, under.leader,
-                  under.incarnation); // Texts would be formed for each slot.
-  forget_value(x);
+  check_invariant(under >= x.under, "A3", "slot {} was accepted with ballot <{},{}.{}>, and now with the lower ballot <{},{}.{}>",
+                  slot, x.under.round, x.under.leader, x.under.incarnation, under.round, under.leader,
+                  under.incarnation); // to_string would run for every slot.
+  evict(x);
   x = {under, record, where, pvalue};
   cached_bytes_ += pvalue.size_bytes();
   not_durable_bytes_ += pvalue.size_bytes();
@@ -30,37 +30,37 @@ void accepted_pvalues::durable(record_number record) {
     highest_durable_ = std::max(highest_durable_, each.slot);
     auto found = entries_.find(each.slot);
     if (found == entries_.end() || found->second.record != each.record)
-      continue; // It was replaced meanwhile, or collected.
+      continue; // Replaced or truncated during the write.
     auto& x = found->second;
-    check_invariant(not_durable_bytes_ >= x.pvalue.size_bytes(), "byte counters",
-                    "{} bytes of values that are not durable, less {}", not_durable_bytes_, x.pvalue.size_bytes());
+    check_invariant(not_durable_bytes_ >= x.pvalue.size_bytes(), "byte counters", "not_durable_bytes={} cannot be reduced by {}",
+                    not_durable_bytes_, x.pvalue.size_bytes());
     not_durable_bytes_ -= x.pvalue.size_bytes();
     cached_.push_back(each);
   }
-  forget_oldest_values();
+  evict_oldest_values();
 }
 
-void accepted_pvalues::forget_value(entry& x) {
+void accepted_pvalues::evict(entry& x) {
   if (!x.pvalue)
     return;
   auto bytes = x.pvalue.size_bytes();
-  check_invariant(cached_bytes_ >= bytes, "byte counters", "{} bytes of values in memory, less {}", cached_bytes_, bytes);
+  check_invariant(cached_bytes_ >= bytes, "byte counters", "cached_bytes={} cannot be reduced by {}", cached_bytes_, bytes);
   cached_bytes_ -= bytes;
   if (x.record > durable_) {
-    check_invariant(not_durable_bytes_ >= bytes, "byte counters", "{} bytes of values that are not durable, less {}",
+    check_invariant(not_durable_bytes_ >= bytes, "byte counters", "not_durable_bytes={} cannot be reduced by {}",
                     not_durable_bytes_, bytes);
     not_durable_bytes_ -= bytes;
   }
   x.pvalue = {};
 }
 
-void accepted_pvalues::forget_oldest_values() {
+void accepted_pvalues::evict_oldest_values() {
   for (; cached_bytes_ - not_durable_bytes_ > cache_bytes_; cached_.pop_front())
     if (auto x = entries_.find(cached_.front().slot); x != entries_.end() && x->second.record == cached_.front().record)
-      forget_value(x->second);
+      evict(x->second);
 }
 
-void accepted_pvalues::collect(slot_number first_kept) {
+void accepted_pvalues::truncate(slot_number first_kept) {
   if (first_kept <= first_kept_)
     return;
   first_kept_ = first_kept;
@@ -68,27 +68,26 @@ void accepted_pvalues::collect(slot_number first_kept) {
   highest_durable_ = std::max(highest_durable_, first_kept - 1);
   auto end = entries_.lower_bound(first_kept);
   for (auto each = entries_.begin(); each != end; ++each)
-    forget_value(each->second);
+    evict(each->second);
   entries_.erase(entries_.begin(), end);
   std::erase_if(cached_, [&](auto& x) { return x.slot < first_kept; });
   while (!segments_.empty() && segments_.begin()->second < first_kept)
     segments_.erase(segments_.begin());
 }
 
-accepted_pvalues::piece accepted_pvalues::piece_of(slot_number first, slot_number end, bool with_values,
-                                                   size_t limit_bytes) const {
+accepted_pvalues::page accepted_pvalues::page_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const {
   return gather(first, end, with_values, limit_bytes, true);
 }
 
-accepted_pvalues::piece accepted_pvalues::durable_piece_of(slot_number first, slot_number end, bool with_values,
-                                                           size_t limit_bytes) const {
+accepted_pvalues::page accepted_pvalues::durable_page_of(slot_number first, slot_number end, bool with_values,
+                                                         size_t limit_bytes) const {
   return gather(first, end, with_values, limit_bytes, false);
 }
 
-/// `all`: also what is not durable, behind what is.
-accepted_pvalues::piece accepted_pvalues::gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes,
-                                                 bool all) const {
-  piece found;
+/// Unless `all` is set, a page that starts with durable pvalues ends before the first pvalue that is not durable.
+accepted_pvalues::page accepted_pvalues::gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes,
+                                                bool all) const {
+  page found;
   found.first = first;
   found.next = end;
   for (auto i = entries_.lower_bound(first); i != entries_.end() && i->first < end; ++i) {

@@ -1,4 +1,4 @@
-// What an acceptor has accepted.
+// The pvalues that an acceptor has accepted.
 #pragma once
 
 #include "synod/actors/role/internal/record.hpp"
@@ -12,79 +12,78 @@
 
 namespace synod {
 
-/// The paper's `accepted`, reduced to one pvalue per slot, the one with the highest ballot (PMMC section 4.1): an index of all
-/// slots, and the values that are in memory.
+/// The paper's `accepted`, reduced to the pvalue with the highest ballot for each slot (PMMC section 4.1). Consists of an index
+/// of all kept slots and a cache of their values.
 ///
-/// What f+1 replicas hold durably is collected (section 4.2): from the first kept slot on it knows all that it accepted; below,
-/// that every slot is decided.
+/// Slots that f+1 replicas hold durably are truncated (section 4.2). The index is complete from `first_kept()` on. All lower
+/// slots are decided.
 ///
-/// Bounds: about 150 bytes per slot that is kept for the index. Of the values that are durable, `cache_bytes` are kept, the last
-/// ones; the others are read back from the log by whoever needs them. Those that are not durable yet are kept beyond that, since
-/// they can be read nowhere: as many as leaders may have on the way to this acceptor (their peer-limit).
+/// Bounds: the index needs about 150 bytes per kept slot. The newest `cache_bytes` of durable values stay in memory; callers read
+/// older ones from the log. Values that are not durable always stay in memory; the leaders' `peer-limit` bounds them.
 class accepted_pvalues {
 public:
   struct entry {
-    ballot under;
-    record_number record = 0; ///< in which it was logged, and
+    ballot under;             ///< the pvalue's ballot
+    record_number record = 0; ///< the log record that holds the pvalue
     record_position where;
-    message<schema::Pvalue> pvalue; ///< empty: only on disk
+    message<schema::Pvalue> pvalue; ///< null if the value is only on disk
   };
 
-  /// One answer's worth of slots, as they are when it is made up: what is accepted later does not change it.
-  struct piece {
+  /// The slots for one p1b or Learned message. A page is a copy, so later accepts do not change it.
+  struct page {
     struct item {
       slot_number slot = 0;
       ballot under;
       record_position where;
-      message<schema::Pvalue> pvalue; ///< if it is in memory, and values were asked for
+      message<schema::Pvalue> pvalue; ///< set if values were requested and this one is in memory
     };
 
     slot_number first = 1;
-    slot_number next = 1; ///< it covers [first, next)
+    slot_number next = 1; ///< the page covers [first, next)
     std::vector<item> items;
-    record_number waits_for = 0; ///< nobody may be told of it before this record is durable
-    size_t bytes = 0;            ///< that its items take in a message
+    record_number waits_for = 0; ///< send the page only after this record is durable
+    size_t bytes = 0;            ///< size of the items in a message
   };
 
-  /// Of a piece, beside the value: an item's slot and ballot.
+  /// The size of an item in a message, excluding its value.
   static constexpr size_t item_bytes = 64;
 
   explicit accepted_pvalues(size_t cache_bytes) : cache_bytes_{cache_bytes} {}
 
-  /// Takes a pvalue in place of what its slot had (A3: never under a lower ballot).
+  /// Stores a pvalue, replacing the slot's earlier one. The ballot must not be lower than before (A3).
   void accept(const message<schema::Pvalue>& pvalue, record_number record, const record_position& where);
-  /// Everything up to this record is durable.
+  /// Marks all records up to `record` as durable.
   void durable(record_number record);
-  /// Forgets all slots below: they are decided, and nobody needs their values any more.
-  void collect(slot_number first_kept);
+  /// Drops all slots below `first_kept`. They must be decided and no longer needed.
+  void truncate(slot_number first_kept);
   slot_number first_kept() const { return first_kept_; }
-  /// No slot that is kept has a record in a segment before this one; none: none has a record at all.
+  /// Returns the first log segment with a record of a kept slot, or `nullopt` if there is none.
   std::optional<uint64_t> first_segment() const { return first_segment(first_kept_); }
-  /// The same of slots from `first` on.
+  /// Like `first_segment()`, for the slots from `first` on.
   std::optional<uint64_t> first_segment(slot_number first) const {
     auto found = std::find_if(segments_.begin(), segments_.end(), [&](auto& x) { return x.second >= first; });
     return found == segments_.end() ? std::nullopt : std::optional{found->first};
   }
 
-  /// Null: nothing was accepted for this slot.
+  /// Returns the slot's entry, or null if nothing was accepted or the slot was truncated.
   const entry* find(slot_number slot) const {
     auto found = entries_.find(slot);
     return found == entries_.end() ? nullptr : &found->second;
   }
   const std::map<slot_number, entry>& entries() const { return entries_; }
-  /// The highest slot with a pvalue, that was collected perhaps; 0: there is none.
+  /// Returns the highest accepted or truncated slot, or 0 if there is none.
   slot_number highest() const { return entries_.empty() ? first_kept_ - 1 : entries_.rbegin()->first; }
-  /// The same of those that are durable.
+  /// Like `highest`, but ignores pvalues that are not durable.
   slot_number highest_durable() const { return highest_durable_; }
-  /// Proposers have told that every slot below is decided.
+  /// Returns the slot below which all slots are known to be decided, from accepted pvalues and from truncation.
   slot_number decided_below() const { return decided_below_; }
 
-  /// What [first, end) has, up to about `limit_bytes`, and at least one slot's. Reads no values: their sizes are in the index.
-  piece piece_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
-  /// The same, but what is durable does not wait for what is not: the piece ends before that, if it has something.
-  piece durable_piece_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
+  /// Returns the pvalues in [first, end) up to `limit_bytes`, but at least one if there is any. Does not read the disk.
+  page page_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
+  /// Like `page_of`, but ends the page early so that its durable pvalues need not wait for a write.
+  page durable_page_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
 
-  /// Values in memory; of these `not_durable_bytes` are kept whatever the bound.
+  /// Returns the size of all values in memory. This includes `not_durable_bytes`, which the cache limit does not cover.
   size_t cached_bytes() const { return cached_bytes_; }
   size_t not_durable_bytes() const { return not_durable_bytes_; }
   size_t cache_limit_bytes() const { return cache_bytes_; }
@@ -95,18 +94,18 @@ private:
     slot_number slot;
   };
 
-  piece gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes, bool all) const;
-  void forget_value(entry& x);
-  void forget_oldest_values();
+  page gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes, bool all) const;
+  void evict(entry& x);
+  void evict_oldest_values();
 
   std::map<slot_number, entry> entries_;
   slot_number first_kept_ = 1;
-  std::map<uint64_t, slot_number> segments_; // by number: the highest slot that has a record there
+  std::map<uint64_t, slot_number> segments_; // segment number -> highest slot with a record in it
   slot_number highest_durable_ = 0;
   slot_number decided_below_ = 1;
   record_number durable_ = 0;
   std::deque<logged> not_durable_; // in the order of records
-  std::deque<logged> cached_;      // values that are durable and in memory, the oldest first; some were replaced since
+  std::deque<logged> cached_;      // durable values in memory, oldest first; may include replaced ones
   size_t cache_bytes_;
   size_t cached_bytes_ = 0;
   size_t not_durable_bytes_ = 0;

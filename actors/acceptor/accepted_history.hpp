@@ -1,4 +1,4 @@
-// When an acceptor accepted what.
+// Timestamps of recent votes, for `synod-ctl explain`.
 #pragma once
 
 #include "synod/actors/role/internal/explained.hpp"
@@ -8,16 +8,16 @@
 
 namespace synod {
 
-/// By the wall clock of the acceptor's host, in milliseconds since 1970: of the last slots, since it was started
-/// (recent_slots.hpp).
+/// Records when recent slots were accepted and became durable, in wall clock milliseconds since 1970. The history is bounded by
+/// `recent_slots` and lost on restart.
 class accepted_history {
 public:
-  /// It accepts a pvalue; under a higher ballot once more.
+  /// Records an accept, replacing the slot's earlier history.
   void accepted(slot_number slot, ballot under, int64_t now_ms) {
     if (auto* x = slots_.at(slot))
       *x = {under, now_ms, 0};
   }
-  /// What it accepted under that ballot is durable, and told.
+  /// Records the first time that the durable vote for this ballot is sent.
   void durable(slot_number slot, ballot under, int64_t now_ms) {
     auto* x = slots_.find(slot) ? slots_.at(slot) : nullptr;
     if (x && x->under == under && x->durable_ms == 0)
@@ -40,7 +40,7 @@ private:
   struct entry {
     ballot under;
     int64_t accepted_ms = 0;
-    int64_t durable_ms = 0; // 0: it is not
+    int64_t durable_ms = 0; // 0 until the vote is sent
   };
   recent_slots<entry> slots_;
 };

@@ -15,34 +15,38 @@ namespace synod {
 namespace {
 
 constexpr auto no_end = std::numeric_limits<slot_number>::max();
-constexpr size_t answer_bytes = 256; // a P1b or Learned beside its items
-constexpr size_t small_bytes = 256;  // a Promise or Collected, at most
-constexpr std::chrono::seconds look_interval{1};
+constexpr size_t page_header_bytes = 256;  // of a P1b or Learned, excluding its items
+constexpr size_t small_record_bytes = 256; // upper bound for a Promise or Collected
+constexpr std::chrono::seconds disk_check_interval{1};
 constexpr std::chrono::seconds max_segment_pause{10};
-constexpr granted_lease::time min_look = std::chrono::milliseconds{1}; // The timer's clock may be faster than the lease's.
+// The timer's clock may run faster than the lease's clock. A minimum delay prevents a busy loop.
+constexpr granted_lease::time min_lease_timer_delay = std::chrono::milliseconds{1};
 
 } // namespace
 
-acceptor::acceptor(caf::actor_config& config, memory before, options opts, environment_ptr environment)
+// -- setup --------------------------------------------------------------------
+
+acceptor::acceptor(caf::actor_config& config, memory recovered, options opts, environment_ptr environment)
   : acceptor_actor::base{config},
-    ballot_{before.promised},
-    accepted_{std::move(before.accepted)},
-    log_{std::move(before.log)},
-    answers_{ballot_},
+    ballot_{recovered.promised},
+    accepted_{std::move(recovered.accepted)},
+    log_{std::move(recovered.log)},
+    replies_{ballot_},
     lease_{opts.lease, ballot_, opts.lease.count() > 0 ? environment->boot_clock() : granted_lease::time{0}},
     learners_{opts.peer_limit_bytes},
     truncation_{opts.members},
     options_{std::move(opts)},
     environment_{std::move(environment)},
+    events_{*environment_, "acceptor"},
     disk_space_{options_.reserve_bytes},
-    segment_again_{look_interval, max_segment_pause} {}
+    segment_backoff_{disk_check_interval, max_segment_pause} {}
 
 acceptor::behavior_type acceptor::make_behavior() {
   install_error_handlers(*this, environment_);
-  hand_over();
+  submit_log_work();
   on_tick();
   return {
-    [](const peer&) {}, // It only ever answers.
+    [](const peer&) {}, // Acceptors send only to actors that contacted them, so they need no peer list.
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return on_explain(slot); },
     [this](const message<schema::P1a>& request) { on_p1a(request, current_sender()); },
@@ -50,174 +54,274 @@ acceptor::behavior_type acceptor::make_behavior() {
     [this](const message<schema::AskLease>& request) { on_ask_lease(request); },
     [this](const message<schema::AskHighest>& request) { on_ask_highest(request); },
     [this](const message<schema::Learn>& request) { on_learn(request); },
-    [this](const message<schema::Durable>& told) { on_durable(told); },
+    [this](const message<schema::Durable>& report) { on_durable(report); },
     [this](sync_atom) { on_sync(); },
     [this](lease_atom) {
-      looks_at_lease_ = false;
-      look_at_lease();
+      lease_timer_pending_ = false;
+      retry_blocked_ballot();
     },
     [this](tick_atom) { on_tick(); },
-    [](const io_completed& x) { x.then(x.failure); },
+    [](const io_completed& done) { done.then(done.failure); },
   };
 }
 
-// -- figure 2 -----------------------------------------------------------------
-
-// p1a: promise not to accept anything below this ballot (A1).
-void acceptor::on_p1a(const message<schema::P1a>& request, const caf::strong_actor_ptr& from) {
-  auto asked = ballot_of(request->getBallot());
-  if (asked.round > max_round)
-    return;
-  pending_replies::answer x;
-  x.to = from;
-  x.asked = {false, request->getScout(), request->getFirstSlot(), request->getEndSlot(), true};
-  if (answers_.waits(x.to, x.asked))
-    return;
-  if (asked > ballot_) {
-    if (!may_promise())
-      return; // It asks again.
-    if (waits_for_lease(asked))
-      return hold_back({asked, request, from});
-    promise(asked);
-  }
-  if (asked == ballot_)
-    leader_ = x.to;
-  // To somebody else's ballot the answer is the ballot alone: preempted. One that is durable and high enough is told at once.
-  x.promised = asked < answers_.durable_ballot() ? answers_.durable_ballot() : ballot_;
-  if (x.promised == asked) {
-    // State reduction (section 4.2): a candidate needs nothing of slots that it will be told are decided.
-    auto end = x.asked.end ? x.asked.end : no_end;
-    auto first = std::max(x.asked.first, x.asked.end ? accepted_.first_kept() : accepted_.decided_below());
-    x.content = accepted_.piece_of(first, end, true, options_.piece_bytes);
-    x.content.next = x.content.next >= end ? 0 : x.content.next;
-  }
-  auto promise_waits_for = x.promised == answers_.durable_ballot() ? 0 : answers_.ballot_waits_for();
-  auto record = std::max(promise_waits_for, x.content.waits_for);
-  answer(std::move(x), record);
+void acceptor::on_exit() {
+  replies_.clear();
+  leader_ = nullptr;
+  blocked_.reset();
+  environment_->files().append(log_->close(), {}); // If this fails, the next start recovers as after a crash.
 }
 
-bool acceptor::may_promise() const {
-  return log_->has_room(record_kind::promise, small_bytes, disk_space_.full());
+// -- the paper's handlers (figure 2) ------------------------------------------
+
+// p1a: promise to accept nothing below this ballot (A1), and reply with the accepted pvalues.
+void acceptor::on_p1a(const message<schema::P1a>& request, const caf::strong_actor_ptr& from) {
+  auto requested = ballot_of(request->getBallot());
+  if (requested.round > max_round)
+    return events_.ignored("p1a", "the round exceeds the maximum", {{"ballot", requested}});
+  const pending_replies::request_key key{false, request->getScout(), request->getFirstSlot(), request->getEndSlot(), true};
+  auto is_retransmission = replies_.is_pending(from, key);
+  if (requested < ballot_ && !is_retransmission) {
+    events_.refused("p1a", "a higher ballot was promised", {{"ballot", requested}, {"promised", ballot_}});
+    return queue_p1b(requested, key, from);
+  }
+  if (is_retransmission)
+    return events_.ignored("p1a", "the reply to the same request is waiting for the disk", {{"ballot", requested}});
+  if (auto reason = cannot_promise_now(requested))
+    return withhold_promise(request, from, *reason);
+  if (requested > ballot_)
+    promise(requested);
+  leader_ = from;
+  queue_p1b(requested, key, from);
+}
+
+// p2a: accept the pvalue unless a higher ballot was promised (A2).
+void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
+  const vote_request p2a{ballot_of(pvalue->getBallot()), pvalue->getSlot(), ack_offset};
+  if (p2a.requested.round > max_round)
+    return events_.ignored("p2a", "the round exceeds the maximum", {{"slot", p2a.slot}, {"ballot", p2a.requested}});
+  if (p2a.requested < ballot_)
+    refuse(p2a, "a higher ballot was promised");
+  else if (auto record = earlier_vote(p2a))
+    repeat_vote(p2a, *record);
+  else if (auto reason = cannot_vote_now(p2a, pvalue.size_bytes()))
+    withhold_vote(p2a, *reason);
+  else
+    accept(p2a, pvalue);
+  sync_soon(); // Each branch has queued a p2b, which is sent when its record is durable.
 }
 
 void acceptor::promise(ballot to) {
+  events_.changed("at a higher ballot", "promised to a leader",
+                  {{"leader", node_ref{to.leader}}, {"ballot", to}, {"previous", ballot_}});
   ballot_ = to;
   log_->carry({ballot_, accepted_.first_kept()});
   builder<schema::Promise> promise;
   write(ballot_, promise->initBallot());
-  answers_.raise(ballot_, log_->append(record_kind::promise, promise.finish().content()).number);
+  replies_.raise(ballot_, log_->append(record_kind::promise, promise.finish().content()).number);
 }
 
-// p2a: accept unless a higher ballot was promised (A2). A ballot above its own means that its p1a was missed.
-void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
-  auto asked = ballot_of(pvalue->getBallot());
-  auto slot = pvalue->getSlot();
-  if (asked.round > max_round)
-    return;
-  if (asked > ballot_ && waits_for_lease(asked)) { // To accept it is to promise its ballot. It comes again.
-    answers_.decline(current_sender(), ack_offset);
-    hold_back({asked, {}, {}});
-    return sync_soon();
+/// Replies with the ballot and, unless that ballot preempts the scout, with one page of pvalues.
+void acceptor::queue_p1b(ballot requested, const pending_replies::request_key& key, const caf::strong_actor_ptr& to) {
+  pending_replies::page_reply outgoing;
+  outgoing.to = to;
+  outgoing.key = key;
+  // If the durable ballot is high enough to preempt the scout, the reply need not wait for the disk.
+  outgoing.promised = requested < replies_.durable_ballot() ? replies_.durable_ballot() : ballot_;
+  if (outgoing.promised == requested) {
+    // State reduction (section 4.2): a candidate needs no pvalues of decided slots. A scout for a bounded range does.
+    auto end = outgoing.key.end ? outgoing.key.end : no_end;
+    auto first = std::max(outgoing.key.first, outgoing.key.end ? accepted_.first_kept() : accepted_.decided_below());
+    outgoing.content = accepted_.page_of(first, end, true, options_.piece_bytes);
+    outgoing.content.next = outgoing.content.next >= end ? 0 : outgoing.content.next;
   }
-  auto* known = accepted_.find(slot);
-  if (asked >= ballot_)
-    leader_ = current_sender();
-  // A vote names the ballot it was given under, whatever is promised until it is durable; without a slot it preempts.
-  if (asked < ballot_ || slot == 0) {
-    answers_.refuse(current_sender(), asked, ack_offset);
-  } else if (slot < accepted_.first_kept()) {
-    // It might accept, and collect that at once: what is proposed under a ballot that it may accept is what was decided, if the
-    // ballot is higher, or does no harm. (A majority with this vote is one that could have accepted.)
-    if (asked > ballot_ && may_promise())
-      promise(asked);
-    if (asked > ballot_)
-      answers_.decline(current_sender(), ack_offset);
-    else
-      answers_.accept(current_sender(), asked, slot, ack_offset, std::max(answers_.ballot_waits_for(), collected_in_));
-  } else if (known && known->under == asked) {
-    // Asked once more, since the answer is late or lost. It is not logged again: a slow disk gets no work by being slow.
-    answers_.accept_again(current_sender(), asked, slot, ack_offset, known->record);
-  } else if (!log_->has_room(record_kind::pvalue, pvalue.size_bytes(), disk_space_.full())) {
-    answers_.decline(current_sender(), ack_offset);
-  } else {
-    log_->carry({asked, accepted_.first_kept()});
-    auto logged = log_->append(record_kind::pvalue, pvalue.content());
-    if (asked > ballot_)
-      answers_.raise(asked, logged.number);
-    ballot_ = asked;
-    accepted_.accept(pvalue, logged.number, logged.where);
-    history_.accepted(slot, asked, environment_->wall_clock_ms());
-    answers_.accept(current_sender(), asked, slot, ack_offset, logged.number);
-    ++accepts_;
+  auto promise_waits_for = outgoing.promised == replies_.durable_ballot() ? 0 : replies_.ballot_waits_for();
+  auto record = std::max(promise_waits_for, outgoing.content.waits_for);
+  reply_when_durable(std::move(outgoing), record);
+}
+
+/// Accepts the pvalue and queues the vote. Also raises the ballot if the p1a was missed. The vote carries the pvalue's ballot,
+/// even if a higher one is promised before the vote is durable.
+void acceptor::accept(const vote_request& p2a, const message<schema::Pvalue>& pvalue) {
+  auto [requested, slot, ack_offset] = p2a;
+  leader_ = current_sender();
+  if (is_truncated(slot)) {
+    // Voting without storing is equivalent to accepting the pvalue and truncating it immediately.
+    if (requested > ballot_)
+      promise(requested);
+    return replies_.accept(leader_, requested, slot, ack_offset, truncated_vote_record());
   }
-  sync_soon();
+  log_->carry({requested, accepted_.first_kept()});
+  auto logged = log_->append(record_kind::pvalue, pvalue.content());
+  if (requested > ballot_) {
+    events_.changed("at a higher ballot", "accepted a p2a without its p1a",
+                    {{"leader", node_ref{requested.leader}}, {"ballot", requested}, {"previous", ballot_}});
+    replies_.raise(requested, logged.number);
+  }
+  ballot_ = requested;
+  accepted_.accept(pvalue, logged.number, logged.where);
+  history_.accepted(slot, requested, environment_->wall_clock_ms());
+  replies_.accept(leader_, requested, slot, ack_offset, logged.number);
+  ++accepts_;
+}
+
+/// Queues a p2b with the acceptor's ballot and no vote. This preempts a leader with a lower ballot.
+void acceptor::refuse(const vote_request& p2a, const char* reason) {
+  events_.refused("p2a", reason, {{"slot", p2a.slot}, {"ballot", p2a.requested}, {"promised", ballot_}});
+  replies_.refuse(current_sender(), p2a.requested, p2a.ack_offset);
+}
+
+// -- retransmissions and obstacles --------------------------------------------
+
+std::optional<record_number> acceptor::earlier_vote(const vote_request& p2a) const {
+  if (is_truncated(p2a.slot)) // Truncated slots count as accepted with the current ballot.
+    return p2a.requested == ballot_ ? std::optional{truncated_vote_record()} : std::nullopt;
+  auto* known = accepted_.find(p2a.slot);
+  return known && known->under == p2a.requested ? std::optional{known->record} : std::nullopt;
+}
+
+/// Writes no log record, so retransmissions do not add load to a slow disk, and work on a full one.
+void acceptor::repeat_vote(const vote_request& p2a, record_number record) {
+  leader_ = current_sender();
+  if (is_truncated(p2a.slot))
+    replies_.accept(leader_, p2a.requested, p2a.slot, p2a.ack_offset, record);
+  else
+    replies_.accept_again(leader_, p2a.requested, p2a.slot, p2a.ack_offset, record);
+}
+
+std::optional<acceptor::obstacle> acceptor::cannot_promise_now(ballot requested) const {
+  if (requested == ballot_)
+    return std::nullopt; // Already promised.
+  if (!has_space_for_promise())
+    return obstacle::full_disk;
+  if (lease_forbids(requested))
+    return obstacle::lease;
+  return std::nullopt;
+}
+
+std::optional<acceptor::obstacle> acceptor::cannot_vote_now(const vote_request& p2a, size_t pvalue_bytes) const {
+  if (p2a.requested > ballot_ && lease_forbids(p2a.requested)) // A vote implies a promise.
+    return obstacle::lease;
+  if (p2a.slot == 0)
+    return obstacle::invalid_slot;
+  auto fits =
+    is_truncated(p2a.slot) ? has_space_for_promise() : log_->has_space(record_kind::pvalue, pvalue_bytes, disk_space_.full());
+  return fits ? std::nullopt : std::optional{obstacle::full_disk};
+}
+
+void acceptor::withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason) {
+  auto requested = ballot_of(request->getBallot());
+  if (reason == obstacle::full_disk)
+    events_.ignored("p1a", "the disk is full", {{"ballot", requested}});
+  else if (wait_for_lease({requested, request, from}))
+    events_.delayed("p1a", "another leader holds a lease", {{"ballot", requested}, {"lease", lease_.holder()}});
+  else
+    events_.ignored("p1a", "a higher ballot is waiting for the lease to end",
+                    {{"ballot", requested}, {"waiting", blocked_->requested}});
+}
+
+/// Acknowledges the bytes of the p2a without voting. The leader retransmits it.
+void acceptor::withhold_vote(const vote_request& p2a, obstacle reason) {
+  switch (reason) {
+    case obstacle::lease:
+      events_.refused("p2a", "another leader holds a lease",
+                      {{"slot", p2a.slot}, {"ballot", p2a.requested}, {"lease", lease_.holder()}});
+      replies_.decline(current_sender(), p2a.ack_offset);
+      wait_for_lease({p2a.requested, {}, {}});
+      break;
+    case obstacle::full_disk:
+      events_.refused("p2a", "the disk is full", {{"slot", p2a.slot}, {"ballot", p2a.requested}});
+      leader_ = current_sender();
+      replies_.decline(leader_, p2a.ack_offset);
+      break;
+    case obstacle::invalid_slot:
+      leader_ = current_sender();
+      refuse(p2a, "slots start at 1");
+      break;
+  }
 }
 
 // -- leases -------------------------------------------------------------------
 
-// The leader of this acceptor's ballot wants to be the only one for a while. What is not durable might be forgotten, and another
-// leader's ballot promised then.
 void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
   auto by = ballot_of(request->getBallot());
-  if (request->getGivesUp()) {
-    lease_.give_up(by);
-    return look_at_lease();
-  }
-  look_at_lease();
-  if (!lease_.on() || by != ballot_ || by != answers_.durable_ballot())
-    return;
+  if (request->getGivesUp())
+    return release_lease(by);
+  retry_blocked_ballot();
+  if (!lease_.enabled())
+    return events_.ignored("lease request", "leases are disabled", {{"ballot", by}});
+  if (by != ballot_)
+    return events_.ignored("lease request", "another ballot was promised", {{"ballot", by}, {"promised", ballot_}});
+  if (by != replies_.durable_ballot()) // After a restart, only the durable ballot identifies the lease holder.
+    return events_.ignored("lease request", "the promise is not durable", {{"ballot", by}});
   leader_ = current_sender();
-  if (held_back_) // Or it would wait for ever.
-    return send_lease(leader_, request->getAsked(), held_back_->asked);
+  if (blocked_) { // Renewals would block the other leader forever.
+    events_.refused("lease request", "a higher ballot is waiting for the lease to end",
+                    {{"ballot", by}, {"waiting", blocked_->requested}});
+    return send_lease(leader_, request->getAsked(), blocked_->requested);
+  }
   auto now = environment_->boot_clock();
-  check_invariant(!lease_.forbids(by, now), "lease", "{} is granted one while {} has it", to_string(by),
+  check_invariant(!lease_.forbids(by, now), "lease", "ballot {} is granted a lease while ballot {} holds one", to_string(by),
                   to_string(lease_.holder()));
+  if (lease_.holder() != by || lease_.left(now).count() == 0)
+    events_.changed("bound by a lease", "the leader requested one", {{"leader", node_ref{by.leader}}, {"ballot", by}});
   lease_.grant(by, now);
   send_lease(leader_, request->getAsked(), {});
 }
 
-void acceptor::send_lease(const caf::strong_actor_ptr& to, int64_t asked, ballot waits) {
+void acceptor::release_lease(ballot by) {
+  if (lease_.release(by))
+    events_.changed("free of the lease", "the holder released it", {{"ballot", by}});
+  else
+    events_.ignored("lease release", "this ballot does not hold the lease", {{"ballot", by}, {"lease", lease_.holder()}});
+  retry_blocked_ballot();
+}
+
+void acceptor::send_lease(const caf::strong_actor_ptr& to, int64_t requested_at, ballot waiting_ballot) {
   builder<schema::Lease> answer;
   answer->setAcceptor(options_.node);
   write(ballot_, answer->initBallot());
-  answer->setAsked(asked);
-  write(waits, answer->initWaits());
+  answer->setAsked(requested_at);
+  write(waiting_ballot, answer->initWaits());
   send(caf::actor_cast<leader_actor>(to), answer.finish());
 }
 
-/// Another leader has a lease, which is not over.
-bool acceptor::waits_for_lease(ballot asked) const {
-  return lease_.on() && lease_.forbids(asked, environment_->boot_clock());
+bool acceptor::lease_forbids(ballot requested) const {
+  return lease_.enabled() && lease_.forbids(requested, environment_->boot_clock());
 }
 
-/// A leader's ballot that may not be promised yet. Who has the lease hears of it.
-void acceptor::hold_back(held_back x) {
-  if (held_back_ && held_back_->asked > x.asked)
-    return; // It is preempted when the lease is over.
+/// Keeps the highest waiting ballot, and notifies the lease holder so that it can release the lease early.
+bool acceptor::wait_for_lease(blocked_ballot candidate) {
+  if (blocked_ && blocked_->requested > candidate.requested)
+    return false;
   if (leader_)
-    send_lease(leader_, 0, x.asked);
-  if (!held_back_ || held_back_->asked < x.asked || x.request)
-    held_back_ = std::move(x);
-  look_at_lease();
+    send_lease(leader_, 0, candidate.requested);
+  if (blocked_ && blocked_->request && blocked_->requested < candidate.requested)
+    events_.ignored("p1a", "a higher ballot replaced it while it waited for the lease to end",
+                    {{"ballot", blocked_->requested}, {"waiting", candidate.requested}});
+  if (!blocked_ || blocked_->requested < candidate.requested || candidate.request)
+    blocked_ = std::move(candidate);
+  retry_blocked_ballot();
+  return true;
 }
 
-/// What was held back is answered as soon as the lease is over, or its ballot is no higher any more.
-void acceptor::look_at_lease() {
-  if (!held_back_)
+/// Handles the waiting p1a if the lease has ended or the acceptor's ballot has overtaken it. Otherwise sets a timer.
+void acceptor::retry_blocked_ballot() {
+  if (!blocked_)
     return;
-  if (held_back_->asked > ballot_ && waits_for_lease(held_back_->asked)) {
-    if (!std::exchange(looks_at_lease_, true))
-      delayed_send(this, std::max(lease_.left(environment_->boot_clock()), min_look), lease_atom_v);
+  if (blocked_->requested > ballot_ && lease_forbids(blocked_->requested)) {
+    if (!std::exchange(lease_timer_pending_, true))
+      delayed_send(this, std::max(lease_.left(environment_->boot_clock()), min_lease_timer_delay), lease_atom_v);
     return;
   }
-  auto next = *std::exchange(held_back_, std::nullopt);
+  auto next = *std::exchange(blocked_, std::nullopt);
   if (next.request)
     on_p1a(next.request, next.from);
 }
 
-// -- questions of replicas ----------------------------------------------------
+// -- reads and catch-up -------------------------------------------------------
 
-// Reads: the highest slot that may have been decided, as far as this acceptor knows. What is not durable was not acknowledged.
+// Replies with the highest slot that this acceptor may have helped to decide. Only durable pvalues count: others got no vote.
 void acceptor::on_ask_highest(const message<schema::AskHighest>& request) {
   builder<schema::Highest> answer;
   answer->setAcceptor(options_.node);
@@ -226,50 +330,58 @@ void acceptor::on_ask_highest(const message<schema::AskHighest>& request) {
   send(caf::actor_cast<replica_actor>(current_sender()), answer.finish());
 }
 
-// A replica that is behind: tell what is accepted; it compares what a majority says.
+// Sends accepted pvalues to a lagging replica, which compares the replies of a quorum to find the decided ones.
 void acceptor::on_learn(const message<schema::Learn>& request) {
-  pending_replies::answer x;
-  x.to = current_sender();
-  x.asked = {true, 0, request->getFirstSlot(), 0, request->getWithValues()};
-  learners_.asks(caf::actor_cast<caf::actor_addr>(x.to), request->getAckOffset());
-  if (answers_.waits(x.to, x.asked))
-    return;
-  x.content = accepted_.durable_piece_of(x.asked.first, no_end, x.asked.with_values, options_.piece_bytes);
-  if (x.content.next == no_end) // All that there is; not all that there will be.
-    x.content.next = std::max(x.asked.first, accepted_.highest() + 1);
-  if (!learners_.admit(answer_bytes + x.content.bytes, clock().now(), x.ack_offset))
-    return; // Too much is on the way to it; it asks again.
-  auto record = x.content.waits_for;
-  answer(std::move(x), record);
+  pending_replies::page_reply outgoing;
+  outgoing.to = current_sender();
+  outgoing.key = {true, 0, request->getFirstSlot(), 0, request->getWithValues()};
+  learners_.on_request(caf::actor_cast<caf::actor_addr>(outgoing.to), request->getAckOffset());
+  if (replies_.is_pending(outgoing.to, outgoing.key))
+    return events_.ignored("learn", "the reply to the same request is waiting for the disk",
+                           {{"first_slot", outgoing.key.first}});
+  outgoing.content = accepted_.durable_page_of(outgoing.key.first, no_end, outgoing.key.with_values, options_.piece_bytes);
+  if (outgoing.content.next == no_end) // The page must not cover slots that may be accepted later.
+    outgoing.content.next = std::max(outgoing.key.first, accepted_.highest() + 1);
+  if (!learners_.admit(page_header_bytes + outgoing.content.bytes, clock().now(), outgoing.ack_offset))
+    return events_.ignored("learn", "the replica has too many unacknowledged bytes", {{"first_slot", outgoing.key.first}});
+  auto record = outgoing.content.waits_for;
+  reply_when_durable(std::move(outgoing), record);
 }
 
-// -- garbage collection -------------------------------------------------------
+// -- log truncation -----------------------------------------------------------
 
-// A replica holds durably what slots led to: with f+1 of them the slots are not needed any more (section 4.2).
-void acceptor::on_durable(const message<schema::Durable>& told) {
-  reconfigure(told->getConfigurations());
-  truncation_.told(told->getNode(), told->getBelow(), told->getKeepFrom(), clock().now());
+// A replica reports its durable snapshot. Slots that f+1 snapshots cover are truncated (section 4.2).
+void acceptor::on_durable(const message<schema::Durable>& report) {
+  reconfigure(report->getConfigurations());
+  if (!truncation_.on_report(report->getNode(), report->getBelow(), report->getKeepFrom(), clock().now()))
+    events_.ignored("snapshot report", "the replica is not a member", {{"replica", node_ref{report->getNode()}}});
   auto first_kept = first_to_keep();
-  if (first_kept <= accepted_.first_kept() || !log_->has_room(record_kind::collected, small_bytes, disk_space_.full()))
-    return; // It is told again.
-  accepted_.collect(first_kept);
+  if (first_kept <= accepted_.first_kept())
+    return; // The report is recorded, but allows no further truncation.
+  if (!log_->has_space(record_kind::collected, small_record_bytes, disk_space_.full())) // The next report tries again.
+    return events_.delayed("log truncation", "the disk is full", {{"first_kept", first_kept}});
+  events_.changed("truncating its log", "enough replicas hold a snapshot", {{"first_kept", first_kept}});
+  accepted_.truncate(first_kept);
   log_->carry({ballot_, first_kept});
-  builder<schema::Collected> collected;
-  collected->setFirstKept(first_kept);
-  collected_in_ = log_->append(record_kind::collected, collected.finish().content()).number;
+  builder<schema::Collected> truncated;
+  truncated->setFirstKept(first_kept);
+  truncation_record_ = log_->append(record_kind::collected, truncated.finish().content()).number;
   sync_soon();
 }
 
-/// Whoever tells that a later configuration's replicas have not got, knows of that configuration.
-void acceptor::reconfigure(schema::Configurations::Reader told) {
-  auto list = told.getList();
+/// Each report carries the configurations known to its sender. Adopts the latest one if it is new.
+void acceptor::reconfigure(schema::Configurations::Reader report) {
+  auto list = report.getList();
   if (list.size() == 0 || list[list.size() - 1].getConfiguration().getNumber() <= truncation_.members().number())
     return;
-  if (auto known = configurations_of(told); !known.empty())
-    truncation_.reconfigure(known.latest());
+  auto known = configurations_of(report);
+  if (known.empty())
+    return events_.ignored("configurations", "the list in a snapshot report is invalid");
+  truncation_.reconfigure(known.latest());
+  events_.changed("in a new configuration", "a replica reported it", {{"configuration", known.latest().number()}});
 }
 
-/// With what replicas are about to need, if that takes no more than it may beside what is kept in any case.
+/// Honours the reservations of replicas that fetch a snapshot, unless they cost more than `spare_limit_bytes` of extra log.
 slot_number acceptor::first_to_keep() const {
   auto now = clock().now();
   auto spared = truncation_.first_kept(true, now), needed = truncation_.first_kept(false, now);
@@ -278,35 +390,45 @@ slot_number acceptor::first_to_keep() const {
   return bytes <= options_.spare_limit_bytes ? spared : needed;
 }
 
-/// Segments go when it is durable that what they hold was collected: it must not look as if nothing had been accepted.
+bool acceptor::is_truncated(slot_number slot) const {
+  return slot > 0 && slot < accepted_.first_kept();
+}
+
+/// A vote for a truncated slot must wait until both the ballot and the truncation are durable.
+record_number acceptor::truncated_vote_record() const {
+  return std::max(replies_.ballot_waits_for(), truncation_record_);
+}
+
+/// Waits until the truncation is durable. Otherwise, after a crash, the missing slots would look as if they were never accepted.
 void acceptor::release_segments() {
-  if (collected_in_ == 0 || collected_in_ > log_->durable())
+  if (truncation_record_ == 0 || truncation_record_ > log_->durable())
     return;
-  collected_in_ = 0;
+  truncation_record_ = 0;
   log_->release_before(accepted_.first_segment());
 }
 
-// -- what is durable ----------------------------------------------------------
+// -- stable storage -----------------------------------------------------------
 
-/// Gives a piece as soon as this record is durable and its values are in memory.
-void acceptor::answer(pending_replies::answer x, record_number record) {
-  x.decided_below = accepted_.decided_below();
-  std::optional<pending_replies::read> begins;
-  if (!answers_.hold(std::move(x), record, begins))
-    return; // It asks again.
-  if (begins)
-    submit(log_->read(std::move(begins->where), std::move(begins->into)),
-           [this, number = begins->number] { answers_.values_read(number); });
+/// Sends a p1b or Learned as soon as `record` is durable and the values are in memory.
+void acceptor::reply_when_durable(pending_replies::page_reply outgoing, record_number record) {
+  outgoing.decided_below = accepted_.decided_below();
+  auto key = outgoing.key;
+  std::optional<pending_replies::read> needed_read;
+  if (auto reason = replies_.hold(std::move(outgoing), record, needed_read))
+    return events_.ignored(key.is_learn ? "learn" : "p1a", *reason, {{"first_slot", key.first}});
+  if (needed_read)
+    submit(log_->read(std::move(needed_read->where), std::move(needed_read->into)),
+           [this, number = needed_read->number] { replies_.values_read(number); });
   if (record <= log_->durable())
-    tell_what_is_due();
+    send_due_replies();
   else
     sync_soon();
 }
 
-/// Lets what waits be written, together with all that is in the mailbox now: the message to itself comes behind that (group
-/// commit). While a write is under way, its end is what the next one waits for.
+/// Schedules a write through the mailbox, so that the messages already in it share the sync (group commit). If a write is in
+/// flight, its completion starts the next one.
 void acceptor::sync_soon() {
-  if (sync_pending_ || (log_->writing() && !answers_.some_due()))
+  if (sync_pending_ || (log_->writing() && !replies_.has_due_votes()))
     return;
   sync_pending_ = true;
   send(this, sync_atom_v);
@@ -314,12 +436,12 @@ void acceptor::sync_soon() {
 
 void acceptor::on_sync() {
   sync_pending_ = false;
-  if (answers_.some_due())
-    tell_what_is_due();
-  hand_over();
+  if (replies_.has_due_votes())
+    send_due_replies();
+  submit_log_work();
 }
 
-/// A failure of the disk ends the process. Only a full disk does not, where `when_full` handles it.
+/// A disk error stops the process, unless the disk is full and `when_full` is set.
 disk::completion acceptor::when_done(std::function<void()> then, std::function<void()> when_full) {
   return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
             auto is_full = when_full && is_disk_full(failure);
@@ -330,22 +452,22 @@ disk::completion acceptor::when_done(std::function<void()> then, std::function<v
           }};
 }
 
-void acceptor::submit(disk_work x, std::function<void()> then, std::function<void()> when_full) {
-  environment_->files().submit(x.lane, std::move(x.run), when_done(std::move(then), std::move(when_full)));
+void acceptor::submit(disk_work work, std::function<void()> then, std::function<void()> when_full) {
+  environment_->files().submit(work.lane, std::move(work.run), when_done(std::move(then), std::move(when_full)));
 }
 
 void acceptor::on_disk_progress() {
-  note_room();
-  // Reads must know of a slot before anybody else can know that it was accepted, or one that is begun then misses it.
+  update_disk_state();
+  // Update the highest slot before sending votes. Otherwise a read could miss a slot that is already decided.
   accepted_.durable(log_->durable());
   release_segments();
-  tell_what_is_due();
-  hand_over();
+  send_due_replies();
+  submit_log_work();
 }
 
-void acceptor::hand_over() {
+void acceptor::submit_log_work() {
   if (auto write = log_->next_write()) {
-    answers_.write_begins();
+    replies_.on_write_started();
     ++syncs_;
     writes_since_ = clock().now();
     environment_->files().append(std::move(*write), when_done([this] {
@@ -356,28 +478,26 @@ void acceptor::hand_over() {
   if (auto release = log_->next_release())
     submit(std::move(*release), [this] { log_->released(); });
   if (auto segment = log_->next_segment()) {
-    segment_again_.tried(clock().now());
+    segment_backoff_.tried(clock().now());
     submit(
       std::move(*segment), [this] { log_->segment_prepared(); }, [this] { log_->segment_failed(); });
-    look_at_room();
+    measure_disk_space();
   }
 }
 
-// -- room ---------------------------------------------------------------------
-
-void acceptor::on_tick() {
-  delayed_send(this, look_interval, tick_atom_v);
-  look_at_room();
-  if (log_->lacks_segment() && segment_again_.due(clock().now())) {
-    log_->try_segment_again();
-    hand_over();
-  }
-  if (disk_space_.full())
-    tell_leader();
+void acceptor::fail(const caf::error& why) {
+  environment_->fatal("acceptor: " + text_of(why));
+  quit(why);
 }
 
-void acceptor::look_at_room() {
-  if (std::exchange(measures_room_, true))
+// -- disk space ---------------------------------------------------------------
+
+bool acceptor::has_space_for_promise() const {
+  return log_->has_space(record_kind::promise, small_record_bytes, disk_space_.full());
+}
+
+void acceptor::measure_disk_space() {
+  if (std::exchange(measuring_disk_space_, true))
     return;
   auto free_bytes = std::make_shared<uint64_t>(0);
   auto measure = [&files = environment_->files(), directory = log_->directory(), free_bytes]() -> caf::error {
@@ -388,143 +508,147 @@ void acceptor::look_at_room() {
     return caf::none;
   };
   submit({disk::lane::background, std::move(measure)}, [this, free_bytes] {
-    measures_room_ = false;
-    disk_space_.seen(*free_bytes);
+    measuring_disk_space_ = false;
+    disk_space_.set_free_bytes(*free_bytes);
   });
 }
 
-/// Told once when it begins to be full, and once when that ends.
-void acceptor::note_room() {
+/// Logs and reports each change between full and not full.
+void acceptor::update_disk_state() {
   disk_space_.lacks_segment(log_->lacks_segment());
   if (!log_->lacks_segment())
-    segment_again_.reset();
+    segment_backoff_.reset();
   auto full = disk_space_.take_change();
   if (!full)
     return;
-  log_->be_sparing(*full);
+  log_->set_disk_full(*full);
   auto left_bytes = disk_space_.free_bytes().value_or(0);
-  if (*full)
+  if (*full) {
+    events_.changed("out of disk space",
+                    log_->lacks_segment() ? "cannot create a log segment" : "free space is below the reserve",
+                    {{"free_bytes", left_bytes}});
     environment_->log().warn(
-      "acceptor: the disk is full: {} bytes are free, and {} should be; nothing new is begun until there is room", left_bytes,
-      options_.reserve_bytes);
-  else
-    environment_->log().info("acceptor: disk space is available again: {} bytes are free", left_bytes);
-  tell_leader();
+      "acceptor: the disk is full: free_bytes={} disk-reserve={}; this acceptor gets no new slots until you free space in {}",
+      left_bytes, options_.reserve_bytes, environment_->data_directory().string());
+  } else {
+    events_.changed("ready for new slots", "the disk has enough free space", {{"free_bytes", left_bytes}});
+    environment_->log().info("acceptor: disk space is available again: free_bytes={}", left_bytes);
+  }
+  report_disk_state();
 }
 
-/// It is told again and again while the disk is full, and believes it for a while only: no message needs to arrive.
-void acceptor::tell_leader() {
+/// Any of these messages may be lost: a full disk is reported on every tick, and the report expires at the leader.
+void acceptor::report_disk_state() {
   if (leader_)
-    send_p2b({leader_, answers_.durable_ballot(), {}, 0});
+    send_p2b({leader_, replies_.durable_ballot(), {}, 0});
 }
 
-void acceptor::tell_what_is_due() {
-  auto due = answers_.release(log_->durable());
+// -- peers and timer ----------------------------------------------------------
+
+void acceptor::on_tick() {
+  delayed_send(this, disk_check_interval, tick_atom_v);
+  measure_disk_space();
+  if (log_->lacks_segment() && segment_backoff_.due(clock().now())) {
+    log_->try_segment_again();
+    submit_log_work();
+  }
+  if (disk_space_.full())
+    report_disk_state();
+}
+
+void acceptor::send_due_replies() {
+  auto due = replies_.release(log_->durable());
   for (auto& each : due.votes)
     send_p2b(each);
   for (auto& each : due.answers)
-    each.asked.learns ? send_learned(each) : send_p1b(each);
+    each.key.is_learn ? send_learned(each) : send_p1b(each);
 }
 
-void acceptor::send_p2b(const pending_replies::vote& x) {
-  builder<schema::P2b> answer{128 + 8 * x.slots.size()};
+void acceptor::send_p2b(const pending_replies::vote& outgoing) {
+  builder<schema::P2b> answer{128 + 8 * outgoing.slots.size()};
   answer->setAcceptor(options_.node);
-  write(x.under, answer->initBallot());
-  answer->setAckOffset(x.ack_offset);
-  auto slots = answer->initSlots(static_cast<unsigned>(x.slots.size()));
+  write(outgoing.under, answer->initBallot());
+  answer->setAckOffset(outgoing.ack_offset);
+  auto slots = answer->initSlots(static_cast<unsigned>(outgoing.slots.size()));
   auto now_ms = environment_->wall_clock_ms();
   for (unsigned i = 0; i < slots.size(); ++i) {
-    slots.set(i, x.slots[i]);
-    history_.durable(x.slots[i], x.under, now_ms);
+    slots.set(i, outgoing.slots[i]);
+    history_.durable(outgoing.slots[i], outgoing.under, now_ms);
   }
   answer->setFull(disk_space_.full());
   answer->setWallClock(now_ms);
-  send(caf::actor_cast<leader_actor>(x.leader), answer.finish());
+  send(caf::actor_cast<leader_actor>(outgoing.leader), answer.finish());
 }
 
-void acceptor::send_p1b(pending_replies::answer& x) {
-  builder<schema::P1b> answer{answer_bytes + x.content.bytes};
+void acceptor::send_p1b(pending_replies::page_reply& outgoing) {
+  builder<schema::P1b> answer{page_header_bytes + outgoing.content.bytes};
   answer->setAcceptor(options_.node);
-  write(x.promised, answer->initBallot());
-  answer->setScout(x.asked.scout);
-  answer->setFirstSlot(x.asked.first);
-  answer->setNextSlot(x.content.items.empty() ? 0 : x.content.next);
+  write(outgoing.promised, answer->initBallot());
+  answer->setScout(outgoing.key.scout);
+  answer->setFirstSlot(outgoing.key.first);
+  answer->setNextSlot(outgoing.content.items.empty() ? 0 : outgoing.content.next);
   answer->setWallClock(environment_->wall_clock_ms());
-  answer->setDecidedBelow(x.decided_below);
+  answer->setDecidedBelow(outgoing.decided_below);
   answer->setFirstKept(accepted_.first_kept());
   answer->setFull(disk_space_.full());
-  auto list = answer->initPvalues(static_cast<unsigned>(x.content.items.size()));
+  auto list = answer->initPvalues(static_cast<unsigned>(outgoing.content.items.size()));
   for (unsigned i = 0; i < list.size(); ++i)
-    list.set(i, x.content.items[i].pvalue.as_data());
-  send(caf::actor_cast<leader_actor>(x.to), answer.finish());
+    list.set(i, outgoing.content.items[i].pvalue.as_data());
+  send(caf::actor_cast<leader_actor>(outgoing.to), answer.finish());
 }
 
-void acceptor::send_learned(pending_replies::answer& x) {
-  builder<schema::Learned> answer{answer_bytes + x.content.bytes};
+void acceptor::send_learned(pending_replies::page_reply& outgoing) {
+  builder<schema::Learned> answer{page_header_bytes + outgoing.content.bytes};
   answer->setAcceptor(options_.node);
-  answer->setFirstSlot(x.asked.first);
-  answer->setNextSlot(x.content.next);
-  answer->setDecidedBelow(x.decided_below);
-  answer->setAckOffset(x.ack_offset);
+  answer->setFirstSlot(outgoing.key.first);
+  answer->setNextSlot(outgoing.content.next);
+  answer->setDecidedBelow(outgoing.decided_below);
+  answer->setAckOffset(outgoing.ack_offset);
   answer->setFirstKept(accepted_.first_kept());
-  auto size = static_cast<unsigned>(x.content.items.size());
+  auto size = static_cast<unsigned>(outgoing.content.items.size());
   auto accepted = answer->initAccepted(size);
-  auto pvalues = answer->initPvalues(x.asked.with_values ? size : 0);
+  auto pvalues = answer->initPvalues(outgoing.key.with_values ? size : 0);
   for (unsigned i = 0; i < size; ++i) {
-    auto& each = x.content.items[i];
+    auto& each = outgoing.content.items[i];
     accepted[i].setSlot(each.slot);
     write(each.under, accepted[i].initBallot());
-    if (x.asked.with_values)
+    if (outgoing.key.with_values)
       pvalues.set(i, each.pvalue.as_data());
   }
-  send(caf::actor_cast<replica_actor>(x.to), answer.finish());
+  send(caf::actor_cast<replica_actor>(outgoing.to), answer.finish());
 }
 
-// -- what became of a slot ----------------------------------------------------
+// -- status -------------------------------------------------------------------
 
-// explain: what is known of the slot, with its value, from the log if need be.
+// Describes a slot for `synod-ctl explain`. Reads the value from the log if necessary.
 acceptor::explanation acceptor::on_explain(slot_number slot) {
   auto to = make_response_promise<message<schema::RoleStatus>>();
   auto known = history_.entries(slot);
   add(known, "first kept slot", static_cast<int64_t>(accepted_.first_kept()));
-  auto* x = slot < accepted_.first_kept() ? nullptr : accepted_.find(slot);
-  auto collected = slot < accepted_.first_kept();
+  auto* entry = slot < accepted_.first_kept() ? nullptr : accepted_.find(slot);
+  auto truncated = slot < accepted_.first_kept();
   add(known, "state",
-      collected        ? "collected"
-      : !x             ? "nothing accepted"
-      : is_durable(*x) ? "accepted"
-                       : "accepted, not durable yet");
-  if (x)
-    add(known, "ballot", to_string(x->under));
-  if (x && x->pvalue)
-    add_value(known, x->pvalue);
-  if (!x || x->pvalue || explaining_ >= max_explaining) {
+      truncated            ? "collected"
+      : !entry             ? "nothing accepted"
+      : is_durable(*entry) ? "accepted"
+                           : "accepted, not durable yet");
+  if (entry)
+    add(known, "ballot", to_string(entry->under));
+  if (entry && entry->pvalue)
+    add_value(known, entry->pvalue);
+  if (!entry || entry->pvalue || explaining_ >= max_explaining) {
     to.deliver(role_status("acceptor", known));
     return to;
   }
   ++explaining_;
   auto value = std::make_shared<std::vector<block_ptr>>();
-  submit(log_->read({x->where}, value), [this, to, known = std::move(known), value]() mutable {
+  submit(log_->read({entry->where}, value), [this, to, known = std::move(known), value]() mutable {
     --explaining_;
     if (!value->empty())
       add_value(known, message<schema::Pvalue>{value->front()});
     to.deliver(role_status("acceptor", known));
   });
   return to;
-}
-
-// -- the end ------------------------------------------------------------------
-
-void acceptor::on_exit() {
-  answers_.clear();
-  leader_ = nullptr;
-  held_back_.reset();
-  environment_->files().append(log_->close(), {}); // If it fails, the log just was not closed in order.
-}
-
-void acceptor::fail(const caf::error& why) {
-  environment_->fatal("acceptor: " + text_of(why));
-  quit(why);
 }
 
 message<schema::RoleStatus> acceptor::status() const {
@@ -538,7 +662,7 @@ message<schema::RoleStatus> acceptor::status() const {
                                   {"log bytes", static_cast<int64_t>(log_->kept_bytes())},
                                   {"disk free bytes", static_cast<int64_t>(disk_space_.free_bytes().value_or(0))},
                                   {"full", std::string{disk_space_.full() ? "yes" : "no"}},
-                                  {"lease", waits_for_lease({}) ? to_string(lease_.holder()) : std::string{"-"}},
+                                  {"lease", lease_forbids({}) ? to_string(lease_.holder()) : std::string{"-"}},
                                   {"decided below", static_cast<int64_t>(accepted_.decided_below())},
                                   {"accepts", static_cast<int64_t>(accepts_)},
                                   {"syncs", static_cast<int64_t>(syncs_)},

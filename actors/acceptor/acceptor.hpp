@@ -19,49 +19,54 @@
 
 namespace synod {
 
-/// Accepts pvalues (PMMC section 2.2, figure 2). Keeps, per slot, only the pvalue with the highest ballot (section 4.1), and
-/// tells only what is durable (section 4.3). What f+1 replicas hold durably it forgets (section 4.2): of slots below the first
-/// kept one it knows that they are decided, and says so wherever somebody might take "not there" for "never accepted".
+/// Promises ballots and accepts pvalues (PMMC section 2.2, figure 2). Keeps only the pvalue with the highest ballot for each slot
+/// (section 4.1), and reveals promises and votes only when they are durable (section 4.3). Truncates slots that f+1 replicas hold
+/// durably (section 4.2). Replies include the first kept slot, so that a truncated slot is never mistaken for an empty one.
 ///
-/// It never waits for the disk: records are handed over, and while they are written it goes on, with questions that need no
-/// disk, and collects what the next write takes. A write or read that fails ends the process; nothing is answered any more.
+/// The actor never blocks on the disk. During a write, it answers requests that need no disk and queues records for the next
+/// write. A failed write or read stops the process.
 ///
-/// A full disk is no such failure. It tells leaders that its disk is full, and these keep new slots from it. What they send all
-/// the same completes what other acceptors may have accepted already, and reads wait for that: it is accepted as long as there
-/// are segments, and then declined. Promises, what is collected and all questions go on.
+/// A full disk is not a failure. The acceptor reports it to the leader, which then sends no new slots. Pvalues that still arrive
+/// may complete slots that reads wait for, so they are accepted while the existing segments have space. Afterwards they get no
+/// vote. Promises and log truncation continue in reserved space, and requests of replicas are still answered.
 ///
-/// Where there are leases (`granted_lease`), another leader's p1a waits until the present one's is over, the one with the highest
-/// ballot; the present leader is told, and gives it up.
+/// During a lease (`granted_lease`), a higher ballot of another leader gets neither promise nor vote. The acceptor remembers the
+/// highest such ballot, notifies the lease holder, and stops renewing the lease. The waiting p1a is answered when the lease is
+/// released or expires.
+///
+/// Bounds: see `accepted_pvalues`, `pending_replies`, `learners` and `write_ahead_log`.
 class acceptor : public acceptor_actor::base {
 public:
+  // -- setup
+
   struct options {
-    node_id node;               ///< this acceptor's name in its answers
-    size_t piece_bytes;         ///< largest p1b or Learned, but for a single larger pvalue
-    size_t peer_limit_bytes;    ///< what may be on the way to one replica that learns
-    configuration members;      ///< whose replicas have to hold durably what is collected, as far as is known when it starts
-    uint64_t spare_limit_bytes; ///< so much of the log is kept for replicas that fetch a snapshot
-    uint64_t reserve_bytes;     ///< with less room on its disk it is full
-    std::chrono::milliseconds lease{0}; ///< that a leader is granted; 0: there are none
+    node_id node;                       ///< identifies this acceptor in replies
+    size_t piece_bytes;                 ///< maximum size of a p1b or Learned, unless a single pvalue is larger
+    size_t peer_limit_bytes;            ///< maximum unacknowledged bytes for one replica that catches up
+    configuration members;              ///< the latest configuration known at startup; its replicas control log truncation
+    uint64_t spare_limit_bytes;         ///< maximum extra log kept for replicas that fetch a snapshot
+    uint64_t reserve_bytes;             ///< with less free space, the disk counts as full
+    std::chrono::milliseconds lease{0}; ///< duration of a lease; 0 disables leases
   };
 
-  /// What it knew before it was started, out of its log.
+  /// The state recovered from the log.
   struct memory {
     ballot promised;
     accepted_pvalues accepted;
     std::unique_ptr<write_ahead_log> log;
   };
 
-  acceptor(caf::actor_config& config, memory before, options opts, environment_ptr environment);
+  acceptor(caf::actor_config& config, memory recovered, options opts, environment_ptr environment);
 
   behavior_type make_behavior() override;
   void on_exit() override;
   const char* name() const override { return "acceptor"; }
 
-  // For invariant checks.
+  // For the simulator's invariant checks.
   ballot promised() const { return ballot_; }
-  ballot promised_durably() const { return answers_.durable_ballot(); }
+  ballot promised_durably() const { return replies_.durable_ballot(); }
   const accepted_pvalues& accepted() const { return accepted_; }
-  bool is_durable(const accepted_pvalues::entry& x) const { return x.record <= log_->durable(); }
+  bool is_durable(const accepted_pvalues::entry& outgoing) const { return outgoing.record <= log_->durable(); }
   uint64_t accepts() const { return accepts_; }
   uint64_t max_unacknowledged_bytes() const { return learners_.max_unacknowledged_bytes(); }
   bool was_cut() const { return !log_->cut().empty(); }
@@ -69,71 +74,121 @@ public:
   bool full() const { return disk_space_.full(); }
 
 private:
-  struct held_back {
-    ballot asked;
-    message<schema::P1a> request; // to be answered; null: it came with a p2a, which comes again
-    caf::strong_actor_ptr from;
+  // -- the paper's handlers (figure 2)
+
+  /// The parts of a p2a that its reply needs.
+  struct vote_request {
+    ballot requested;
+    slot_number slot;
+    uint64_t ack_offset;
   };
+
+  /// Why a ballot that is high enough gets no promise or vote.
+  enum class obstacle { lease, full_disk, invalid_slot };
 
   void on_p1a(const message<schema::P1a>& request, const caf::strong_actor_ptr& from);
   void on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset);
+  void promise(ballot to);
+  void queue_p1b(ballot requested, const pending_replies::request_key& key, const caf::strong_actor_ptr& to);
+  void accept(const vote_request& p2a, const message<schema::Pvalue>& pvalue);
+  void refuse(const vote_request& p2a, const char* reason);
+
+  // -- retransmissions and obstacles
+
+  /// Returns the log record behind an earlier vote for this ballot and slot, or `nullopt` if the vote is new.
+  std::optional<record_number> earlier_vote(const vote_request& p2a) const;
+  void repeat_vote(const vote_request& p2a, record_number record);
+  std::optional<obstacle> cannot_promise_now(ballot requested) const;
+  std::optional<obstacle> cannot_vote_now(const vote_request& p2a, size_t pvalue_bytes) const;
+  void withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason);
+  void withhold_vote(const vote_request& p2a, obstacle reason);
+
+  // -- leases
+
+  /// A ballot that waits for another leader's lease to end.
+  struct blocked_ballot {
+    ballot requested;
+    message<schema::P1a> request; // null if the ballot came in a p2a, which the leader retransmits
+    caf::strong_actor_ptr from;
+  };
+
   void on_ask_lease(const message<schema::AskLease>& request);
+  void release_lease(ballot by);
+  void send_lease(const caf::strong_actor_ptr& to, int64_t requested_at, ballot waiting_ballot);
+  bool lease_forbids(ballot requested) const;
+  /// Returns false if a higher ballot is already waiting.
+  bool wait_for_lease(blocked_ballot candidate);
+  void retry_blocked_ballot();
+
+  // -- reads and catch-up
+
   void on_ask_highest(const message<schema::AskHighest>& request);
   void on_learn(const message<schema::Learn>& request);
-  void on_durable(const message<schema::Durable>& told);
-  void on_sync();
-  void on_tick();
 
-  void answer(pending_replies::answer x, record_number record);
-  void send_p1b(pending_replies::answer& x);
-  void send_learned(pending_replies::answer& x);
-  void send_p2b(const pending_replies::vote& x);
-  bool may_promise() const;
-  bool waits_for_lease(ballot asked) const;
-  void hold_back(held_back x);
-  void look_at_lease();
-  void send_lease(const caf::strong_actor_ptr& to, int64_t asked, ballot waits);
-  void promise(ballot to);
-  void reconfigure(schema::Configurations::Reader told);
+  // -- log truncation
+
+  void on_durable(const message<schema::Durable>& report);
+  void reconfigure(schema::Configurations::Reader report);
   slot_number first_to_keep() const;
+  bool is_truncated(slot_number slot) const;
+  record_number truncated_vote_record() const;
   void release_segments();
+
+  // -- stable storage
+
+  void reply_when_durable(pending_replies::page_reply outgoing, record_number record);
   void sync_soon();
-  void tell_what_is_due();
-  void hand_over();
-  void look_at_room();
-  void note_room();
-  void tell_leader();
+  void on_sync();
   disk::completion when_done(std::function<void()> then, std::function<void()> when_full = {});
-  void submit(disk_work x, std::function<void()> then, std::function<void()> when_full = {});
+  void submit(disk_work work, std::function<void()> then, std::function<void()> when_full = {});
   void on_disk_progress();
+  void submit_log_work();
   void fail(const caf::error& why);
-  message<schema::RoleStatus> status() const;
+
+  // -- disk space
+
+  bool has_space_for_promise() const;
+  void measure_disk_space();
+  void update_disk_state();
+  void report_disk_state();
+
+  // -- peers and timer
+
+  void on_tick();
+  void send_due_replies();
+  void send_p2b(const pending_replies::vote& outgoing);
+  void send_p1b(pending_replies::page_reply& outgoing);
+  void send_learned(pending_replies::page_reply& outgoing);
+
+  // -- status
 
   using explanation = caf::typed_response_promise<message<schema::RoleStatus>>;
   explanation on_explain(slot_number slot);
+  message<schema::RoleStatus> status() const;
 
   // state of figure 2
   ballot ballot_;
   accepted_pvalues accepted_;
 
   std::unique_ptr<write_ahead_log> log_;
-  pending_replies answers_;
+  pending_replies replies_;
   granted_lease lease_;
-  std::optional<held_back> held_back_; // until the lease is over
-  bool looks_at_lease_ = false;        // a lease_atom is on its way
+  std::optional<blocked_ballot> blocked_;
+  bool lease_timer_pending_ = false; // a lease_atom is scheduled
   learners learners_;
   log_truncation truncation_;
-  record_number collected_in_ = 0; // the record that says which slots were collected last, until it is durable; 0: it is
+  record_number truncation_record_ = 0; // of the latest truncation; 0 once it is durable
   options options_;
   environment_ptr environment_;
+  event_reporter events_;
   disk_space disk_space_;
-  bool measures_room_ = false;   // the disk is being asked for its free space
-  backoff segment_again_;        // when one could not be made
-  caf::strong_actor_ptr leader_; // the last one that asked under a ballot that was not too low
+  bool measuring_disk_space_ = false;
+  backoff segment_backoff_;      // for creating a segment on a full disk
+  caf::strong_actor_ptr leader_; // the latest sender of an acceptable ballot; receives disk and lease notifications
   accepted_history history_;
   static constexpr size_t max_explaining = 4;
   size_t explaining_ = 0;     // explanations whose value is being read from the log
-  bool sync_pending_ = false; // a sync_atom is on its way
+  bool sync_pending_ = false; // a sync_atom is in the mailbox
   uint64_t syncs_ = 0;
   std::optional<caf::actor_clock::time_point> writes_since_; // when the pending write was submitted
   uint64_t accepts_ = 0;

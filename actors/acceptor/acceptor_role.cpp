@@ -18,14 +18,14 @@ acceptor::options acceptor_options(const role_context& context) {
 
 namespace {
 
-/// What an acceptor remembers of the records of its log, but for what it accepted.
-struct remembered {
+/// The ballot and the first kept slot, recovered by replaying the log.
+struct replayed_state {
   ballot promised;
   slot_number first_kept = 1;
 
-  /// The next record; hands on the pvalues.
+  /// Applies the next record. Passes pvalues to `use`.
   template <class Use>
-  void take(record_kind kind, const block_ptr& content, Use use) {
+  void apply(record_kind kind, const block_ptr& content, Use use) {
     if (kind == record_kind::segment_start) {
       message<schema::SegmentStart> start{content};
       note(ballot_of(start->getPromised()), start->getFirstKept());
@@ -43,8 +43,8 @@ struct remembered {
   }
 
 private:
-  void note(ballot told, slot_number kept) {
-    promised = std::max(promised, told);
+  void note(ballot logged_ballot, slot_number kept) {
+    promised = std::max(promised, logged_ballot);
     first_kept = std::max(first_kept, kept);
   }
 };
@@ -52,31 +52,31 @@ private:
 } // namespace
 
 caf::expected<acceptor::memory> acceptor_memory(const role_context& context) {
-  auto& here = *context.environment;
-  acceptor::memory found{{}, accepted_pvalues{context.options.bytes("cache-size")}, nullptr};
-  record_number number = 0; // Any that grows: all that is found is durable.
-  remembered known;
+  auto& host = *context.environment;
+  acceptor::memory recovered{{}, accepted_pvalues{context.options.bytes("cache-size")}, nullptr};
+  record_number number = 0; // Any increasing numbers work, because all replayed records are durable.
+  replayed_state known;
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position& where) {
-    known.take(kind, content, [&](const message<schema::Pvalue>& pvalue) {
+    known.apply(kind, content, [&](const message<schema::Pvalue>& pvalue) {
       if (pvalue->getSlot() < known.first_kept)
         return;
-      found.accepted.accept(pvalue, ++number, where);
-      found.accepted.durable(number);
+      recovered.accepted.accept(pvalue, ++number, where);
+      recovered.accepted.durable(number);
     });
   };
-  auto log = write_ahead_log::open(here.files(),
-                                   {here.data_directory() / "acceptor", context.self.config->name, context.self.self().name,
-                                    context.options.bytes("segment-size"), here.random(), context.has_stored},
-                                   visit, log_progress(here, "acceptor: replays its log"));
+  auto log = write_ahead_log::open(host.files(),
+                                   {host.data_directory() / "acceptor", context.self.config->name, context.self.self().name,
+                                    context.options.bytes("segment-size"), host.random(), context.has_stored},
+                                   visit, log_progress(host, "acceptor: replaying the log"));
   if (!log)
     return log.error();
-  found.log = std::move(*log);
-  found.promised = known.promised;
-  found.accepted.collect(known.first_kept);
-  found.log->carry({known.promised, known.first_kept});
-  if (!found.log->cut().empty())
-    here.log().warn("acceptor: {}", found.log->cut());
-  return found;
+  recovered.log = std::move(*log);
+  recovered.promised = known.promised;
+  recovered.accepted.truncate(known.first_kept);
+  recovered.log->carry({known.promised, known.first_kept});
+  if (!recovered.log->cut().empty())
+    host.log().warn("acceptor: {}", recovered.log->cut());
+  return recovered;
 }
 
 namespace {
@@ -85,20 +85,21 @@ constexpr size_t max_unwritten_bytes = 1u << 20; // while a log is restored
 
 void verify_log(const stored_context& stored) {
   log_segments segments{{stored.data_directory / "acceptor", stored.cluster, stored.node, log_segments::smallest_bytes, 0, true}};
-  remembered known;
+  replayed_state known;
   slot_number highest = 0;
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position&) {
-    known.take(kind, content, [&](const message<schema::Pvalue>& pvalue) { highest = std::max(highest, pvalue->getSlot()); });
+    known.apply(kind, content, [&](const message<schema::Pvalue>& pvalue) { highest = std::max(highest, pvalue->getSlot()); });
   };
-  auto found = log_recovery{stored.files, segments, stored.reading("acceptor: the log")}.look(visit);
-  if (!found)
-    return stored.report({"acceptor", text_of(found.error()), true});
-  stored.report({"acceptor", "segments " + std::to_string(found->first_segment) + " to " + std::to_string(found->last_segment)
-                             + " are intact, up to record " + std::to_string(found->records) + "; promised "
-                             + to_string(known.promised) + ", first kept slot " + std::to_string(known.first_kept)
-                             + ", highest slot " + std::to_string(std::max(highest, known.first_kept - 1))});
-  if (!found->cut.empty())
-    stored.report({"acceptor", found->cut + " (a start does it; nobody was told of what it held)"});
+  auto recovered = log_recovery{stored.files, segments, stored.reading("acceptor: the log")}.inspect(visit);
+  if (!recovered)
+    return stored.report({"acceptor", text_of(recovered.error()), true});
+  stored.report({"acceptor", "segments " + std::to_string(recovered->first_segment) + " to "
+                               + std::to_string(recovered->last_segment) + " are intact, up to record "
+                               + std::to_string(recovered->records) + "; promised " + to_string(known.promised)
+                               + ", first kept slot " + std::to_string(known.first_kept) + ", highest slot "
+                               + std::to_string(std::max(highest, known.first_kept - 1))});
+  if (!recovered->cut.empty())
+    stored.report({"acceptor", recovered->cut + " (the next start will do this; the write was never acknowledged)"});
 }
 
 /// Writes a log in which every slot below `slot_out` is decided and truncated, because replicas have the state from the snapshot.
@@ -134,13 +135,13 @@ caf::error restore_log(const restore_context& to) {
 role_definition acceptor_role() {
   using kind = option_spec::kind;
   return {"acceptor",
-          "accepts pvalues, durably",
-          {{"segment-size", kind::bytes, "16MiB", "size of a file of the log", 64 << 10, 1 << 30},
-           {"cache-size", kind::bytes, "4MiB", "accepted values kept in memory", 0},
-           {"piece-size", kind::bytes, "1MiB", "largest answer to a scout or a replica", 4096, 16 << 20},
-           {"peer-limit", kind::bytes, "16MiB", "learned slots on the way to one replica", 64 << 10},
-           {"spare-limit", kind::bytes, "1GiB", "log that is kept for a replica while it fetches a snapshot", 0},
-           {"disk-reserve", kind::bytes, "256MiB", "with less room on the disk nothing new is accepted", 0}},
+          "votes on proposals and stores its votes durably",
+          {{"segment-size", kind::bytes, "16MiB", "size of each log file", 64 << 10, 1 << 30},
+           {"cache-size", kind::bytes, "4MiB", "maximum size of durable accepted values cached in memory", 0},
+           {"piece-size", kind::bytes, "1MiB", "maximum size of one reply to a scout or a lagging replica", 4096, 16 << 20},
+           {"peer-limit", kind::bytes, "16MiB", "maximum unacknowledged bytes sent to one lagging replica", 64 << 10},
+           {"spare-limit", kind::bytes, "1GiB", "maximum extra log kept for replicas that are fetching a snapshot", 0},
+           {"disk-reserve", kind::bytes, "256MiB", "with less free space, the disk counts as full and gets no new slots", 0}},
           [](const role_context& context) -> caf::expected<caf::actor> {
             auto before = acceptor_memory(context);
             if (!before)

@@ -1,4 +1,4 @@
-// The acceptor, as it is registered.
+// The acceptor's role definition: options, startup, verification and restore.
 #pragma once
 
 #include "synod/actors/acceptor/acceptor.hpp"
@@ -8,9 +8,9 @@ namespace synod {
 
 role_definition acceptor_role();
 
-/// What the built-in role makes of its context, for a role that is a variant of it.
+/// Returns the built-in acceptor's options. Variants of the role use this, too.
 acceptor::options acceptor_options(const role_context& context);
-/// Opens the log, which may take its time, and remembers what is in it; an error when it cannot be used.
+/// Opens and replays the log. Returns the recovered state, or an error if the log is unusable. Blocks.
 caf::expected<acceptor::memory> acceptor_memory(const role_context& context);
 
 } // namespace synod

@@ -8,39 +8,41 @@
 
 namespace synod {
 
-/// While it has granted the active leader a lease an acceptor promises no other node's leader a higher ballot: so none is
-/// adopted, and nothing is decided but by the one that has the lease (actors/leader/lease.hpp). It lasts from when it was asked
-/// for, by this node's own clock.
+/// The lease that an acceptor has granted to the active leader. Until it expires, the acceptor promises no ballot to another
+/// node's leader. With a quorum of such grants, only the holder can get slots decided (actors/leader/lease.hpp). The lease starts
+/// when the request arrives, and is measured with the local clock.
 ///
-/// What was granted is not on disk: who starts again takes it that the leader of the ballot which it has promised was granted a
-/// lease at the last moment. A leader's own later ballots are no others': it does not lead under two of them, in one process or
-/// the next.
+/// Leases are not persisted. After a restart, the acceptor assumes that it has just granted a lease for its promised ballot. The
+/// holder's own higher ballots are not blocked, because a leader never uses two ballots at once, even across restarts.
 class granted_lease {
 public:
   using time = std::chrono::nanoseconds; ///< of environment::boot_clock
 
-  /// `length` 0: there are no leases. `promised`: before the acceptor was started.
+  /// A `length` of 0 disables leases. `promised` is the ballot recovered from the log.
   granted_lease(std::chrono::milliseconds length, ballot promised, time now) : length_{length} {
     if (promised != ballot{})
       grant(promised, now);
   }
 
-  bool on() const { return length_.count() > 0; }
+  bool enabled() const { return length_.count() > 0; }
 
-  /// To the leader of the acceptor's ballot, which is durable.
+  /// Grants or renews the lease. `to` must be the acceptor's current ballot, and durable.
   void grant(ballot to, time now) {
     to_ = to;
     until_ = now + length_;
   }
 
-  /// The leader of that ballot leads under none up to it any more.
-  void give_up(ballot by) {
-    if (by.leader == to_.leader && by >= to_)
+  /// Releases the lease if `by` belongs to the holder and is at least the lease's ballot.
+  /// Returns whether this was the case.
+  bool release(ballot by) {
+    auto is_holder = by.leader == to_.leader && by >= to_;
+    if (is_holder)
       until_ = time::min();
+    return is_holder;
   }
 
-  /// That ballot may not be promised yet.
-  bool forbids(ballot asked, time now) const { return now < until_ && asked.leader != to_.leader; }
+  /// Returns whether the lease forbids promising `requested` now.
+  bool forbids(ballot requested, time now) const { return now < until_ && requested.leader != to_.leader; }
   time left(time now) const { return std::max(time{0}, std::max(until_, now) - now); }
   ballot holder() const { return to_; }
 

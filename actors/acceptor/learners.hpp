@@ -10,52 +10,54 @@
 
 namespace synod {
 
-/// What is owed to each replica that asks an acceptor. Bounds: `limit_bytes` to each, and a probe a second beyond it;
-/// `max_learners` of them are known, then the one that asked least recently is forgotten. (A replica that comes back has another
-/// handle: nothing is owed to that.)
+/// Counts the unacknowledged bytes of each replica that catches up from this acceptor. A replica that reconnects has a new handle
+/// and starts at zero.
+///
+/// Bounds: `limit_bytes` per replica, plus probes (see `flow_control`). Above `max_learners` replicas, the least recently active
+/// one is dropped.
 class learners {
 public:
   static constexpr size_t max_learners = 64;
 
   explicit learners(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
-  /// This one asks, and has everything up to `ack_offset`.
-  void asks(const caf::actor_addr& who, uint64_t ack_offset) {
-    auto found = std::find_if(known_.begin(), known_.end(), [&](auto& x) { return x.who == who; });
+  /// Records a request that acknowledges everything up to `ack_offset`, and selects its replica for `admit`.
+  void on_request(const caf::actor_addr& replica, uint64_t ack_offset) {
+    auto found = std::find_if(known_.begin(), known_.end(), [&](auto& x) { return x.replica == replica; });
     if (found == known_.end()) {
       if (known_.size() >= max_learners)
         known_.pop_back();
-      known_.emplace_front(who, limit_bytes_);
+      known_.emplace_front(replica, limit_bytes_);
     } else {
       known_.splice(known_.begin(), known_, found);
     }
     known_.front().flow.received(ack_offset);
   }
 
-  /// True if so much may be sent to the one that asked last; sets the mark that goes with it.
+  /// Returns whether `bytes` may be sent to the replica of the last `on_request`. If so, sets the message's `ack_offset`.
   bool admit(uint64_t bytes, flow_control::time_point now, uint64_t& ack_offset) {
     return known_.front().flow.admit(bytes, now, ack_offset);
   }
 
   size_t size() const { return known_.size(); }
 
-  /// To the one with the most on its way.
+  /// Returns the maximum over all replicas.
   uint64_t max_unacknowledged_bytes() const {
-    uint64_t most = 0;
+    uint64_t max_bytes = 0;
     for (auto& each : known_)
-      most = std::max(most, each.flow.unacknowledged_bytes());
-    return most;
+      max_bytes = std::max(max_bytes, each.flow.unacknowledged_bytes());
+    return max_bytes;
   }
 
 private:
   struct learner {
-    learner(caf::actor_addr whose, uint64_t limit_bytes) : who{std::move(whose)}, flow{limit_bytes} {}
-    caf::actor_addr who;
+    learner(caf::actor_addr address, uint64_t limit_bytes) : replica{std::move(address)}, flow{limit_bytes} {}
+    caf::actor_addr replica;
     flow_control flow;
   };
 
   uint64_t limit_bytes_;
-  std::list<learner> known_; // the one that asked last in front
+  std::list<learner> known_; // most recently active first
 };
 
 } // namespace synod

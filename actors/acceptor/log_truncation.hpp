@@ -1,4 +1,4 @@
-// What acceptors may forget.
+// Decides which slots an acceptor may drop.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
@@ -13,40 +13,45 @@
 
 namespace synod {
 
-/// Knows how far replicas hold durably what decided slots led to, and from that the first slot that has to be kept (PMMC section
-/// 4.2): every slot below is held by f+1 of them, so one is left that knows.
+/// Computes the first slot to keep from the replicas' snapshot reports (PMMC section 4.2). A slot may be dropped once f+1
+/// replicas hold it in a durable snapshot, because one of them survives f failures.
 ///
-/// A replica that fetches a snapshot needs what comes behind it: it says so, and those slots are kept a while longer.
+/// A replica that fetches a snapshot will need the slots after it, and can reserve them for a limited time.
+///
+/// Bounds: one report for each replica of the latest configuration.
 class log_truncation {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// What a replica is about to need is kept for so long since it said so.
-  static constexpr std::chrono::seconds keeping_time{10};
+  /// A reservation expires this long after its report.
+  static constexpr std::chrono::seconds reservation_time{10};
 
   explicit log_truncation(configuration members) : members_{std::move(members)} {}
 
-  /// A replica tells: what it holds, and what it is about to need (0: nothing in particular). A later word of it counts, also a
-  /// lower one: it may have lost a file. Others than members are not heard.
-  void told(node_id replica, slot_number below, slot_number keep_from, time_point now) {
-    if (members_.replicas().contains(replica))
-      told_[replica] = {below, keep_from, now};
+  /// Records that `replica` durably holds all slots below `below`, and reserves the slots from `keep_from` on (0 for none). The
+  /// latest report replaces earlier ones even if it is lower: the replica may have lost a snapshot. Returns false and ignores the
+  /// report if the replica is not a member.
+  bool on_report(node_id replica, slot_number below, slot_number keep_from, time_point now) {
+    if (!members_.replicas().contains(replica))
+      return false;
+    reports_[replica] = {below, keep_from, now};
+    return true;
   }
 
   const configuration& members() const { return members_; }
-  /// Other replicas have to hold it from now on. (Those of the one before may go when these do, and not sooner.)
+  /// Counts only the replicas of `latest` from now on, because removed replicas may shut down once these hold the state.
   void reconfigure(configuration latest) {
     members_ = std::move(latest);
-    std::erase_if(told_, [this](auto& x) { return !members_.replicas().contains(x.first); });
+    std::erase_if(reports_, [this](auto& x) { return !members_.replicas().contains(x.first); });
   }
 
-  /// The first slot to be kept. `spares`: what replicas are about to need is kept.
-  slot_number first_kept(bool spares, time_point now) const {
+  /// Returns the first slot to keep. Honours reservations if `with_reservations` is set.
+  slot_number first_kept(bool with_reservations, time_point now) const {
     std::vector<slot_number> held;
     auto limit = UINT64_MAX;
-    for (auto& [node, x] : told_) {
+    for (auto& [node, x] : reports_) {
       held.push_back(x.below);
-      if (spares && x.keep_from != 0 && now - x.when < keeping_time)
+      if (with_reservations && x.keep_from != 0 && now - x.when < reservation_time)
         limit = std::min(limit, x.keep_from);
     }
     auto needed = members_.durable_needed();
@@ -57,14 +62,14 @@ public:
   }
 
 private:
-  struct held {
+  struct report {
     slot_number below;
     slot_number keep_from;
     time_point when;
   };
 
-  configuration members_; // the latest that is known
-  std::map<node_id, held> told_;
+  configuration members_; // the latest known configuration
+  std::map<node_id, report> reports_;
 };
 
 } // namespace synod

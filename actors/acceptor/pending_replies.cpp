@@ -9,79 +9,82 @@ namespace synod {
 // -- promises -----------------------------------------------------------------
 
 void pending_replies::raise(ballot to, record_number record) {
-  check_invariant(to > ballot_, "A1", "the ballot is {}, and is to be {}", to_string(ballot_), to_string(to));
+  check_invariant(to > ballot_, "A1", "the ballot must increase, but changes from {} to {}", to_string(ballot_), to_string(to));
   ballot_ = to;
   raised_.push_back({record, to});
 }
 
 // -- votes --------------------------------------------------------------------
 
-void pending_replies::accept(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record) {
+void pending_replies::accept(const requester& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record) {
   auto& x = vote_for(leader, under, record);
   x.slots.push_back(slot);
   x.ack_offset = std::max(x.ack_offset, ack_offset);
 }
 
-void pending_replies::accept_again(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset,
+void pending_replies::accept_again(const requester& leader, ballot under, slot_number slot, uint64_t ack_offset,
                                    record_number record) {
   if (record <= durable_)
     return accept(leader, under, slot, ack_offset, 0);
   for (auto& each : votes_)
-    if (each.record >= record && each.what.leader == leader && each.what.under == under) {
-      // The vote that waits names the slot, unless the leader was reached at another handle then: it will ask once more.
-      each.what.ack_offset = std::max(each.what.ack_offset, ack_offset);
+    if (each.record >= record && each.outgoing.leader == leader && each.outgoing.under == under) {
+      // The pending vote includes the slot, unless the first p2a came from another handle. In that case the leader retries.
+      each.outgoing.ack_offset = std::max(each.outgoing.ack_offset, ack_offset);
       return;
     }
   accept(leader, under, slot, ack_offset, record);
 }
 
-void pending_replies::refuse(const asker& leader, ballot asked, uint64_t ack_offset) {
-  auto known = asked < durable_ballot_;
+void pending_replies::refuse(const requester& leader, ballot requested, uint64_t ack_offset) {
+  auto known = requested < durable_ballot_;
   auto& x = vote_for(leader, known ? durable_ballot_ : ballot_, known ? 0 : ballot_waits_for());
   x.ack_offset = std::max(x.ack_offset, ack_offset);
 }
 
-void pending_replies::decline(const asker& leader, uint64_t ack_offset) {
+void pending_replies::decline(const requester& leader, uint64_t ack_offset) {
   auto& x = vote_for(leader, durable_ballot_, 0);
   x.ack_offset = std::max(x.ack_offset, ack_offset);
 }
 
-/// The vote to add to: one that goes at once, or one for a write that has not begun.
-pending_replies::vote& pending_replies::vote_for(const asker& leader, ballot under, record_number record) {
-  for (auto i = record == 0 ? 0 : write_begins_at_; i < votes_.size(); ++i)
-    if (auto& each = votes_[i]; each.what.leader == leader && each.what.under == under && (each.record == 0) == (record == 0)) {
+/// Finds or creates the vote to extend: an immediate one if `record` is 0, otherwise one that waits for the next write.
+pending_replies::vote& pending_replies::vote_for(const requester& leader, ballot under, record_number record) {
+  for (auto i = record == 0 ? 0 : next_write_index_; i < votes_.size(); ++i)
+    if (auto& each = votes_[i];
+        each.outgoing.leader == leader && each.outgoing.under == under && (each.record == 0) == (record == 0)) {
       each.record = std::max(each.record, record);
-      return each.what;
+      return each.outgoing;
     }
   votes_due_ += record == 0;
-  return votes_.emplace_back(waiting_vote{record, {leader, under, {}, 0}}).what;
+  return votes_.emplace_back(pending_vote{record, {leader, under, {}, 0}}).outgoing;
 }
 
-// -- pieces -------------------------------------------------------------------
+// -- pages --------------------------------------------------------------------
 
-bool pending_replies::waits(const asker& from, const question& asked) const {
-  return std::any_of(pieces_.begin(), pieces_.end(), [&](auto& x) { return x.what.to == from && x.what.asked == asked; });
+bool pending_replies::is_pending(const requester& from, const request_key& key) const {
+  return std::any_of(pages_.begin(), pages_.end(), [&](auto& x) { return x.outgoing.to == from && x.outgoing.key == key; });
 }
 
-bool pending_replies::hold(answer x, record_number record, std::optional<read>& begins) {
-  auto earlier = std::find_if(pieces_.begin(), pieces_.end(), [&](auto& each) { return each.what.to == x.to; });
-  if (earlier == pieces_.end() ? pieces_.size() >= max_pieces : earlier->read > 0)
-    return false;
+std::optional<const char*> pending_replies::hold(page_reply x, record_number record, std::optional<read>& needed_read) {
+  auto earlier = std::find_if(pages_.begin(), pages_.end(), [&](auto& each) { return each.outgoing.to == x.to; });
+  if (earlier == pages_.end() && pages_.size() >= max_pages)
+    return "too many replies are pending";
+  if (earlier != pages_.end() && earlier->read > 0)
+    return "a disk read for the same sender is in flight";
   std::vector<record_position> missing;
   for (auto& each : x.content.items)
-    if (x.asked.with_values && !each.pvalue)
+    if (x.key.with_values && !each.pvalue)
       missing.push_back(each.where);
   if (!missing.empty() && reads_.size() >= max_reads)
-    return false;
-  if (earlier != pieces_.end())
-    pieces_.erase(earlier);
-  auto& held = pieces_.emplace_back(waiting_piece{record, 0, std::move(x)});
+    return "too many disk reads are in flight";
+  if (earlier != pages_.end())
+    pages_.erase(earlier);
+  auto& held = pages_.emplace_back(pending_page{record, 0, std::move(x)});
   if (!missing.empty()) {
     held.read = next_read_++;
     reads_.push_back({held.read, std::make_shared<std::vector<block_ptr>>()});
-    begins = read{held.read, std::move(missing), reads_.back().values};
+    needed_read = read{held.read, std::move(missing), reads_.back().values};
   }
-  return true;
+  return std::nullopt;
 }
 
 void pending_replies::values_read(uint64_t number) {
@@ -90,56 +93,56 @@ void pending_replies::values_read(uint64_t number) {
     return;
   auto values = std::move(done->values);
   reads_.erase(done);
-  for (auto& each : pieces_)
+  for (auto& each : pages_)
     if (each.read == number) {
-      fill(each.what, *values);
+      fill(each.outgoing, *values);
       each.read = 0;
     }
 }
 
-void pending_replies::fill(answer& x, const std::vector<block_ptr>& values) {
+void pending_replies::fill(page_reply& x, const std::vector<block_ptr>& values) {
   auto next = values.begin();
   for (auto& each : x.content.items)
     if (!each.pvalue) {
-      check_invariant(next != values.end(), "log", "fewer values were read than slot {} needs", each.slot);
+      check_invariant(next != values.end(), "log", "the disk read returned no value for slot {}", each.slot);
       each.pvalue = message<schema::Pvalue>{*next++};
     }
 }
 
-// -- what may go --------------------------------------------------------------
+// -- releasing replies --------------------------------------------------------
 
 pending_replies::due pending_replies::release(record_number durable) {
   durable_ = durable;
   for (; !raised_.empty() && raised_.front().record <= durable; raised_.pop_front())
     durable_ballot_ = raised_.front().to;
   due found;
-  size_t kept = 0, kept_of_writes_begun = 0;
+  size_t kept = 0, kept_in_flight = 0;
   for (size_t i = 0; i < votes_.size(); ++i) {
     if (votes_[i].record <= durable) {
-      found.votes.push_back(std::move(votes_[i].what));
+      found.votes.push_back(std::move(votes_[i].outgoing));
       continue;
     }
-    kept_of_writes_begun += i < write_begins_at_;
+    kept_in_flight += i < next_write_index_;
     if (kept != i)
       votes_[kept] = std::move(votes_[i]);
     ++kept;
   }
   votes_.resize(kept);
-  write_begins_at_ = kept_of_writes_begun;
+  next_write_index_ = kept_in_flight;
   votes_due_ = 0;
-  std::erase_if(pieces_, [&](auto& x) {
-    auto goes = x.read == 0 && x.record <= durable;
-    if (goes)
-      found.answers.push_back(std::move(x.what));
-    return goes;
+  std::erase_if(pages_, [&](auto& x) {
+    auto is_due = x.read == 0 && x.record <= durable;
+    if (is_due)
+      found.answers.push_back(std::move(x.outgoing));
+    return is_due;
   });
   return found;
 }
 
 void pending_replies::clear() {
   votes_.clear();
-  pieces_.clear();
-  votes_due_ = write_begins_at_ = 0;
+  pages_.clear();
+  votes_due_ = next_write_index_ = 0;
 }
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// What an acceptor's answers wait for.
+// The acceptor's replies that wait for the disk.
 #pragma once
 
 #include "synod/actors/acceptor/accepted.hpp"
@@ -12,105 +12,106 @@
 
 namespace synod {
 
-/// Holds back what an acceptor may not tell before it is durable (PMMC section 4.3), and lets it go when that is so. Each
-/// answer waits for one record of the log, and nothing waits without need:
-/// - a vote waits for the record of what it accepts; votes of one leader and ballot that wait for the same write are one answer;
-/// - a refusal waits until the ballot that it names is durable, often it is already;
-/// - a piece (of a p1b, of what a replica learns) waits for the last record in it, and for values that are read from disk.
-/// What is told is how things were when the question came, so that no answer waits longer because of what came behind it.
+/// Holds each reply until the state that it reveals is durable (PMMC section 4.3). A reply waits for at most one log record:
+/// - A vote waits for the record of its pvalue. Votes for the same leader, ballot and write are merged into one p2b.
+/// - A preemption waits until the higher ballot is durable, which it often is already.
+/// - A page (p1b or Learned) waits for its newest record, and for values that must be read from disk.
 ///
-/// Bounds: one piece for each asker, `max_pieces` in all, of which `max_reads` read values. A question beyond that is not
-/// answered; it is asked again. Votes: what leaders may have on the way.
+/// A reply describes the state when its request arrived, so later requests cannot delay it.
+///
+/// Bounds: one page per requester, `max_pages` in total, and `max_reads` disk reads. Further requests are dropped, and their
+/// senders retry. The leaders' flow control bounds the votes.
 class pending_replies {
 public:
-  static constexpr size_t max_pieces = 64;
+  static constexpr size_t max_pages = 64;
   static constexpr size_t max_reads = 4;
 
-  using asker = caf::strong_actor_ptr;
+  using requester = caf::strong_actor_ptr;
 
   /// A P2b to be sent.
   struct vote {
-    asker leader;
-    ballot under; ///< not the leader's: it refuses
+    requester leader;
+    ballot under; ///< preempts the leader if it is higher than the leader's ballot
     std::vector<slot_number> slots;
-    uint64_t ack_offset = 0; ///< the highest one that came with these
+    uint64_t ack_offset = 0; ///< the highest ack offset of the answered p2a messages
   };
 
-  /// Asked by a leader for a scout, or by a replica. It is the same question when it asks for the same.
-  struct question {
-    bool learns = false; ///< a Learn, not a P1a
+  /// The parameters of a p1a or Learn message. Equal parameters identify a retransmission.
+  struct request_key {
+    bool is_learn = false; ///< true for Learn, false for p1a
     uint64_t scout = 0;
     slot_number first = 1;
     slot_number end = 0;
     bool with_values = true;
 
-    bool operator==(const question&) const = default;
+    bool operator==(const request_key&) const = default;
   };
 
   /// A P1b or Learned to be sent.
-  struct answer {
-    asker to;
-    question asked;
+  struct page_reply {
+    requester to;
+    request_key key;
     ballot promised;
     slot_number decided_below = 1;
     uint64_t ack_offset = 0;
-    accepted_pvalues::piece content;
+    accepted_pvalues::page content;
   };
 
   explicit pending_replies(ballot promised) : durable_ballot_{promised}, ballot_{promised} {}
 
   // -- promises
 
-  /// The acceptor's ballot goes up, with that record (A1).
+  /// Notes that `record` raises the acceptor's ballot to `to` (A1).
   void raise(ballot to, record_number record);
-  /// The highest ballot that others may be told of.
+  /// Returns the highest ballot that replies may reveal.
   ballot durable_ballot() const { return durable_ballot_; }
-  /// The record that the present ballot waits for; 0: it is durable.
+  /// Returns the record that makes the current ballot durable, or 0 if it is durable.
   record_number ballot_waits_for() const { return raised_.empty() ? 0 : raised_.back().record; }
 
   // -- votes
 
-  void accept(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record);
-  /// The pvalue came before and has that record.
-  void accept_again(const asker& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record);
-  /// It asked under a ballot below the present one.
-  void refuse(const asker& leader, ballot asked, uint64_t ack_offset);
-  /// It may accept, and does not, for want of room. What the leader is told is no vote, and preempts nobody.
-  void decline(const asker& leader, uint64_t ack_offset);
-  /// What waits from now on does so for a later write.
-  void write_begins() { write_begins_at_ = votes_.size(); }
+  /// Queues a vote that waits for `record`. If `record` is 0, the vote is due immediately.
+  void accept(const requester& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record);
+  /// Like `accept`, for a retransmitted pvalue that is already in `record`. Does not duplicate a pending vote.
+  void accept_again(const requester& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record);
+  /// Queues a preemption of `requested`: a p2b with a higher ballot and without the slot.
+  void refuse(const requester& leader, ballot requested, uint64_t ack_offset);
+  /// Queues a p2b that only acknowledges the bytes of a p2a. It neither votes nor preempts, so the leader retries.
+  void decline(const requester& leader, uint64_t ack_offset);
+  /// Call when a log write starts. Later votes are not merged with the votes of that write, because this would delay those.
+  void on_write_started() { next_write_index_ = votes_.size(); }
 
-  // -- pieces
+  // -- pages
 
-  /// The same question waits already.
-  bool waits(const asker& from, const question& asked) const;
-  /// What is to be read from disk for an answer.
+  /// Returns whether the reply to an identical request is pending.
+  bool is_pending(const requester& from, const request_key& key) const;
+  /// A disk read that a reply needs.
   struct read {
     uint64_t number;
     std::vector<record_position> where;
     std::shared_ptr<std::vector<block_ptr>> into;
   };
 
-  /// Takes an answer that waits for this record, and for values that are not in memory. It takes the place of an earlier one to
-  /// the same asker, who has turned to something else. False: there is no room, or a read for that asker is under way; the
-  /// answer is dropped. `begins` is set when the caller is to read.
-  bool hold(answer x, record_number record, std::optional<read>& begins);
-  /// A read is done.
+  /// Queues a reply until `record` is durable and its values are in memory. Replaces an earlier reply to the same requester.
+  /// Returns `nullopt`, or the reason why the reply was dropped. If `needed_read` is set, run that read and then call
+  /// `values_read`.
+  std::optional<const char*> hold(page_reply pending, record_number record, std::optional<read>& needed_read);
+  /// Completes the read with this number.
   void values_read(uint64_t number);
 
-  // -- what may go
+  // -- releasing replies
 
   struct due {
     std::vector<vote> votes;
-    std::vector<answer> answers;
+    std::vector<page_reply> answers;
   };
 
-  /// Everything up to this record is durable: what waited for no more than that.
+  /// Removes and returns the replies that can be sent now that all records up to `durable` are durable.
   due release(record_number durable);
-  /// Something may go without waiting for a write.
-  bool some_due() const { return votes_due_ > 0; }
+  /// Returns whether a vote is due without waiting for a write.
+  bool has_due_votes() const { return votes_due_ > 0; }
 
-  size_t pieces() const { return pieces_.size(); }
+  size_t pages() const { return pages_.size(); }
   size_t reads() const { return reads_.size(); }
   void clear();
 
@@ -119,14 +120,14 @@ private:
     record_number record;
     ballot to;
   };
-  struct waiting_vote {
+  struct pending_vote {
     record_number record;
-    vote what;
+    vote outgoing;
   };
-  struct waiting_piece {
+  struct pending_page {
     record_number record;
-    uint64_t read = 0; // its number; 0: all values are there
-    answer what;
+    uint64_t read = 0; // number of the pending read; 0 if all values are in memory
+    page_reply outgoing;
   };
 
   struct running_read {
@@ -134,17 +135,17 @@ private:
     std::shared_ptr<std::vector<block_ptr>> values;
   };
 
-  vote& vote_for(const asker& leader, ballot under, record_number record);
-  static void fill(answer& x, const std::vector<block_ptr>& values);
+  vote& vote_for(const requester& leader, ballot under, record_number record);
+  static void fill(page_reply& pending, const std::vector<block_ptr>& values);
 
   ballot durable_ballot_;
   ballot ballot_;
   record_number durable_ = 0;
-  std::deque<raised> raised_; // not durable
-  std::vector<waiting_vote> votes_;
-  size_t write_begins_at_ = 0; // votes from here on wait for a write that has not begun
+  std::deque<raised> raised_; // ballot increases that are not durable
+  std::vector<pending_vote> votes_;
+  size_t next_write_index_ = 0; // index of the first vote queued after the last write started
   size_t votes_due_ = 0;
-  std::vector<waiting_piece> pieces_;
+  std::vector<pending_page> pages_;
   std::vector<running_read> reads_;
   uint64_t next_read_ = 1;
 };

@@ -20,11 +20,11 @@ caf::error surviving_slots::add(const source& from, progress reading) {
     if (kind != record_kind::pvalue)
       return;
     message<schema::Pvalue> pvalue{content};
-    auto& known = found_[pvalue->getSlot()];
+    auto& known = slots_[pvalue->getSlot()];
     if (auto under = ballot_of(pvalue->getBallot()); under >= known.under)
       known = {under, logs_.size(), where};
   };
-  auto read = log_recovery{files_, segments, std::move(reading)}.look(visit);
+  auto read = log_recovery{files_, segments, std::move(reading)}.inspect(visit);
   if (!read)
     return read.error();
   logs_.push_back(std::move(segments));
@@ -33,13 +33,13 @@ caf::error surviving_slots::add(const source& from, progress reading) {
 
 void surviving_slots::drop_before(slot_number first) {
   first_ = first;
-  found_.erase(found_.begin(), found_.lower_bound(first));
+  slots_.erase(slots_.begin(), slots_.lower_bound(first));
 }
 
 std::vector<surviving_slots::range> surviving_slots::gaps() const {
   std::vector<range> all;
   auto next = first_;
-  for (auto& [slot, place] : found_) {
+  for (auto& [slot, location] : slots_) {
     if (slot > next)
       all.push_back({next, slot});
     next = slot + 1;
@@ -49,15 +49,15 @@ std::vector<surviving_slots::range> surviving_slots::gaps() const {
 
 /// Visits all slots from `first` on, in order. The pvalue of a lost slot is null.
 caf::error surviving_slots::for_each(slot_number first, const visitor& visit) const {
-  for (auto next = found_.lower_bound(first); next != found_.end();) {
+  for (auto next = slots_.lower_bound(first); next != slots_.end();) {
     std::vector<std::vector<record_position>> places(logs_.size());
     std::vector<std::vector<slot_number>> slots(logs_.size());
-    for (size_t count = 0, bytes = 0; next != found_.end() && count < max_read_pvalues && bytes < max_read_bytes;
+    for (size_t count = 0, bytes = 0; next != slots_.end() && count < max_read_pvalues && bytes < max_read_bytes;
          ++count, ++next) {
-      auto& [slot, place] = *next;
-      places[place.log].push_back(place.where);
-      slots[place.log].push_back(slot);
-      bytes += place.where.bytes;
+      auto& [slot, location] = *next;
+      places[location.log].push_back(location.where);
+      slots[location.log].push_back(slot);
+      bytes += location.where.bytes;
     }
     std::map<slot_number, message<schema::Pvalue>> values;
     for (size_t log = 0; log < logs_.size(); ++log) {
@@ -88,11 +88,11 @@ caf::error surviving_slots::find_late_commands() {
     for (auto request : pvalue->getValue().getRequests()) {
       if (!request.isCommands())
         continue;
-      auto x = request.getCommands();
-      auto first = x.getFirstCid(), end = first + x.getOperations().getCount();
-      auto& before = ends[x.getSession()];
+      auto target = request.getCommands();
+      auto first = target.getFirstCid(), end = first + target.getOperations().getCount();
+      auto& before = ends[target.getSession()];
       if (first < before)
-        late_[x.getSession()].push_back({slot, first, end});
+        late_[target.getSession()].push_back({slot, first, end});
       before = std::max(before, end);
     }
     return caf::error{};
@@ -114,35 +114,35 @@ caf::error surviving_slots::restore(const options& opts, const append& to, const
 
 /// The new cluster has one acceptor, so a pvalue in its log is decided, and so are all before it.
 message<schema::Pvalue> surviving_slots::restored(slot_number slot, const message<schema::Pvalue>& from, const options& opts) {
-  builder<schema::Pvalue> x{from.size_bytes() + 64};
-  write({0, opts.node, 0}, x->initBallot()); // Lower than every ballot of the new leader.
-  x->setSlot(slot);
-  x->setDecidedBelow(slot);
-  x->setConfiguration(opts.configuration);
-  x->setProposer(from ? from->getProposer() : opts.node);
+  builder<schema::Pvalue> target{from.size_bytes() + 64};
+  write({0, opts.node, 0}, target->initBallot()); // Lower than every ballot of the new leader.
+  target->setSlot(slot);
+  target->setDecidedBelow(slot);
+  target->setConfiguration(opts.configuration);
+  target->setProposer(from ? from->getProposer() : opts.node);
   if (!from) {
-    x->initValue().setLost(true);
-    return x.finish();
+    target->initValue().setLost(true);
+    return target.finish();
   }
-  x->setValue(from->getValue());
-  auto value = x->getValue();
+  target->setValue(from->getValue());
+  auto value = target->getValue();
   if (opts.failed == slot)
     value.setFails(true);
   for (auto request : value.getRequests()) {
     if (request.isConfiguration())
       request.initCommands(); // Without commands. Session ids contain the index of a request, so the request must stay.
     else if (request.isCommands())
-      mark(request.getCommands(), slot);
+      flag_lost_predecessors(request.getCommands(), slot);
     else if (auto ended = request.getOpen().getReplaces(); ended != 0)
       next_cids_[ended] = UINT64_MAX;
   }
-  return x.finish();
+  return target.finish();
 }
 
 /// Replicas skip a command if the one before it is missing. Marks commands whose predecessors are lost, so that replicas execute
 /// them.
-void surviving_slots::mark(schema::Commands::Builder x, slot_number slot) {
-  auto session = x.getSession(), first = x.getFirstCid(), end = first + x.getOperations().getCount();
+void surviving_slots::flag_lost_predecessors(schema::Commands::Builder target, slot_number slot) {
+  auto session = target.getSession(), first = target.getFirstCid(), end = first + target.getOperations().getCount();
   auto& next = next_cids_[session]; // 0: no command of this session so far
   if (first > next && first_lost_ && slot > *first_lost_) {
     auto late = late_.find(session);
@@ -150,8 +150,8 @@ void surviving_slots::mark(schema::Commands::Builder x, slot_number slot) {
           return each.slot > slot && each.first_cid < first && each.end_cid > next;
         }))
       return; // The missing commands follow, and then these again.
-    x.getOperations().setLost(is_lost(session / max_requests) && next == 0 ? schema::Operations::Lost::SESSION
-                                                                           : schema::Operations::Lost::COMMANDS);
+    target.getOperations().setLost(is_lost(session / max_requests) && next == 0 ? schema::Operations::Lost::SESSION
+                                                                                : schema::Operations::Lost::COMMANDS);
   }
   next = std::max(next, end);
 }

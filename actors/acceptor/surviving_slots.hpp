@@ -40,11 +40,11 @@ public:
   /// Drops the slots below `first`: a snapshot contains their effects.
   void drop_before(slot_number first);
 
-  size_t size() const { return found_.size(); }
-  bool has(slot_number slot) const { return found_.contains(slot); }
+  size_t size() const { return slots_.size(); }
+  bool has(slot_number slot) const { return slots_.contains(slot); }
   /// Returns the first slot with a pvalue, or `nullopt` if there is none.
-  std::optional<slot_number> first() const { return found_.empty() ? std::nullopt : std::optional{found_.begin()->first}; }
-  slot_number end() const { return found_.empty() ? first_ : found_.rbegin()->first + 1; }
+  std::optional<slot_number> first() const { return slots_.empty() ? std::nullopt : std::optional{slots_.begin()->first}; }
+  slot_number end() const { return slots_.empty() ? first_ : slots_.rbegin()->first + 1; }
   /// Returns the ranges of lost slots before the last slot with a pvalue.
   std::vector<range> gaps() const;
 
@@ -60,7 +60,7 @@ public:
   caf::error restore(const options& opts, const append& to, const progress& writing);
 
 private:
-  struct place {
+  struct location {
     ballot under;
     size_t log = 0; // in logs_
     record_position where;
@@ -75,12 +75,12 @@ private:
   caf::error for_each(slot_number first, const visitor& visit) const;
   caf::error find_late_commands();
   message<schema::Pvalue> restored(slot_number slot, const message<schema::Pvalue>& from, const options& opts);
-  void mark(schema::Commands::Builder x, slot_number slot);
+  void flag_lost_predecessors(schema::Commands::Builder target, slot_number slot);
   bool is_lost(slot_number slot) const { return slot >= first_ && slot < end() && !has(slot); }
 
   disk& files_;
   std::vector<log_segments> logs_;
-  std::map<slot_number, place> found_;
+  std::map<slot_number, location> slots_;
   slot_number first_ = 1;
   std::optional<slot_number> first_lost_;
   std::unordered_map<uint64_t, std::vector<commands>> late_; // by session: decided after commands with higher cids

@@ -34,7 +34,7 @@ struct role_context {
   remote_actors actors{}; ///< looks up and spawns actors on any node
 };
 
-/// One result of verifying a data directory.
+/// A result of verifying a data directory.
 struct finding {
   std::string part; ///< the name of a role or file
   std::string text;

@@ -35,7 +35,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "state reduction: of a slot the pvalue with the highest ballot is kept") {
+TEST_CASE_FIXTURE(fixture, "state reduction: each slot keeps the pvalue with the highest ballot") {
   accept(low, 1);
   accept(high, 1);
   CHECK(subject.entries().size() == 1);
@@ -51,7 +51,7 @@ TEST_CASE_FIXTURE(fixture, "A3: a slot's ballot never goes down") {
   set_violation_handler(before);
 }
 
-TEST_CASE_FIXTURE(fixture, "the highest durable slot grows with what is durable, not with what is accepted") {
+TEST_CASE_FIXTURE(fixture, "the highest durable slot counts only durable pvalues") {
   accept(low, 4);
   accept(low, 2);
   accept(low, 9);
@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(fixture, "the highest durable slot grows with what is durable,
   CHECK(subject.highest_durable() == 9);
 }
 
-TEST_CASE_FIXTURE(fixture, "values beyond the cache are forgotten, the oldest first, and their places are known") {
+TEST_CASE_FIXTURE(fixture, "the cache evicts the oldest values and keeps their log positions") {
   for (slot_number slot = 1; slot <= 10; ++slot) {
     accept(low, slot);
     subject.durable(record);
@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(fixture, "values beyond the cache are forgotten, the oldest fi
   CHECK(subject.find(7)->where.offset == 7000);
 }
 
-TEST_CASE_FIXTURE(fixture, "a value that is not durable stays in memory, whatever the bound") {
+TEST_CASE_FIXTURE(fixture, "a value that is not durable stays in memory, even above the cache limit") {
   for (slot_number slot = 1; slot <= 10; ++slot)
     accept(low, slot);
   CHECK(in_memory() == 10);
@@ -83,8 +83,8 @@ TEST_CASE_FIXTURE(fixture, "a value that is not durable stays in memory, whateve
   subject.durable(6);
   CHECK(in_memory() == 7);
   CHECK(subject.not_durable_bytes() == 4 * value_bytes);
-  accept(high, 8); // In place of one that is not durable yet,
-  accept(high, 6); // and of one that is.
+  accept(high, 8); // Replaces a pvalue that is not durable.
+  accept(high, 6); // Replaces a durable pvalue.
   CHECK(subject.not_durable_bytes() == 5 * value_bytes);
   subject.durable(record);
   CHECK(subject.not_durable_bytes() == 0);
@@ -94,87 +94,87 @@ TEST_CASE_FIXTURE(fixture, "a value that is not durable stays in memory, whateve
   CHECK(subject.find(6)->pvalue);
 }
 
-TEST_CASE_FIXTURE(fixture, "pieces have a bounded size, and at least one slot") {
+TEST_CASE_FIXTURE(fixture, "a page has a bounded size and at least one slot") {
   for (slot_number slot = 1; slot <= 8; ++slot)
     accept(low, slot);
   auto item = accepted_pvalues::item_bytes + value_bytes;
-  auto first = subject.piece_of(2, 100, true, 3 * item);
+  auto first = subject.page_of(2, 100, true, 3 * item);
   CHECK(first.items.size() == 3);
   CHECK(first.next == 5);
   CHECK(first.bytes == 3 * item);
-  CHECK(subject.piece_of(5, 100, true, 1).items.size() == 1);
-  auto last = subject.piece_of(8, 100, true, 3 * item);
+  CHECK(subject.page_of(5, 100, true, 1).items.size() == 1);
+  auto last = subject.page_of(8, 100, true, 3 * item);
   CHECK(last.items.size() == 1);
   CHECK(last.next == 100);
-  CHECK(subject.piece_of(2, 4, true, 100 * item).items.size() == 2);
-  CHECK(subject.piece_of(2, 4, true, 100 * item).next == 4);
-  CHECK(subject.piece_of(9, 100, true, item).items.empty());
+  CHECK(subject.page_of(2, 4, true, 100 * item).items.size() == 2);
+  CHECK(subject.page_of(2, 4, true, 100 * item).next == 4);
+  CHECK(subject.page_of(9, 100, true, item).items.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a piece is measured by the index, also where values are not in memory") {
+TEST_CASE_FIXTURE(fixture, "the size of a page includes values that are only on disk") {
   for (slot_number slot = 1; slot <= 8; ++slot)
     accept(low, slot);
   subject.durable(record);
-  auto piece = subject.piece_of(1, 100, true, 4 * (accepted_pvalues::item_bytes + value_bytes));
-  REQUIRE(piece.items.size() == 4);
-  CHECK_FALSE(piece.items[0].pvalue);
-  CHECK(piece.items[0].where.offset == 1000);
-  auto ballots = subject.piece_of(1, 100, false, 4 * (accepted_pvalues::item_bytes + value_bytes));
+  auto page = subject.page_of(1, 100, true, 4 * (accepted_pvalues::item_bytes + value_bytes));
+  REQUIRE(page.items.size() == 4);
+  CHECK_FALSE(page.items[0].pvalue);
+  CHECK(page.items[0].where.offset == 1000);
+  auto ballots = subject.page_of(1, 100, false, 4 * (accepted_pvalues::item_bytes + value_bytes));
   CHECK(ballots.items.size() == 8);
   CHECK_FALSE(ballots.items[7].pvalue);
 }
 
-TEST_CASE_FIXTURE(fixture, "a piece waits for the last record in it that is not durable") {
+TEST_CASE_FIXTURE(fixture, "a page waits for its newest record") {
   for (slot_number slot = 1; slot <= 4; ++slot)
     accept(low, slot);
-  CHECK(subject.piece_of(1, 4, true, 1 << 20).waits_for == 3);
+  CHECK(subject.page_of(1, 4, true, 1 << 20).waits_for == 3);
   subject.durable(2);
-  CHECK(subject.piece_of(1, 3, true, 1 << 20).waits_for == 0);
-  CHECK(subject.piece_of(1, 5, true, 1 << 20).waits_for == 4);
+  CHECK(subject.page_of(1, 3, true, 1 << 20).waits_for == 0);
+  CHECK(subject.page_of(1, 5, true, 1 << 20).waits_for == 4);
 }
 
-TEST_CASE_FIXTURE(fixture, "a piece of what is durable ends before what is not, unless it begins with that") {
+TEST_CASE_FIXTURE(fixture, "a page that starts with durable pvalues ends before the first that is not durable") {
   for (slot_number slot = 1; slot <= 4; ++slot)
     accept(low, slot);
   subject.durable(2);
-  auto durable = subject.durable_piece_of(1, 100, true, 1 << 20);
+  auto durable = subject.durable_page_of(1, 100, true, 1 << 20);
   CHECK(durable.items.size() == 2);
   CHECK(durable.next == 3);
   CHECK(durable.waits_for == 0);
-  auto rest = subject.durable_piece_of(3, 100, true, 1 << 20);
+  auto rest = subject.durable_page_of(3, 100, true, 1 << 20);
   CHECK(rest.items.size() == 2);
   CHECK(rest.next == 100);
   CHECK(rest.waits_for == 4);
 }
 
-TEST_CASE_FIXTURE(fixture, "what proposers know to be decided is remembered") {
+TEST_CASE_FIXTURE(fixture, "the highest decided_below of all pvalues is kept") {
   CHECK(subject.decided_below() == 1);
   accept(low, 5, 4);
   accept(low, 6, 3);
   CHECK(subject.decided_below() == 4);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is collected is gone, and what is known of it is that it was decided") {
+TEST_CASE_FIXTURE(fixture, "truncated slots are removed and count as decided") {
   for (slot_number slot = 1; slot <= 6; ++slot)
     accept(low, slot);
   subject.durable(4);
-  subject.collect(4);
+  subject.truncate(4);
   CHECK(subject.first_kept() == 4);
   CHECK(subject.find(3) == nullptr);
   CHECK(subject.find(4) != nullptr);
   CHECK(subject.decided_below() == 4);
   CHECK(subject.cached_bytes() == 3 * value_bytes);
   CHECK(subject.not_durable_bytes() == 2 * value_bytes);
-  subject.collect(2); // Never back.
+  subject.truncate(2); // Truncation cannot be undone.
   CHECK(subject.first_kept() == 4);
-  SUBCASE("also what is not durable yet") {
-    subject.collect(6);
+  SUBCASE("including slots that are not durable") {
+    subject.truncate(6);
     CHECK(subject.not_durable_bytes() == value_bytes);
     subject.durable(6);
     CHECK(subject.highest_durable() == 6);
   }
-  SUBCASE("and all of it") {
-    subject.collect(20);
+  SUBCASE("including all slots") {
+    subject.truncate(20);
     CHECK(subject.entries().empty());
     CHECK(subject.highest() == 19);
     CHECK(subject.highest_durable() == 19);
@@ -182,14 +182,14 @@ TEST_CASE_FIXTURE(fixture, "what is collected is gone, and what is known of it i
     subject.durable(6);
     CHECK(subject.not_durable_bytes() == 0);
   }
-  for (slot_number slot = 30; slot < 40; ++slot) // The order of what is in memory is not disturbed.
+  for (slot_number slot = 30; slot < 40; ++slot) // Cache eviction still works.
     accept(low, slot);
   subject.durable(record);
   CHECK(subject.cached_bytes() <= 3 * value_bytes);
   CHECK(in_memory() == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "it knows the first segment that something is kept in") {
+TEST_CASE_FIXTURE(fixture, "first_segment returns the first segment with a kept slot") {
   CHECK_FALSE(subject.first_segment());
   auto accept_in = [&](uint64_t segment, slot_number slot, ballot under) {
     auto pvalue = value_of(under, slot, 1);
@@ -201,11 +201,11 @@ TEST_CASE_FIXTURE(fixture, "it knows the first segment that something is kept in
   accept_in(2, 2, low);
   accept_in(3, 9, low);
   subject.durable(record);
-  subject.collect(5);
+  subject.truncate(5);
   CHECK(subject.first_segment() == 1);
-  subject.collect(6);
+  subject.truncate(6);
   CHECK(subject.first_segment() == 3);
-  subject.collect(10);
+  subject.truncate(10);
   CHECK_FALSE(subject.first_segment());
 }
 

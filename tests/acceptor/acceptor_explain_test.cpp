@@ -1,4 +1,4 @@
-// What an acceptor knows of a slot.
+// The acceptor's replies to `synod-ctl explain`.
 #include "acceptor_fixture.hpp"
 #include "explained.hpp"
 
@@ -11,12 +11,12 @@ using namespace synod::test;
 namespace {
 
 struct explaining : acceptor_fixture {
-  std::string ask_of(slot_number slot) {
+  std::string explain(slot_number slot) {
     replica.send(subject, explain_atom_v, slot);
     run();
-    return told();
+    return received();
   }
-  std::string told() {
+  std::string received() {
     return replica->has<message<schema::RoleStatus>>() ? as_text(std::get<0>(replica->take<message<schema::RoleStatus>>())) : "";
   }
   message<schema::Pvalue> value(slot_number slot, ballot under = low) {
@@ -26,51 +26,51 @@ struct explaining : acceptor_fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(explaining, "an acceptor tells under which ballot it accepted a slot, and when") {
-  around->wall_clock_ms = 5000;
+TEST_CASE_FIXTURE(explaining, "explain reports the ballot and time of an accept") {
+  host->wall_clock_ms = 5000;
   p2a(value(1));
-  auto text = ask_of(1);
+  auto text = explain(1);
   CHECK(
     text.starts_with("acceptor: last ballot <1,0.1>, accepted at ms 5000, durable at ms 5000, first kept slot 1, state accepted, "
                      "ballot <1,0.1>, proposer 0, requests 1, bytes "));
   CHECK(text.ends_with(", commands SET"));
-  around->wall_clock_ms = 6000;
-  p2a(value(1, high)); // Under a later ballot once more.
-  CHECK(ask_of(1).starts_with("acceptor: last ballot <2,1.1>, accepted at ms 6000, durable at ms 6000,"));
-  CHECK(ask_of(2) == "acceptor: first kept slot 1, state nothing accepted");
+  host->wall_clock_ms = 6000;
+  p2a(value(1, high));
+  CHECK(explain(1).starts_with("acceptor: last ballot <2,1.1>, accepted at ms 6000, durable at ms 6000,"));
+  CHECK(explain(2) == "acceptor: first kept slot 1, state nothing accepted");
 }
 
-TEST_CASE_FIXTURE(explaining, "what is not durable yet is told to be so") {
+TEST_CASE_FIXTURE(explaining, "explain reports that a pvalue is not durable") {
   storage.waits = true;
   leader.send(subject, p2a_atom_v, value(1), uint64_t{1});
   run();
-  CHECK(ask_of(1).find("state accepted, not durable yet") != std::string::npos);
-  CHECK(ask_of(1).find("durable at ms") == std::string::npos);
+  CHECK(explain(1).find("state accepted, not durable yet") != std::string::npos);
+  CHECK(explain(1).find("durable at ms") == std::string::npos);
 }
 
-TEST_CASE_FIXTURE(explaining, "behind a restart the log tells what was accepted, and nothing when") {
+TEST_CASE_FIXTURE(explaining, "after a restart, explain reports the pvalue without timestamps") {
   set("cache-size", 0);
   p2a(value(1));
   restart();
-  auto text = ask_of(1);
+  auto text = explain(1);
   CHECK(text.starts_with("acceptor: first kept slot 1, state accepted, ballot <1,0.1>, proposer 0, requests 1"));
   CHECK(text.ends_with(", commands SET"));
 }
 
-TEST_CASE_FIXTURE(explaining, "of the values that are asked for so many are read at a time; of more all but the value is told") {
+TEST_CASE_FIXTURE(explaining, "explain reads at most four values at a time, and omits the value above that limit") {
   set("cache-size", 0);
   p2a(value(1));
   storage.waits = true;
   for (int i = 0; i < 4; ++i)
-    CHECK(ask_of(1).empty());
-  CHECK(ask_of(1).ends_with("state accepted, ballot <1,0.1>"));
+    CHECK(explain(1).empty());
+  CHECK(explain(1).ends_with("state accepted, ballot <1,0.1>"));
   for (int i = 0; i < 4; ++i) {
     finish(disk::lane::background);
-    CHECK(told().ends_with(", commands SET"));
+    CHECK(received().ends_with(", commands SET"));
   }
 }
 
-TEST_CASE_FIXTURE(explaining, "of a slot that was collected it is known when it was accepted, and no value") {
+TEST_CASE_FIXTURE(explaining, "explain reports the timestamps of a truncated slot, but no value") {
   auto described = std::make_shared<cluster>(*config);
   described->nodes.clear();
   described->nodes.push_back({"a", 1, {}, {}, {"acceptor", "replica"}});
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(explaining, "of a slot that was collected it is known when it 
   durable->setBelow(2);
   replica.send(subject, durable.finish());
   run();
-  auto text = ask_of(1);
+  auto text = explain(1);
   CHECK(text.starts_with("acceptor: last ballot <1,0.1>, accepted at ms "));
   CHECK(text.ends_with("first kept slot 2, state collected"));
 }

@@ -1,4 +1,4 @@
-// An acceptor on a disk that waits when the test says so, asked by a leader and a replica.
+// An acceptor with probes for a leader and a replica, on a disk that the test can pause.
 #pragma once
 
 #include "harness.hpp"
@@ -14,7 +14,7 @@ namespace synod::test {
 
 inline constexpr ballot low{1, 0, 1}, high{2, 1, 1};
 
-/// Outlives the actors on it.
+/// A base class, so that the disk outlives the actors.
 struct disk_owner {
   waiting_disk storage;
 };
@@ -35,14 +35,14 @@ struct acceptor_fixture : disk_owner, actor_world {
   }
 
   void start() {
-    auto time = around ? around->boot_time : std::chrono::hours{1};
-    around = std::make_shared<test_environment>(system, &storage.files());
-    around->boot_time = time;
+    auto time = host ? host->boot_time : std::chrono::hours{1};
+    host = std::make_shared<test_environment>(system, &storage.files());
+    host->boot_time = time;
     identity who{config, 1, 1};
-    role_context context{who, options, around};
+    role_context context{who, options, host};
     auto before = acceptor_memory(context);
     REQUIRE(before);
-    subject = spawn<acceptor>(std::move(*before), acceptor_options(context), around);
+    subject = spawn<acceptor>(std::move(*before), acceptor_options(context), host);
     run();
   }
 
@@ -52,7 +52,7 @@ struct acceptor_fixture : disk_owner, actor_world {
     start();
   }
 
-  /// The power goes: what is not synced is gone.
+  /// Simulates a power failure, which may lose unsynced data.
   void crash_and_restart() {
     storage.platter.unplug();
     storage.platter.cut_power();
@@ -64,9 +64,9 @@ struct acceptor_fixture : disk_owner, actor_world {
     restart();
   }
 
-  void ask(probe& from, ballot asked, slot_number first = 1, slot_number end = 0, uint64_t scout = 7) {
+  void ask(probe& from, ballot requested, slot_number first = 1, slot_number end = 0, uint64_t scout = 7) {
     builder<schema::P1a> request;
-    write(asked, request->initBallot());
+    write(requested, request->initBallot());
     request->setScout(scout);
     request->setFirstSlot(first);
     request->setEndSlot(end);
@@ -96,8 +96,8 @@ struct acceptor_fixture : disk_owner, actor_world {
     run();
   }
 
-  message<schema::P1b> p1a(ballot asked, slot_number first = 1, slot_number end = 0) {
-    ask(leader, asked, first, end);
+  message<schema::P1b> p1a(ballot requested, slot_number first = 1, slot_number end = 0) {
+    ask(leader, requested, first, end);
     return std::get<0>(leader->take<message<schema::P1b>>());
   }
 
@@ -109,7 +109,7 @@ struct acceptor_fixture : disk_owner, actor_world {
 
   std::shared_ptr<const cluster> config;
   option_values options{acceptor_role().options};
-  std::shared_ptr<test_environment> around;
+  std::shared_ptr<test_environment> host;
   acceptor_actor subject;
   probe leader{*this}, replica{*this};
 };

@@ -31,27 +31,26 @@ struct fixture : acceptor_fixture {
     pass(std::chrono::milliseconds{1100});
   }
 
-  /// A vote, or none.
+  /// Sends a p2a and returns the p2b, which may contain no vote.
   message<schema::P2b> accept(slot_number slot, size_t bytes = 100) {
     leader->inbox.clear();
     return p2a(pvalue_of(low, slot, {request_of(1, 1, {{std::string(bytes, 'x')}})}));
   }
 
-  /// What the leader was told last, and not asked for.
-  message<schema::P2b> told() {
+  /// Returns the latest p2b in the leader's inbox.
+  message<schema::P2b> received() {
     auto latest = std::get<0>(leader->take<message<schema::P2b>>());
     while (leader->has<message<schema::P2b>>())
       latest = std::get<0>(leader->take<message<schema::P2b>>());
     return latest;
   }
 
-  /// Until the acceptor declines.
-  void accept_all_there_is_room_for() {
+  void accept_until_declined() {
     for (; accept(next, 1000)->getSlots().size() > 0; ++next)
       REQUIRE(next < 1000);
   }
 
-  void collect(slot_number below) {
+  void truncate(slot_number below) {
     for (node_id node = 1; node <= 2; ++node) {
       builder<schema::Durable> durable;
       durable->setNode(node);
@@ -83,12 +82,13 @@ struct fixture : acceptor_fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "with less room than its reserve an acceptor says so, and still accepts what it is sent") {
+TEST_CASE_FIXTURE(fixture, "below its reserve, an acceptor reports a full disk but still accepts pvalues") {
   CHECK_FALSE(accept(1)->getFull());
   leader->inbox.clear();
   fill(reserve_bytes - 1);
-  auto first = told();
+  auto first = received();
   CHECK(first->getFull());
+  CHECK(host->reported("is now out of disk space"));
   CHECK(first->getSlots().size() == 0);
   CHECK(std::string{status("full").getText().cStr()} == "yes");
   CHECK(status("disk free bytes").getNumber() == reserve_bytes - 1);
@@ -98,48 +98,48 @@ TEST_CASE_FIXTURE(fixture, "with less room than its reserve an acceptor says so,
   CHECK(p1a(high)->getFull());
   leader->inbox.clear();
   pass(std::chrono::milliseconds{1100});
-  CHECK(leader->has<message<schema::P2b>>()); // Again: a message may be lost.
+  CHECK(leader->has<message<schema::P2b>>()); // Repeated, because a message may be lost.
   leader->inbox.clear();
   fill(std::nullopt);
-  CHECK_FALSE(told()->getFull());
+  CHECK_FALSE(received()->getFull());
   CHECK(std::string{status("full").getText().cStr()} == "no");
   leader->inbox.clear();
   pass(std::chrono::milliseconds{1100});
   CHECK_FALSE(leader->has<message<schema::P2b>>());
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "a disk without any room ends nothing: what there are segments for is accepted, the rest is declined") {
+TEST_CASE_FIXTURE(fixture, "without disk space, an acceptor fills its existing segments and then withholds votes") {
   fill(0);
-  accept_all_there_is_room_for();
+  accept_until_declined();
   CHECK(next > 60);
   auto declined = accept(next, 1000);
   CHECK(declined->getFull());
+  CHECK(host->reported("refused p2a: the disk is full"));
   CHECK(ballot_of(declined->getBallot()) == low);
-  CHECK(around->ended.empty());
-  SUBCASE("what it has accepted it votes for again") {
+  CHECK(host->ended.empty());
+  SUBCASE("earlier votes are repeated") {
     CHECK(accept(1)->getSlots().size() == 1);
   }
-  SUBCASE("it promises, answers, and collects") {
+  SUBCASE("promises, reads and log truncation still work") {
     CHECK(ballot_of(p1a(high)->getBallot()) == high);
     CHECK(ask_highest()->getSlot() == next - 1);
-    collect(next - 1);
+    truncate(next - 1);
     CHECK(p1a(high)->getFirstKept() == next - 1);
     crash_and_restart(); // With a full disk.
     CHECK(p1a(high)->getFirstKept() == next - 1);
     CHECK(ask_highest()->getSlot() == next - 1);
   }
-  SUBCASE("it goes on by itself when there is room") {
+  SUBCASE("voting resumes when space is freed") {
     fill(std::nullopt);
     pass(std::chrono::milliseconds{10'000});
     CHECK(accept(next, 1000)->getSlots().size() == 1);
     CHECK_FALSE(accept(next, 1000)->getFull());
   }
-  SUBCASE("what was declined is not there after a crash") {
+  SUBCASE("a declined pvalue is absent after a crash") {
     crash_and_restart();
     CHECK(ask_highest()->getSlot() == next - 1);
   }
-  SUBCASE("it starts again, however often") {
+  SUBCASE("the acceptor can restart repeatedly") {
     for (int i = 0; i < 10; ++i) {
       i % 2 == 0 ? restart() : crash_and_restart();
       CHECK(ask_highest()->getSlot() == next - 1);
@@ -147,9 +147,9 @@ TEST_CASE_FIXTURE(fixture,
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "promises on a full disk leave room for what is collected") {
+TEST_CASE_FIXTURE(fixture, "promises on a full disk leave space for truncation records") {
   fill(0);
-  accept_all_there_is_room_for();
+  accept_until_declined();
   auto promised = low;
   for (uint64_t round = 2; round < 2000; ++round) {
     ask(leader, {round, 1, 1});
@@ -159,27 +159,28 @@ TEST_CASE_FIXTURE(fixture, "promises on a full disk leave room for what is colle
     promised = {round, 1, 1};
   }
   CHECK(promised.round > 50);
-  CHECK(promised.round < 1999); // It has an end, or the log would be full of promises.
-  collect(next - 1);
+  CHECK(promised.round < 1999); // Promises stop before they fill the log.
+  CHECK(host->reported("ignored p1a: the disk is full"));
+  truncate(next - 1);
   CHECK(ask_highest()->getSlot() == next - 1);
   CHECK(p1a(promised)->getFirstKept() == next - 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "segments that are free are given up to a full disk, but for one") {
+TEST_CASE_FIXTURE(fixture, "on a full disk, all free segments except one are deleted") {
   for (; segments() < 8; ++next)
     accept(next, 10'000);
-  collect(next);
+  truncate(next);
   REQUIRE(segments() >= 7);
   fill(100);
   CHECK(segments() <= 4);
-  CHECK(around->ended.empty());
+  CHECK(host->ended.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a disk that fails in another way ends the process") {
+TEST_CASE_FIXTURE(fixture, "any other disk error stops the process") {
   storage.platter.behaviour().error_per_million = 1'000'000;
   leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{1});
   run();
-  CHECK_FALSE(around->ended.empty());
+  CHECK_FALSE(host->ended.empty());
 }
 
 } // namespace synod::acceptor_full_test

@@ -1,4 +1,4 @@
-// What an acceptor grants the active leader, and what others wait for.
+// Leases at the acceptor.
 #include "acceptor_fixture.hpp"
 
 namespace synod::acceptor_lease_test {
@@ -16,10 +16,10 @@ struct fixture : acceptor_fixture {
     restart();
   }
 
-  void ask_lease(probe& from, ballot by, int64_t asked = 77, bool gives_up = false) {
+  void ask_lease(probe& from, ballot by, int64_t requested = 77, bool gives_up = false) {
     builder<schema::AskLease> request;
     write(by, request->initBallot());
-    request->setAsked(asked);
+    request->setAsked(requested);
     request->setGivesUp(gives_up);
     from.send(subject, request.finish());
     run();
@@ -36,19 +36,19 @@ struct fixture : acceptor_fixture {
     return ballot_of(answer->getWaits()) == ballot{};
   }
 
-  /// Of another leader; it is promised its ballot.
-  bool is_promised(ballot asked) {
-    ask(other, asked, 1, 0, 9);
-    return was_promised(asked);
+  /// Sends a p1a from another leader, and returns whether its ballot is promised.
+  bool is_promised(ballot requested) {
+    ask(other, requested, 1, 0, 9);
+    return was_promised(requested);
   }
-  bool was_promised(ballot asked) {
+  bool was_promised(ballot requested) {
     if (!other->has<message<schema::P1b>>())
       return false;
-    return ballot_of(std::get<0>(other->take<message<schema::P1b>>())->getBallot()) == asked;
+    return ballot_of(std::get<0>(other->take<message<schema::P1b>>())->getBallot()) == requested;
   }
 
   void wait(milliseconds time) {
-    around->boot_time += time;
+    host->boot_time += time;
     pass(time);
   }
 
@@ -57,7 +57,7 @@ struct fixture : acceptor_fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "the leader of the acceptor's ballot is granted a lease, and nobody else") {
+TEST_CASE_FIXTURE(fixture, "only the leader of the promised ballot is granted a lease") {
   p1a(low);
   CHECK(is_granted(low));
   CHECK_FALSE(is_granted(high));
@@ -65,30 +65,30 @@ TEST_CASE_FIXTURE(fixture, "the leader of the acceptor's ballot is granted a lea
   CHECK_FALSE(is_granted(low));
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "while a lease lasts no other leader is promised its ballot; when it is over it is, without asking again") {
+TEST_CASE_FIXTURE(fixture, "another leader's p1a waits for the lease to expire, and needs no retransmission") {
   p1a(low);
   CHECK(is_granted(low));
   wait(milliseconds{400});
   CHECK_FALSE(is_promised(high));
+  CHECK(host->reported("delayed p1a: another leader holds a lease"));
   wait(milliseconds{95});
   CHECK_FALSE(was_promised(high));
   wait(milliseconds{10});
   CHECK(was_promised(high));
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease lasts by the clock that counts while the host is suspended, whatever the timer does") {
+TEST_CASE_FIXTURE(fixture, "a lease expires by the boot clock, not by the timer") {
   p1a(low);
   CHECK(is_granted(low));
   CHECK_FALSE(is_promised(high));
   pass(milliseconds{2000});
   CHECK_FALSE(was_promised(high));
-  around->boot_time += milliseconds{500};
+  host->boot_time += milliseconds{500};
   pass(milliseconds{500});
   CHECK(was_promised(high));
 }
 
-TEST_CASE_FIXTURE(fixture, "nothing is accepted under another leader's ballot while a lease lasts; who has it hears of that") {
+TEST_CASE_FIXTURE(fixture, "during a lease, another leader's p2a gets no vote, and the holder is notified") {
   p1a(low);
   CHECK(is_granted(low));
   auto accept = [&](ballot under) {
@@ -98,11 +98,12 @@ TEST_CASE_FIXTURE(fixture, "nothing is accepted under another leader's ballot wh
     return answer->getSlots().size() == 1 && ballot_of(answer->getBallot()) == under;
   };
   CHECK_FALSE(accept(high));
-  auto [told] = leader->take<message<schema::Lease>>();
-  CHECK(ballot_of(told->getWaits()) == high);
+  CHECK(host->reported("refused p2a: another leader holds a lease"));
+  auto [received] = leader->take<message<schema::Lease>>();
+  CHECK(ballot_of(received->getWaits()) == high);
   ask_lease(other, high);
   CHECK_FALSE(other->has<message<schema::Lease>>());
-  ask_lease(other, high, 0, true); // It has nothing to give up.
+  ask_lease(other, high, 0, true); // This leader holds no lease to release.
   CHECK_FALSE(accept(high));
   crash_and_restart();
   CHECK_FALSE(accept(high));
@@ -111,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "nothing is accepted under another leader's ballot wh
   CHECK(was_promised(higher));
 }
 
-TEST_CASE_FIXTURE(fixture, "what came with a p2a and waits keeps nobody from a lease when its ballot is no higher any more") {
+TEST_CASE_FIXTURE(fixture, "the waiting ballot of a p2a stops blocking renewals once a higher ballot is promised") {
   p1a(low);
   CHECK(is_granted(low));
   other.send(subject, p2a_atom_v, value_of(high, 1, 1), uint64_t{1});
@@ -123,7 +124,7 @@ TEST_CASE_FIXTURE(fixture, "what came with a p2a and waits keeps nobody from a l
   CHECK(is_granted(own));
 }
 
-TEST_CASE_FIXTURE(fixture, "of those that wait for the end of a lease the one with the highest ballot is promised it") {
+TEST_CASE_FIXTURE(fixture, "when a lease expires, the highest waiting ballot is promised") {
   p1a(low);
   CHECK(is_granted(low));
   probe third{*this};
@@ -136,7 +137,7 @@ TEST_CASE_FIXTURE(fixture, "of those that wait for the end of a lease the one wi
   CHECK_FALSE(is_promised(high));
 }
 
-TEST_CASE_FIXTURE(fixture, "who comes later with a higher ballot waits in the place of the first") {
+TEST_CASE_FIXTURE(fixture, "a higher ballot replaces the ballot that waits for a lease") {
   p1a(low);
   CHECK(is_granted(low));
   CHECK_FALSE(is_promised(high));
@@ -147,20 +148,21 @@ TEST_CASE_FIXTURE(fixture, "who comes later with a higher ballot waits in the pl
   CHECK_FALSE(other->has<message<schema::P1b>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease is not granted any longer when another leader waits; who has it hears of that at once") {
+TEST_CASE_FIXTURE(fixture, "while another leader waits, the holder is notified and its lease is not renewed") {
   p1a(low);
   CHECK(is_granted(low));
   CHECK_FALSE(is_promised(high));
-  auto [told] = leader->take<message<schema::Lease>>();
-  CHECK(ballot_of(told->getWaits()) == high);
+  auto [received] = leader->take<message<schema::Lease>>();
+  CHECK(ballot_of(received->getWaits()) == high);
   CHECK_FALSE(is_granted(low));
+  CHECK(host->reported("refused lease request: a higher ballot is waiting"));
   wait(milliseconds{400});
   CHECK_FALSE(is_granted(low));
   wait(milliseconds{105});
   CHECK(was_promised(high));
 }
 
-TEST_CASE_FIXTURE(fixture, "who gives up its lease lets others be promised their ballots at once") {
+TEST_CASE_FIXTURE(fixture, "releasing a lease answers the waiting p1a immediately") {
   p1a(low);
   CHECK(is_granted(low));
   CHECK_FALSE(is_promised(high));
@@ -168,7 +170,7 @@ TEST_CASE_FIXTURE(fixture, "who gives up its lease lets others be promised their
   CHECK(was_promised(high));
 }
 
-TEST_CASE_FIXTURE(fixture, "a leader's later ballot does not wait for its own lease, nor what it accepts under it") {
+TEST_CASE_FIXTURE(fixture, "a lease does not delay the holder's own higher ballots") {
   p1a(low);
   CHECK(is_granted(low));
   CHECK(ballot_of(p1a({5, 0, 2})->getBallot()) == ballot{5, 0, 2});
@@ -182,11 +184,11 @@ TEST_CASE_FIXTURE(fixture, "a lease is not granted under a ballot that is not du
   finish();
   CHECK(is_granted(low));
   wait(milliseconds{505});
-  ask(other, high); // It is promised, though not told yet.
+  ask(other, high); // Promised, but not durable.
   CHECK_FALSE(is_granted(low));
 }
 
-TEST_CASE_FIXTURE(fixture, "an acceptor that starts again lets others wait as if it had granted a lease at the last moment") {
+TEST_CASE_FIXTURE(fixture, "a restarted acceptor behaves as if it had just granted a lease") {
   p1a(low);
   crash_and_restart();
   CHECK_FALSE(is_promised(high));
@@ -197,7 +199,7 @@ TEST_CASE_FIXTURE(fixture, "an acceptor that starts again lets others wait as if
   CHECK(was_promised(higher));
 }
 
-TEST_CASE_FIXTURE(acceptor_fixture, "where there are no leases none is granted, and nobody waits") {
+TEST_CASE_FIXTURE(acceptor_fixture, "with leases disabled, none is granted and no p1a waits") {
   p1a(low);
   builder<schema::AskLease> request;
   write(low, request->initBallot());

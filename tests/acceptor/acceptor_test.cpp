@@ -17,10 +17,11 @@ ballot first_accepted_ballot(const message<schema::P1b>& answer) {
 TEST_CASE_FIXTURE(fixture, "A1: an acceptor never goes back to a lower ballot") {
   CHECK(ballot_of(p1a(high)->getBallot()) == high);
   CHECK(ballot_of(p1a(low)->getBallot()) == high);
+  CHECK(host->reported("refused p1a: a higher ballot was promised; ballot=<1,0.1> promised=<2,1.1>"));
   CHECK(ballot_of(p1a(high)->getBallot()) == high);
 }
 
-TEST_CASE_FIXTURE(fixture, "A1: an acceptor keeps its ballot over a crash") {
+TEST_CASE_FIXTURE(fixture, "A1: an acceptor's ballot survives a crash") {
   p1a(high);
   crash_and_restart();
   CHECK(ballot_of(p1a(low)->getBallot()) == high);
@@ -31,10 +32,18 @@ TEST_CASE_FIXTURE(fixture, "A2: an acceptor accepts nothing below its ballot") {
   auto answer = p2a(value_of(low, 1, 10));
   CHECK(ballot_of(answer->getBallot()) == high);
   CHECK(answer->getSlots().size() == 0);
+  CHECK(host->reported("refused p2a: a higher ballot was promised; slot=1"));
   CHECK(p1a(high)->getPvalues().size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "an acceptor accepts its ballot's pvalue, and one above it whose p1a it missed") {
+TEST_CASE_FIXTURE(fixture, "a p2a for slot 0 gets no vote") {
+  p1a(low);
+  CHECK(p2a(value_of(low, 0, 10))->getSlots().size() == 0);
+  CHECK(p2a(value_of(high, 0, 10))->getSlots().size() == 0);
+  CHECK(host->reported("refused p2a: slots start at 1"));
+}
+
+TEST_CASE_FIXTURE(fixture, "an acceptor accepts pvalues of its ballot, and of a higher ballot whose p1a it missed") {
   p1a(low);
   auto answer = p2a(value_of(low, 1, 10));
   CHECK(ballot_of(answer->getBallot()) == low);
@@ -44,7 +53,7 @@ TEST_CASE_FIXTURE(fixture, "an acceptor accepts its ballot's pvalue, and one abo
   CHECK(ballot_of(p1a(low)->getBallot()) == high);
 }
 
-TEST_CASE_FIXTURE(fixture, "a vote names the ballot it was given under, also when a higher one is promised before the sync") {
+TEST_CASE_FIXTURE(fixture, "a vote carries the pvalue's ballot, even if a higher one is promised before the sync") {
   leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{1});
   builder<schema::P1a> request;
   write(high, request->initBallot());
@@ -61,7 +70,7 @@ TEST_CASE_FIXTURE(fixture, "a vote names the ballot it was given under, also whe
   CHECK(refusal->getSlots().size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "A3: what an acceptor accepted it tells every later scout, also after a crash") {
+TEST_CASE_FIXTURE(fixture, "A3: every later scout receives the accepted pvalues, even after a crash") {
   p2a(value_of(low, 1, 10));
   CHECK(p1a(high)->getPvalues().size() == 1);
   crash_and_restart();
@@ -78,17 +87,17 @@ TEST_CASE_FIXTURE(fixture, "state reduction: an acceptor keeps the pvalue with t
   CHECK(first_accepted_ballot(answer) == high);
 }
 
-TEST_CASE_FIXTURE(fixture, "an acceptor that cannot write says so, and answers nothing any more") {
+TEST_CASE_FIXTURE(fixture, "a failed write stops the process, and no vote is sent") {
   storage.waits = true;
   leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{1});
   run();
   storage.platter.behaviour().error_per_million = 1'000'000;
   finish();
   CHECK_FALSE(leader->has<message<schema::P2b>>());
-  CHECK(around->ended.find("Input/output error") != std::string::npos);
+  CHECK(host->ended.find("Input/output error") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "one sync covers all that waited") {
+TEST_CASE_FIXTURE(fixture, "one sync covers all p2a messages in the mailbox") {
   for (slot_number slot = 1; slot <= 5; ++slot)
     leader.send(subject, p2a_atom_v, value_of(low, slot, 10), slot);
   run();
@@ -98,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "one sync covers all that waited") {
   CHECK_FALSE(leader->has<message<schema::P2b>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "p1b comes in pieces of bounded size, for the slots that were asked for") {
+TEST_CASE_FIXTURE(fixture, "a p1b covers the requested slots in pages of bounded size") {
   set("piece-size", static_cast<int64_t>(3 * (value_of(low, 1, 10).size_bytes() + 64)));
   for (slot_number slot = 1; slot <= 8; ++slot)
     p2a(value_of(low, slot, 10));
@@ -115,7 +124,7 @@ TEST_CASE_FIXTURE(fixture, "p1b comes in pieces of bounded size, for the slots t
   CHECK(some->getNextSlot() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a candidate is not told of slots that are known to be decided; a scout for them is") {
+TEST_CASE_FIXTURE(fixture, "a p1b omits decided slots unless the scout requests a bounded range") {
   for (slot_number slot = 1; slot <= 6; ++slot)
     p2a(value_of(low, slot, 10, slot));
   auto candidate = p1a(high, 1);
@@ -138,7 +147,7 @@ TEST_CASE_FIXTURE(fixture, "values beyond the cache are read back from the log")
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "reads are told the highest slot that is durable") {
+TEST_CASE_FIXTURE(fixture, "reads receive the highest durable slot") {
   p2a(value_of(low, 4, 10));
   p2a(value_of(low, 2, 10));
   auto answer = ask_highest(3);
@@ -155,13 +164,13 @@ TEST_CASE_FIXTURE(fixture, "a replica learns ballots, and values if it asks for 
     REQUIRE(answer->getAccepted().size() == 2);
     CHECK(ballot_of(answer->getAccepted()[1].getBallot()) == high);
     CHECK(answer->getPvalues().size() == (with_values ? 2 : 0));
-    CHECK(answer->getNextSlot() == 3); // What it accepts there later it has not told of.
+    CHECK(answer->getNextSlot() == 3); // The reply does not cover slots that may be accepted later.
   }
 }
 
-// -- while the disk works -----------------------------------------------------
+// -- while disk work is in flight ---------------------------------------------
 
-TEST_CASE_FIXTURE(fixture, "nothing is told of what is not durable, and reads are answered meanwhile") {
+TEST_CASE_FIXTURE(fixture, "replies reveal only durable pvalues, and reads are answered during a write") {
   p2a(value_of(low, 1, 10));
   storage.waits = true;
   leader.send(subject, p2a_atom_v, value_of(low, 2, 20), uint64_t{1});
@@ -180,7 +189,7 @@ TEST_CASE_FIXTURE(fixture, "nothing is told of what is not durable, and reads ar
   CHECK(ask_highest()->getSlot() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a promise waits for its record; what was promised durably before is told at once") {
+TEST_CASE_FIXTURE(fixture, "a promise waits for its record, but preemption by a durable ballot is immediate") {
   p1a(low);
   probe another{*this};
   storage.waits = true;
@@ -189,14 +198,14 @@ TEST_CASE_FIXTURE(fixture, "a promise waits for its record; what was promised du
   ask(another, ballot{0, 5, 1});
   auto [refused] = another->take<message<schema::P1b>>();
   CHECK(ballot_of(refused->getBallot()) == low);
-  ask(another, low); // Preempted by a ballot that nobody may be told of yet.
+  ask(another, low); // Preempted by a ballot that is not durable.
   CHECK_FALSE(another->has<message<schema::P1b>>());
   finish();
   CHECK(ballot_of(std::get<0>(leader->take<message<schema::P1b>>())->getBallot()) == high);
   CHECK(ballot_of(std::get<0>(another->take<message<schema::P1b>>())->getBallot()) == high);
 }
 
-TEST_CASE_FIXTURE(fixture, "what comes while a write is under way goes with the next one") {
+TEST_CASE_FIXTURE(fixture, "pvalues that arrive during a write share the next write") {
   storage.waits = true;
   for (slot_number slot = 1; slot <= 3; ++slot) {
     leader.send(subject, p2a_atom_v, value_of(low, slot, 10), slot);
@@ -211,7 +220,7 @@ TEST_CASE_FIXTURE(fixture, "what comes while a write is under way goes with the 
   CHECK(storage.count(disk::lane::durable) == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "what comes again is not logged again: a slow disk gets no work by being slow") {
+TEST_CASE_FIXTURE(fixture, "a retransmitted p2a is not logged again") {
   storage.waits = true;
   for (uint64_t ack_offset = 1; ack_offset <= 5; ++ack_offset) {
     leader.send(subject, p2a_atom_v, value_of(low, 1, 10), ack_offset);
@@ -231,7 +240,7 @@ TEST_CASE_FIXTURE(fixture, "what comes again is not logged again: a slow disk ge
   CHECK(vote->getAckOffset() == 6);
 }
 
-TEST_CASE_FIXTURE(fixture, "an acceptor tells of its past what it was: a later acceptance does not put the answer off") {
+TEST_CASE_FIXTURE(fixture, "a later p2a neither changes nor delays a pending p1b") {
   storage.waits = true;
   ask(leader, high);
   probe another{*this};
@@ -244,7 +253,7 @@ TEST_CASE_FIXTURE(fixture, "an acceptor tells of its past what it was: a later a
   CHECK_FALSE(another->has<message<schema::P2b>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "values are read by the disk's thread; one question at a time is read for") {
+TEST_CASE_FIXTURE(fixture, "values are read in the background, with one read per requester") {
   set("cache-size", 0);
   for (slot_number slot = 1; slot <= 3; ++slot)
     p2a(value_of(low, slot, 10));
@@ -254,6 +263,8 @@ TEST_CASE_FIXTURE(fixture, "values are read by the disk's thread; one question a
   CHECK(ask_highest()->getSlot() == 3);
   learn(replica, 1, true);
   learn(replica, 2, true);
+  CHECK(host->reported("ignored learn: the reply to the same request is waiting"));
+  CHECK(host->reported("ignored learn: a disk read for the same sender is in flight"));
   CHECK(storage.count(disk::lane::background) == 1);
   ask(leader, high, 1, 4);
   CHECK(storage.count(disk::lane::background) == 2);
@@ -268,7 +279,7 @@ TEST_CASE_FIXTURE(fixture, "values are read by the disk's thread; one question a
   CHECK(std::get<0>(leader->take<message<schema::P1b>>())->getPvalues().size() == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that does not return marks is sent no more than a limit") {
+TEST_CASE_FIXTURE(fixture, "flow control limits the replies to a replica that does not acknowledge them") {
   set("peer-limit", 1000);
   p2a(value_of(low, 1, 10));
   uint64_t ack_offset = 0;
@@ -278,12 +289,13 @@ TEST_CASE_FIXTURE(fixture, "a replica that does not return marks is sent no more
       ack_offset = std::get<0>(replica->take<message<schema::Learned>>())->getAckOffset();
   }
   CHECK(ack_offset > 0);
+  CHECK(host->reported("ignored learn: the replica has too many unacknowledged bytes"));
   CHECK_FALSE(replica->has<message<schema::Learned>>());
   learn(replica, 1, true, ack_offset);
   CHECK(replica->has<message<schema::Learned>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "what an acceptor was not done with when it ended was told to nobody") {
+TEST_CASE_FIXTURE(fixture, "a pvalue that is lost in a crash got no vote") {
   storage.waits = true;
   leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{1});
   run();
@@ -292,16 +304,16 @@ TEST_CASE_FIXTURE(fixture, "what an acceptor was not done with when it ended was
   CHECK(ask_highest()->getSlot() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a log that cannot be used is told, and the acceptor does not start") {
+TEST_CASE_FIXTURE(fixture, "a damaged log prevents the start, and the error names file and offset") {
   p2a(value_of(low, 1, 10));
   end(caf::actor_cast<caf::actor>(subject));
   storage.plug();
-  around = std::make_shared<test_environment>(system, &storage.files());
+  host = std::make_shared<test_environment>(system, &storage.files());
   std::vector<std::byte> damage(16, std::byte{0x55});
   std::span<const std::byte> parts[]{damage};
   REQUIRE(!(*storage.files().open("/data/acceptor/000000000001.log"))->write(64, parts));
   identity who{config, 1, 1};
-  auto spawned = acceptor_role().spawn({who, options, around});
+  auto spawned = acceptor_role().spawn({who, options, host});
   REQUIRE_FALSE(spawned);
   auto why = to_string(spawned.error());
   CHECK(why.find("/data/acceptor/000000000001.log") != std::string::npos);

@@ -4,42 +4,42 @@
 
 namespace synod::disk_space_test {
 
-TEST_CASE("a disk is full with less room than the reserve, and has room again with an eighth more") {
+TEST_CASE("a disk is full below the reserve, and recovers at 9/8 of the reserve") {
   disk_space subject{800};
   CHECK_FALSE(subject.full());
   CHECK_FALSE(subject.free_bytes());
-  subject.seen(800);
+  subject.set_free_bytes(800);
   CHECK_FALSE(subject.full());
-  subject.seen(799);
+  subject.set_free_bytes(799);
   CHECK(subject.full());
   CHECK(subject.free_bytes() == 799u);
-  subject.seen(899);
+  subject.set_free_bytes(899);
   CHECK(subject.full());
-  subject.seen(900);
+  subject.set_free_bytes(900);
   CHECK_FALSE(subject.full());
 }
 
-TEST_CASE("without a reserve a disk is full only while a segment cannot be made") {
+TEST_CASE("without a reserve, a disk is full only while a segment cannot be created") {
   disk_space subject{0};
-  subject.seen(0);
+  subject.set_free_bytes(0);
   CHECK_FALSE(subject.full());
   subject.lacks_segment(true);
   CHECK(subject.full());
-  subject.seen(1 << 30);
+  subject.set_free_bytes(1 << 30);
   CHECK(subject.full());
   subject.lacks_segment(false);
   CHECK_FALSE(subject.full());
 }
 
-TEST_CASE("that a disk is full is told once, and once that it is not any more") {
+TEST_CASE("each change between full and not full is reported once") {
   disk_space subject{100};
-  subject.seen(1000);
+  subject.set_free_bytes(1000);
   CHECK_FALSE(subject.take_change());
-  subject.seen(10);
+  subject.set_free_bytes(10);
   CHECK(subject.take_change() == true);
   subject.lacks_segment(true);
   CHECK_FALSE(subject.take_change());
-  subject.seen(1000);
+  subject.set_free_bytes(1000);
   CHECK_FALSE(subject.take_change());
   subject.lacks_segment(false);
   CHECK(subject.take_change() == false);

@@ -17,12 +17,12 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "who has granted nothing forbids nothing") {
+TEST_CASE_FIXTURE(fixture, "without a grant, no ballot is forbidden") {
   CHECK_FALSE(subject.forbids(others, noon));
   CHECK(subject.left(noon).count() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "while a lease lasts no other leader's ballot may be promised, but any of its own") {
+TEST_CASE_FIXTURE(fixture, "a lease forbids other leaders' ballots, but not the holder's") {
   subject.grant(first, noon);
   CHECK(subject.holder() == first);
   CHECK(subject.forbids(others, noon + milliseconds{499}));
@@ -32,32 +32,32 @@ TEST_CASE_FIXTURE(fixture, "while a lease lasts no other leader's ballot may be 
   CHECK_FALSE(subject.forbids(restarted, noon));
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease that is granted again lasts on from then") {
+TEST_CASE_FIXTURE(fixture, "a renewal extends the lease") {
   subject.grant(first, noon);
   subject.grant(first, noon + milliseconds{400});
   CHECK(subject.forbids(others, noon + milliseconds{899}));
 }
 
-TEST_CASE_FIXTURE(fixture, "its leader gives it up, under that ballot or a later one; nobody else does") {
+TEST_CASE_FIXTURE(fixture, "only the holder can release a lease, with the same or a higher ballot") {
   subject.grant(later, noon);
-  subject.give_up(first);
+  subject.release(first);
   CHECK(subject.forbids(others, noon));
-  subject.give_up({9, 2, 1});
+  subject.release({9, 2, 1});
   CHECK(subject.forbids(others, noon));
-  subject.give_up(later);
+  subject.release(later);
   CHECK_FALSE(subject.forbids(others, noon));
 }
 
-TEST_CASE("who starts again takes it that a lease was granted at the last moment") {
+TEST_CASE("after a restart, the promised ballot holds a full lease") {
   granted_lease subject{milliseconds{500}, first, noon};
   CHECK(subject.forbids(others, noon + milliseconds{499}));
   CHECK_FALSE(subject.forbids(restarted, noon));
   CHECK_FALSE(subject.forbids(others, noon + milliseconds{500}));
 }
 
-TEST_CASE("where there are no leases nothing is forbidden") {
+TEST_CASE("with leases disabled, no ballot is forbidden") {
   granted_lease subject{milliseconds{0}, first, noon};
-  CHECK_FALSE(subject.on());
+  CHECK_FALSE(subject.enabled());
   CHECK_FALSE(subject.forbids(others, noon));
 }
 

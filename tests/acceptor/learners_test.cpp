@@ -24,29 +24,29 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a replica is sent no more than the limit until it asks with a mark; others do not suffer from it") {
-  subject.asks(address(one), 0);
+TEST_CASE_FIXTURE(fixture, "each replica has its own limit of unacknowledged bytes") {
+  subject.on_request(address(one), 0);
   CHECK(admit(600));
   CHECK(admit(600)); // A probe.
   auto last = ack_offset;
   CHECK_FALSE(admit(600));
-  subject.asks(address(other), 0);
+  subject.on_request(address(other), 0);
   CHECK(admit(600));
-  subject.asks(address(one), last);
+  subject.on_request(address(one), last);
   CHECK(admit(600, std::chrono::milliseconds{1}));
   CHECK(subject.max_unacknowledged_bytes() == 600);
 }
 
-TEST_CASE_FIXTURE(fixture, "so many replicas are known; the one that asked least recently is forgotten") {
-  subject.asks(address(one), 0);
+TEST_CASE_FIXTURE(fixture, "above max_learners, the least recently active replica is dropped") {
+  subject.on_request(address(one), 0);
   CHECK(admit(700));
   std::deque<probe> many;
   for (size_t i = 1; i < learners::max_learners; ++i)
-    subject.asks(address(many.emplace_back(*this)), 0);
-  subject.asks(address(one), 0);
+    subject.on_request(address(many.emplace_back(*this)), 0);
+  subject.on_request(address(one), 0);
   CHECK(subject.max_unacknowledged_bytes() == 700);
   for (size_t i = 0; i < 3; ++i)
-    subject.asks(address(many.emplace_back(*this)), 0);
+    subject.on_request(address(many.emplace_back(*this)), 0);
   CHECK(subject.size() == learners::max_learners);
   CHECK(subject.max_unacknowledged_bytes() == 700);
 }

@@ -22,7 +22,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "appends collect while a write is under way; the next one takes them all") {
+TEST_CASE_FIXTURE(fixture, "records appended during a write share the next write") {
   auto x = open();
   auto& log = *x.log;
   auto before = log.durable();
@@ -46,7 +46,7 @@ TEST_CASE_FIXTURE(fixture, "appends collect while a write is under way; the next
   CHECK(open().found == numbers(1, 3));
 }
 
-TEST_CASE_FIXTURE(fixture, "what was not handed over is not in the log; what was, is") {
+TEST_CASE_FIXTURE(fixture, "a write contains only the records appended before it started") {
   auto x = open();
   x.log->append(record_kind::pvalue, numbered(1));
   auto write = x.log->next_write();
@@ -55,7 +55,7 @@ TEST_CASE_FIXTURE(fixture, "what was not handed over is not in the log; what was
   CHECK(open().found == numbers(1, 1));
 }
 
-TEST_CASE_FIXTURE(fixture, "a log goes over many segments, and a record may be larger than one") {
+TEST_CASE_FIXTURE(fixture, "a log spans many segments, and a record may exceed the segment size") {
   auto x = open();
   auto& log = *x.log;
   for (int64_t i = 1; i <= 2000; ++i) {
@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(fixture, "a log goes over many segments, and a record may be l
   CHECK(open().found == numbers(1, 2002));
 }
 
-TEST_CASE_FIXTURE(fixture, "the next segment is prepared in the background, and a write that needs it waits for that") {
+TEST_CASE_FIXTURE(fixture, "the next segment is prepared in the background, and writes to it wait") {
   auto x = open();
   auto& log = *x.log;
   auto segment = log.next_segment();
@@ -90,7 +90,7 @@ TEST_CASE_FIXTURE(fixture, "the next segment is prepared in the background, and 
   do
     where = log.append(record_kind::pvalue, numbered(++i)).where;
   while (where.segment == first_segment);
-  auto write = log.next_write(); // All that is in the first one.
+  auto write = log.next_write(); // All records of the first segment.
   REQUIRE(write);
   REQUIRE(!write->append());
   log.written();
@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(fixture, "a segment that was prepared too small for a large re
   CHECK(open().found == numbers(1, 1));
 }
 
-TEST_CASE_FIXTURE(fixture, "after a failed write nothing is written any more") {
+TEST_CASE_FIXTURE(fixture, "after a failed write, all later writes fail") {
   auto x = open();
   x.log->append(record_kind::pvalue, numbered(1));
   auto first = x.log->next_write();
@@ -127,7 +127,7 @@ TEST_CASE_FIXTURE(fixture, "after a failed write nothing is written any more") {
   CHECK(first->append());
 }
 
-TEST_CASE_FIXTURE(fixture, "a log is closed behind the write that is under way; what waits is dropped") {
+TEST_CASE_FIXTURE(fixture, "closing a log keeps the write in flight and drops queued records") {
   auto x = open();
   x.log->append(record_kind::pvalue, numbered(1));
   auto write = x.log->next_write();
@@ -137,13 +137,13 @@ TEST_CASE_FIXTURE(fixture, "a log is closed behind the write that is under way; 
   REQUIRE(!close.append());
   auto again = open();
   CHECK(again.found == numbers(1, 1));
-  CHECK(again.log->cut().empty()); // Its end is part of the log.
+  CHECK(again.log->cut().empty()); // The `closed` record is valid.
   again.log->append(record_kind::pvalue, numbered(2));
   REQUIRE(!again.log->settle());
   CHECK(open().found == numbers(1, 2));
 }
 
-TEST_CASE_FIXTURE(fixture, "a log may be closed wherever in a segment it ends") {
+TEST_CASE_FIXTURE(fixture, "a log can be closed at any offset in a segment") {
   std::vector<int64_t> all;
   for (int64_t i = 1; i <= 600; ++i) {
     auto x = open(4096);
@@ -155,7 +155,7 @@ TEST_CASE_FIXTURE(fixture, "a log may be closed wherever in a segment it ends") 
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "a record that is not what was written there is an error of its read, with file and offset") {
+TEST_CASE_FIXTURE(fixture, "reading a damaged record returns an error with file and offset") {
   auto x = open();
   auto where = x.log->append(record_kind::pvalue, numbered(1)).where;
   REQUIRE(!x.log->settle());
@@ -170,7 +170,7 @@ TEST_CASE_FIXTURE(fixture, "a record that is not what was written there is an er
 namespace {
 
 struct releasing_fixture : fixture {
-  /// Appends until another segment is entered, and has all of it written. Gives the number of that segment.
+  /// Appends until a new segment starts, and writes all records. Returns the new segment's number.
   uint64_t fill(opened_log& x) {
     auto number = x.log->append(record_kind::pvalue, numbered(++last)).where.segment;
     uint64_t entered = number;
@@ -199,7 +199,7 @@ struct releasing_fixture : fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(releasing_fixture, "released segments are used again; what later ones carry on is there without them") {
+TEST_CASE_FIXTURE(releasing_fixture, "released segments are reused, and the carried state survives them") {
   ballot promised{7, 1, 1};
   uint64_t fourth = 0;
   size_t before = 0;
@@ -213,7 +213,7 @@ TEST_CASE_FIXTURE(releasing_fixture, "released segments are used again; what lat
     CHECK(x.log->kept_bytes() == kept - 3 * (64 << 10));
     before = segments();
     fill(x), fill(x), fill(x);
-    CHECK(segments() == before); // No new one was made.
+    CHECK(segments() == before); // No segment was created.
     x.log->release_before(1);
     CHECK_FALSE(x.log->next_release());
   }
@@ -237,13 +237,13 @@ TEST_CASE_FIXTURE(releasing_fixture, "released segments are used again; what lat
   CHECK(numbers_found == numbers(numbers_found.front(), last));
 }
 
-TEST_CASE_FIXTURE(releasing_fixture, "of many released segments some are kept to be used again, the others are deleted") {
+TEST_CASE_FIXTURE(releasing_fixture, "at most max_free released segments are kept for reuse") {
   auto x = open();
   uint64_t entered = 0;
   for (uint64_t i = 0; i < write_ahead_log::max_free + 4; ++i)
     entered = fill(x);
   release(x, entered);
-  CHECK(segments() == write_ahead_log::max_free + 2); // With the one that is written to, and the one behind it.
+  CHECK(segments() == write_ahead_log::max_free + 2); // Plus the current and the prepared segment.
 }
 
 TEST_CASE_FIXTURE(releasing_fixture, "the segment that is written to is never released") {
@@ -256,7 +256,7 @@ TEST_CASE_FIXTURE(releasing_fixture, "the segment that is written to is never re
   CHECK(open().found.back() == last);
 }
 
-TEST_CASE_FIXTURE(releasing_fixture, "a segment that could not be made is not counted, whatever is released meanwhile") {
+TEST_CASE_FIXTURE(releasing_fixture, "a release does not add a segment whose preparation failed to the extent") {
   simulation::platter other{1, 7};
   files = other.plug();
   log_segments::options options{"/log", "test", "a", 64 << 10};
@@ -274,7 +274,7 @@ TEST_CASE_FIXTURE(releasing_fixture, "a segment that could not be made is not co
     auto segment = x.log->next_segment();
     REQUIRE(segment);
     x.log->release_before(kept_from);
-    CHECK_FALSE(x.log->next_release()); // It would have to know whether that is made.
+    CHECK_FALSE(x.log->next_release()); // The outcome of the preparation is unknown.
     other.fill(0);
     CHECK(is_disk_full(segment->run()));
     x.log->segment_failed();
@@ -288,7 +288,7 @@ TEST_CASE_FIXTURE(releasing_fixture, "a segment that could not be made is not co
   CHECK_MESSAGE(again.log, to_string(again.failure));
 }
 
-TEST_CASE_FIXTURE(releasing_fixture, "where the power goes while segments are released or used again, the log is whole") {
+TEST_CASE_FIXTURE(releasing_fixture, "the log survives a power failure while segments are released or reused") {
   for (uint64_t operations = 0; operations < 40; ++operations) {
     simulation::platter other{operations, 7};
     files = other.plug();
@@ -311,15 +311,14 @@ TEST_CASE_FIXTURE(releasing_fixture, "where the power goes while segments are re
     other.cut_power();
     files = other.plug();
     opened_log again{*files, options};
-    INFO("power goes after ", operations);
+    INFO("operations before the power failure: ", operations);
     REQUIRE(again.log);
     REQUIRE(!again.found.empty());
     CHECK(again.found == numbers(again.found.front(), durable));
   }
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "a segment that cannot be made for want of room is wanted again when that is said, and records wait for it") {
+TEST_CASE_FIXTURE(fixture, "on a full disk, records wait for their segment until a retry succeeds") {
   auto x = open();
   auto& log = *x.log;
   on.fill(0);
@@ -333,23 +332,23 @@ TEST_CASE_FIXTURE(fixture,
   while (log.last_segment() == 1)
     log.append(record_kind::pvalue, numbered(++last));
   REQUIRE(!log.settle());
-  CHECK_FALSE(log.has_room(record_kind::collected, 100, false));
-  SUBCASE("there is room") {
+  CHECK_FALSE(log.has_space(record_kind::collected, 100, false));
+  SUBCASE("space is freed") {
     on.fill(std::nullopt);
     log.try_segment_again();
     REQUIRE(!log.settle());
     CHECK_FALSE(log.lacks_segment());
     CHECK(open().found == numbers(1, last));
   }
-  SUBCASE("there is none, and it is started again") {
+  SUBCASE("the log is reopened on the full disk") {
     CHECK(open().found == numbers(1, last - 1));
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "while a segment is missing, pvalues leave half of the last one, and promises a quarter") {
+TEST_CASE_FIXTURE(fixture, "while a segment is missing, pvalues leave half of the last one free, and promises a quarter") {
   auto x = open();
   auto& log = *x.log;
-  auto disk_space = [&](record_kind kind) { return log.has_room(kind, 100, false); };
+  auto fits = [&](record_kind kind) { return log.has_space(kind, 100, false); };
   on.fill(0);
   CHECK(is_disk_full(log.next_segment()->run()));
   log.segment_failed();
@@ -357,14 +356,14 @@ TEST_CASE_FIXTURE(fixture, "while a segment is missing, pvalues leave half of th
     while (log.kept_bytes() < bytes)
       log.append(record_kind::pvalue, numbered(1));
   };
-  CHECK(disk_space(record_kind::pvalue));
+  CHECK(fits(record_kind::pvalue));
   write_until(33 << 10);
-  CHECK_FALSE(disk_space(record_kind::pvalue));
-  CHECK(disk_space(record_kind::promise));
+  CHECK_FALSE(fits(record_kind::pvalue));
+  CHECK(fits(record_kind::promise));
   write_until(49 << 10);
-  CHECK_FALSE(disk_space(record_kind::promise));
-  CHECK(disk_space(record_kind::collected));
-  CHECK_FALSE(log.has_room(record_kind::collected, 16 << 10, false));
+  CHECK_FALSE(fits(record_kind::promise));
+  CHECK(fits(record_kind::collected));
+  CHECK_FALSE(log.has_space(record_kind::collected, 16 << 10, false));
 }
 
 } // namespace synod::log_test

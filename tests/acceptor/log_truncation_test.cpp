@@ -9,8 +9,10 @@ namespace {
 struct fixture {
   fixture(configuration members = {{0, 1, 2}, {0, 1, 2}, {0, 1, 2}}) : subject{std::move(members)} {}
 
-  void told(node_id replica, slot_number below, slot_number keep_from = 0) { subject.told(replica, below, keep_from, now); }
-  slot_number first_kept(bool spares = true) const { return subject.first_kept(spares, now); }
+  void on_report(node_id replica, slot_number below, slot_number keep_from = 0) {
+    subject.on_report(replica, below, keep_from, now);
+  }
+  slot_number first_kept(bool with_reservations = true) const { return subject.first_kept(with_reservations, now); }
 
   log_truncation subject;
   log_truncation::time_point now{std::chrono::hours{1}};
@@ -22,48 +24,48 @@ struct two_replicas : fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "what f+1 replicas hold durably is collected, and no more") {
+TEST_CASE_FIXTURE(fixture, "exactly the slots that f+1 replicas hold durably are truncated") {
   CHECK(first_kept() == 1);
-  told(0, 50);
+  on_report(0, 50);
   CHECK(first_kept() == 1);
-  told(1, 30);
+  on_report(1, 30);
   CHECK(first_kept() == 30);
-  told(2, 40);
+  on_report(2, 40);
   CHECK(first_kept() == 40);
-  told(0, 60);
-  told(2, 60);
+  on_report(0, 60);
+  on_report(2, 60);
   CHECK(first_kept() == 60);
 }
 
-TEST_CASE_FIXTURE(fixture, "the last word of a replica counts, also a lower one; a stranger's does not") {
-  told(0, 50);
-  told(1, 50);
-  told(1, 1);
+TEST_CASE_FIXTURE(fixture, "a replica's latest report counts even if it is lower, and non-members are ignored") {
+  on_report(0, 50);
+  on_report(1, 50);
+  on_report(1, 1);
   CHECK(first_kept() == 1);
-  told(9, 50);
+  on_report(9, 50);
   CHECK(first_kept() == 1);
 }
 
-TEST_CASE_FIXTURE(two_replicas, "with fewer replicas than f+1 all of them have to hold it") {
-  told(3, 50);
+TEST_CASE_FIXTURE(two_replicas, "with fewer than f+1 replicas, all of them must hold a slot") {
+  on_report(3, 50);
   CHECK(first_kept() == 1);
-  told(4, 20);
+  on_report(4, 20);
   CHECK(first_kept() == 20);
 }
 
-TEST_CASE_FIXTURE(fixture, "what a replica is about to need is kept, as long as it says so and there is room") {
-  told(0, 50);
-  told(1, 50);
-  told(2, 1, 30);
+TEST_CASE_FIXTURE(fixture, "a reservation keeps slots until it expires or is withdrawn") {
+  on_report(0, 50);
+  on_report(1, 50);
+  on_report(2, 1, 30);
   CHECK(first_kept() == 30);
   CHECK(first_kept(false) == 50);
-  now += log_truncation::keeping_time - std::chrono::milliseconds{1};
+  now += log_truncation::reservation_time - std::chrono::milliseconds{1};
   CHECK(first_kept() == 30);
   now += std::chrono::milliseconds{1};
   CHECK(first_kept() == 50);
-  told(2, 1, 45);
+  on_report(2, 1, 45);
   CHECK(first_kept() == 45);
-  told(2, 45);
+  on_report(2, 45);
   CHECK(first_kept() == 50);
 }
 

@@ -1,4 +1,4 @@
-// What tests of the acceptor's log share.
+// Helpers for tests of the acceptor's log.
 #pragma once
 
 #include "harness.hpp"
@@ -7,7 +7,7 @@
 
 namespace synod::test {
 
-/// A pvalue to be told from others by its time.
+/// Returns a pvalue whose slot and time are `number`.
 inline block_ptr numbered(int64_t number) {
   return value_of({1, 0, 1}, static_cast<slot_number>(number), number).content();
 }
@@ -40,7 +40,7 @@ struct opened_log {
       failure = opened.error();
   }
 
-  std::unique_ptr<write_ahead_log> log; ///< null: it was refused
+  std::unique_ptr<write_ahead_log> log; ///< null if opening failed
   caf::error failure;
   std::vector<int64_t> found;
   std::vector<record_position> positions;

@@ -17,7 +17,7 @@ namespace {
 struct fixture {
   log_segments::options options() const { return {directory.path(), "test", "a", 64 << 10, 0x5eed}; }
 
-  /// What a new process finds in the log.
+  /// Reopens the log and returns the numbers of its pvalues.
   std::vector<int64_t> replayed(const log_segments::options& with) {
     opened_log opened{files, with};
     failure = opened.failure;
@@ -26,7 +26,7 @@ struct fixture {
   }
   std::vector<int64_t> replayed() { return replayed(options()); }
 
-  /// Writes records and syncs after each; ends without closing, as a crash does.
+  /// Writes records and syncs after each. Unless `closes` is set, leaves the log as a crash would.
   void write(int64_t first, int64_t last, bool closes = false) {
     opened_log opened{files, options()};
     REQUIRE(opened.log);
@@ -40,7 +40,7 @@ struct fixture {
 
   fs::path segment(int number = 1) const { return log_segments{options()}.path_of(static_cast<uint64_t>(number)); }
 
-  /// Where the record with this number begins.
+  /// Returns the offset of the pvalue with this number.
   size_t offset_of(int64_t number) {
     opened_log opened{files, options()};
     auto found = std::find(opened.found.begin(), opened.found.end(), number);
@@ -76,7 +76,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "what was synced is there after a crash, in order") {
+TEST_CASE_FIXTURE(fixture, "synced records survive a crash, in order") {
   write(1, 5);
   CHECK(replayed() == numbers(1, 5));
   write(6, 9);
@@ -84,7 +84,7 @@ TEST_CASE_FIXTURE(fixture, "what was synced is there after a crash, in order") {
   CHECK(cut.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a torn tail is cut and reported, and what follows is written over it") {
+TEST_CASE_FIXTURE(fixture, "a torn tail is cut and reported, and new records overwrite it") {
   write(1, 5);
   overwrite(offset_of(5) + 40, "torn");
   CHECK(replayed() == numbers(1, 4));
@@ -93,12 +93,12 @@ TEST_CASE_FIXTURE(fixture, "a torn tail is cut and reported, and what follows is
   CHECK(replayed() == std::vector<int64_t>{1, 2, 3, 4, 50, 51, 52});
 }
 
-TEST_CASE_FIXTURE(fixture, "what was cut is zeros behind the end, so that nothing later is taken for its continuation") {
+TEST_CASE_FIXTURE(fixture, "a torn tail is zeroed, so that it cannot be mistaken for later records") {
   write(1, 3);
   auto end = offset_of(3);
   write(4, 9);
   overwrite(offset_of(3) + 40, "torn");
-  // Records 4 to 9 say that record 3 was durable, which would be damage: they are torn as well.
+  // Tear records 4 to 9, too. Otherwise they would prove that record 3 was durable.
   for (auto i = 4; i <= 9; ++i)
     overwrite(end + static_cast<size_t>(i - 3) * record_bytes(numbered(1)) + 16, std::string(8, '\1'));
   replayed();
@@ -107,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "what was cut is zeros behind the end, so that nothin
   CHECK(after.find_first_not_of('\0', end) == std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "what was cut becomes zeros in a log that was closed in order once and then went on, too") {
+TEST_CASE_FIXTURE(fixture, "a torn tail is also zeroed in a log that was once closed cleanly") {
   write(1, 2, true);
   write(3, 5);
   auto end = offset_of(5);
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "damage before the last sync is refused with file and
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "damage in a segment before the last one is refused, though the next one begins with a whole record") {
+TEST_CASE_FIXTURE(fixture, "damage in an earlier segment is refused, even if the next segment is intact") {
   write(1, 2000);
   auto offset = offset_of(4);
   overwrite(offset + 50, "damage");
@@ -148,7 +148,7 @@ TEST_CASE_FIXTURE(fixture, "damage in a segment before the last one is refused, 
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "any single byte damaged before the last sync is refused, or changes nothing") {
+TEST_CASE_FIXTURE(fixture, "a single damaged byte before the last sync is refused") {
   write(1, 6);
   auto end = offset_of(6);
   auto before = bytes();
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(fixture, "any single byte damaged before the last sync is refu
   CHECK(replayed() == numbers(1, 6));
 }
 
-TEST_CASE_FIXTURE(fixture, "in a log that was closed in order even the last record is known to be durable") {
+TEST_CASE_FIXTURE(fixture, "after a clean shutdown, damage in the last record is detected") {
   write(1, 5, true);
   auto offset = offset_of(5);
   CHECK(replayed() == numbers(1, 5));
@@ -170,7 +170,7 @@ TEST_CASE_FIXTURE(fixture, "in a log that was closed in order even the last reco
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a log that was closed goes on") {
+TEST_CASE_FIXTURE(fixture, "a closed log can be reopened and extended") {
   write(1, 5, true);
   write(6, 7, true);
   CHECK(replayed() == numbers(1, 7));
@@ -184,37 +184,37 @@ TEST_CASE_FIXTURE(fixture, "a truncated or missing file is refused") {
   SUBCASE("empty") {
     fs::resize_file(segment(2), 0);
   }
-  SUBCASE("the first one is gone") {
+  SUBCASE("the first segment is missing") {
     fs::remove(segment(1));
   }
-  SUBCASE("one between others is gone") {
+  SUBCASE("a middle segment is missing") {
     fs::remove(segment(2));
   }
-  SUBCASE("the last ones are gone") {
+  SUBCASE("the last segment is missing") {
     fs::remove(segment(last()));
   }
-  SUBCASE("all but the first one are gone") {
+  SUBCASE("only the first segment remains") {
     for (auto number = last(); number > 1; --number)
       fs::remove(segment(number));
   }
-  SUBCASE("all are gone") {
+  SUBCASE("all segments are missing") {
     for (auto number = last(); number > 0; --number)
       fs::remove(segment(number));
   }
-  SUBCASE("how far it goes is gone") {
+  SUBCASE("the extent file is missing") {
     fs::remove(log_segments{options()}.extent_path());
   }
-  SUBCASE("the last one cut short") {
-    fs::resize_file(segment(last() - 1), 5000); // Behind it one is prepared.
+  SUBCASE("the last used segment is cut short") {
+    fs::resize_file(segment(last() - 1), 5000); // The very last segment is only prepared.
   }
   replayed();
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "bytes of a client's that look like a record are none") {
+TEST_CASE_FIXTURE(fixture, "a record forged in a client's value is ignored") {
   write(1, 3);
   auto offset = offset_of(3);
-  // Behind a torn record lies a value which says, if it is taken for a record, that the torn one was durable.
+  // The forged record follows a torn record, and claims that the torn one was durable.
   auto content = numbered(9);
   auto header = header_of(90, 89, record_kind::pvalue, content, 0);
   std::string forged(reinterpret_cast<const char*>(&header), record_header_bytes);
@@ -234,7 +234,7 @@ TEST_CASE_FIXTURE(fixture, "a log of another node is refused") {
   CHECK(problem().find("belongs to node 'a'") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a segment that was prepared and not used is no part of the log") {
+TEST_CASE_FIXTURE(fixture, "recovery removes a prepared but unused segment") {
   write(1, 3);
   CHECK(fs::exists(segment(2)));
   CHECK(replayed() == numbers(1, 3));
@@ -242,7 +242,7 @@ TEST_CASE_FIXTURE(fixture, "a segment that was prepared and not used is no part 
   CHECK(cut.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a place that cannot be written to is an error that names the file") {
+TEST_CASE_FIXTURE(fixture, "the error for an unwritable directory names the path") {
   auto on_full_disk = options();
   on_full_disk.directory = "/dev/full/log";
   replayed(on_full_disk);

@@ -22,7 +22,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "segments are found by their numbers, whatever the first one is; other files are not looked at") {
+TEST_CASE_FIXTURE(fixture, "segment numbers need not start at 1, and other files are ignored") {
   CHECK(segments.find(*files, 1)->empty());
   for (auto number : {12, 10, 11})
     REQUIRE(!segments.prepare(*files, static_cast<uint64_t>(number), 4096));
@@ -41,22 +41,22 @@ TEST_CASE_FIXTURE(fixture, "a gap between segments is damage") {
   CHECK(to_string(found.error()).find("000000000002.log: is missing") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "what a crash left unfinished is removed") {
+TEST_CASE_FIXTURE(fixture, "temporary files left by a crash are removed") {
   make("000000000002.log.new");
   CHECK(segments.find(*files, 1)->empty());
   REQUIRE(!segments.clean_up(*files, 1));
   CHECK(files->list("/log")->empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "segments before the first one do not count, with gaps or without, and are removed") {
+TEST_CASE_FIXTURE(fixture, "segments before the first one are ignored and removed, even with gaps") {
   for (auto number : {2, 4, 5, 6})
     REQUIRE(!segments.prepare(*files, static_cast<uint64_t>(number), 4096));
   CHECK(*segments.find(*files, 5) == std::vector<uint64_t>{5, 6});
   REQUIRE(!segments.clean_up(*files, 5));
-  CHECK(files->list("/log")->size() == 3); // And how far the log goes.
+  CHECK(files->list("/log")->size() == 3); // Including the extent file.
 }
 
-TEST_CASE_FIXTURE(fixture, "a free segment is used again as it is; one of another size is not") {
+TEST_CASE_FIXTURE(fixture, "a free segment is reused unchanged if its size matches") {
   REQUIRE(!segments.prepare(*files, 1, 4096));
   auto content = std::vector<std::byte>(4096, std::byte{7});
   std::span<const std::byte> parts[]{content};
@@ -74,7 +74,7 @@ TEST_CASE_FIXTURE(fixture, "a free segment is used again as it is; one of anothe
   CHECK((*extent)->last == 6);
 }
 
-TEST_CASE_FIXTURE(fixture, "a segment is made of zeros, of the size that was asked for") {
+TEST_CASE_FIXTURE(fixture, "a new segment has the requested size and contains zeros") {
   REQUIRE(!segments.prepare(*files, 1, 3u << 20));
   auto file = segments.open(*files, 1);
   REQUIRE(file);
@@ -84,18 +84,18 @@ TEST_CASE_FIXTURE(fixture, "a segment is made of zeros, of the size that was ask
   CHECK(std::all_of(bytes.begin(), bytes.end(), [](auto x) { return x == std::byte{0}; }));
 }
 
-TEST_CASE_FIXTURE(fixture, "another version is refused with both versions, and another node's log with both nodes") {
+TEST_CASE_FIXTURE(fixture, "errors for a wrong version or node name the found and the expected value") {
   builder<schema::SegmentStart> older;
   older->setFormatVersion(1);
   auto refused = to_string(segments.check_start(*older.finish(), 1, 8192));
-  CHECK(refused.find("has format version 1, this program knows 5") != std::string::npos);
+  CHECK(refused.find("has format version 1, expected 5") != std::string::npos);
   log_segments others{{"/log", "test", "b", 8192}};
   message<schema::SegmentStart> start{others.start_of(1, 8192, {})};
   CHECK(to_string(segments.check_start(*start, 1, 8192)).find("belongs to node 'b' of cluster 'test', not to 'a'")
         != std::string::npos);
   CHECK(!others.check_start(*start, 1, 8192));
   CHECK(to_string(others.check_start(*start, 1, 8191)).find("truncated at offset 8191") != std::string::npos);
-  CHECK(to_string(others.check_start(*start, 2, 8192)).find("says that it is segment 1") != std::string::npos);
+  CHECK(to_string(others.check_start(*start, 2, 8192)).find("the header belongs to segment 1") != std::string::npos);
 }
 
 } // namespace synod::segments_test

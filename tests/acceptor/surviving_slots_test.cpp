@@ -20,7 +20,7 @@ struct no_client : execution::replies {
 };
 
 struct fixture {
-  /// A log with these pvalues.
+  /// Writes a log with these pvalues and adds it to the subject.
   void write(const std::string& node, const std::vector<message<schema::Pvalue>>& all) {
     auto log = write_ahead_log::open(*files, {"/" + node + "/acceptor", "test", node, 64 << 10, 7, false},
                                      [](record_kind, const block_ptr&, const record_position&) {});
@@ -74,7 +74,7 @@ message<schema::Pvalue> appending(slot_number slot, uint64_t session, uint64_t f
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "of several logs the pvalue with the highest ballot counts for each slot") {
+TEST_CASE_FIXTURE(fixture, "each slot gets the pvalue with the highest ballot in all logs") {
   auto session = opened_at(1);
   write("a", {opening(1, 5), appending(2, session, 1, {"old"}), appending(3, session, 2, {"3"}, {3, 1, 1})});
   write("b", {appending(2, session, 1, {"2"}, {2, 1, 1}), appending(3, session, 2, {"other"})});
@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "of several logs the pvalue with the highest ballot c
   CHECK(perform() == "23");
 }
 
-TEST_CASE_FIXTURE(fixture, "behind a gap a session goes on with its next command that is there") {
+TEST_CASE_FIXTURE(fixture, "after a gap, a session continues with its next surviving command") {
   auto session = opened_at(1);
   write("a",
         {opening(1, 5), appending(2, session, 1, {"1"}), appending(5, session, 4, {"4"}), appending(6, session, 4, {"4", "5"})});
@@ -93,21 +93,21 @@ TEST_CASE_FIXTURE(fixture, "behind a gap a session goes on with its next command
   CHECK(perform() == "145");
 }
 
-TEST_CASE_FIXTURE(fixture, "commands that a new leader had to decide again are not taken for lost") {
+TEST_CASE_FIXTURE(fixture, "commands that a new leader decided again do not count as lost") {
   auto session = opened_at(1);
   write("a", {opening(1, 5), appending(3, session, 2, {"3", "4"}), appending(4, session, 1, {"2"}),
               appending(5, session, 2, {"3", "4"})});
   CHECK(perform() == "234");
 }
 
-TEST_CASE_FIXTURE(fixture, "a session whose opening is lost is there; one that has ended is not") {
+TEST_CASE_FIXTURE(fixture, "a session whose open request is lost is recreated, but a replaced session is not") {
   auto lost = opened_at(1), ended = opened_at(3);
   write("a", {appending(2, lost, 7, {"7"}), opening(3, 6), appending(4, ended, 1, {"x"}), opening(5, 7, ended),
               appending(6, ended, 3, {"never"}), opening(7, 8, lost), appending(8, lost, 9, {"never"})});
   CHECK(perform() == "7x");
 }
 
-TEST_CASE_FIXTURE(fixture, "the commands of a slot may count as failed; changes of members are nothing") {
+TEST_CASE_FIXTURE(fixture, "a slot can be marked as failed, and membership changes are dropped") {
   builder<schema::Request> change;
   synod::write(nodes_of({1, 2}, 1), change->initConfiguration());
   auto session = opened_at(1) + 1;

@@ -6,7 +6,7 @@ namespace synod::backoff_test {
 
 using std::chrono::milliseconds;
 
-TEST_CASE("pauses grow from the first to the last") {
+TEST_CASE("the pause doubles up to its maximum") {
   backoff subject{milliseconds{100}, milliseconds{500}};
   auto now = backoff::time_point{} + std::chrono::hours{1};
   CHECK(subject.due(now)); // Nothing was tried yet.
@@ -20,7 +20,7 @@ TEST_CASE("pauses grow from the first to the last") {
   }
 }
 
-TEST_CASE("behind an answer, pauses begin with the first again") {
+TEST_CASE("reset returns to the first pause") {
   backoff subject{milliseconds{100}, milliseconds{500}};
   auto now = backoff::time_point{} + std::chrono::hours{1};
   subject.tried(now);

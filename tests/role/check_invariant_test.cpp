@@ -10,19 +10,19 @@ namespace synod::check_invariant_test {
 
 namespace {
 
-/// Instead of the end of the process.
-struct gives_up : std::runtime_error {
+/// Thrown by the handler, so that the process does not exit.
+struct violation_error : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Takes down what is found broken while it lives.
-struct broken_book {
-  broken_book()
+/// Records violations during its lifetime.
+struct violation_log {
+  violation_log()
     : before{set_violation_handler([this](std::string_view invariant, const std::string& seen) {
         all.emplace_back(invariant, seen);
-        throw gives_up{seen};
+        throw violation_error{seen};
       })} {}
-  ~broken_book() { set_violation_handler(before); }
+  ~violation_log() { set_violation_handler(before); }
 
   std::vector<std::pair<std::string, std::string>> all;
   violation_handler before;
@@ -30,29 +30,29 @@ struct broken_book {
 
 } // namespace
 
-TEST_CASE("what is upheld passes") {
-  broken_book book;
+TEST_CASE("an invariant that holds does not call the handler") {
+  violation_log violations;
   CHECK_NOTHROW(check_invariant(true, "R4", "slot_out {}", 7));
-  CHECK(book.all.empty());
+  CHECK(violations.all.empty());
 }
 
-TEST_CASE("what is not upheld is told with the invariant's name and what was seen, and nothing goes on") {
-  broken_book book;
-  CHECK_THROWS_AS(check_invariant(1 + 1 == 3, "R4", "slot_out {} behind {}", 7, "eight"), gives_up);
-  REQUIRE(book.all.size() == 1);
-  CHECK(book.all[0].first == "R4");
-  CHECK(book.all[0].second == "slot_out 7 behind eight");
+TEST_CASE("a violation passes the invariant's name and details to the handler") {
+  violation_log violations;
+  CHECK_THROWS_AS(check_invariant(1 + 1 == 3, "R4", "slot_out {} behind {}", 7, "eight"), violation_error);
+  REQUIRE(violations.all.size() == 1);
+  CHECK(violations.all[0].first == "R4");
+  CHECK(violations.all[0].second == "slot_out 7 behind eight");
 }
 
-TEST_CASE("a handler of what is broken gives way to another and comes back") {
-  broken_book outer;
+TEST_CASE("a violation handler can be replaced and restored") {
+  violation_log outer;
   {
-    broken_book inner;
-    CHECK_THROWS_AS(fail_invariant("A1", "inner"), gives_up);
+    violation_log inner;
+    CHECK_THROWS_AS(fail_invariant("A1", "inner"), violation_error);
     CHECK(inner.all.size() == 1);
   }
   CHECK(outer.all.empty());
-  CHECK_THROWS_AS(fail_invariant("A1", "outer"), gives_up);
+  CHECK_THROWS_AS(fail_invariant("A1", "outer"), violation_error);
   CHECK(outer.all.size() == 1);
 }
 

@@ -14,7 +14,7 @@ using namespace synod::test;
 
 namespace {
 
-/// A role whose author thought of nothing that may go wrong.
+/// A role without any error handling of its own.
 class fragile : public role_actor::base {
 public:
   fragile(caf::actor_config& config, std::string name) : role_actor::base{config}, name_{std::move(name)} {}
@@ -24,11 +24,11 @@ public:
       [this](const peer& x) {
         if (x.role == "poison")
           throw std::runtime_error{"cannot take it"};
-        if (x.handle) // It has no handler for this.
+        if (x.handle) // The peer has no handler for this message.
           send(caf::actor_cast<replica_actor>(x.handle), follow_atom_v, uint64_t{1});
       },
       [this](status_atom) {
-        return role_status(name_.c_str(), {{"told", int64_t{1}}});
+        return role_status(name_.c_str(), {{"count", int64_t{1}}});
       },
     };
   }
@@ -57,7 +57,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "nothing that is sent to a user's role ends it") {
+TEST_CASE_FIXTURE(fixture, "unexpected messages, errors and exit messages do not stop a user's role") {
   probe other{*this};
   auto answers_with_errors = [](caf::event_based_actor* self, int) -> caf::behavior {
     self->set_default_handler(caf::drop);
@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(fixture, "nothing that is sent to a user's role ends it") {
   end(deaf);
 }
 
-TEST_CASE_FIXTURE(fixture, "an exception of its own ends the process, with the reason") {
+TEST_CASE_FIXTURE(fixture, "an exception in a role stops the process with the reason") {
   caf::anon_send(subject, peer{1, "poison", nullptr});
   run();
   CHECK(environment_->ended == "fragile: cannot take it");

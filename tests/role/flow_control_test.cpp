@@ -6,7 +6,7 @@
 
 namespace synod::flow_control_test {
 
-TEST_CASE("flow control lets through what its limit allows, then a probe a second until it hears of what arrived") {
+TEST_CASE("above its limit, flow control admits one probe per second until an acknowledgement arrives") {
   using std::chrono::milliseconds;
   flow_control to{100};
   auto now = caf::actor_clock::time_point{} + std::chrono::hours{1};
@@ -20,7 +20,7 @@ TEST_CASE("flow control lets through what its limit allows, then a probe a secon
   CHECK(to.admit(10, now + milliseconds{1000}, ack_offset));
   CHECK_FALSE(to.admit(10, now + milliseconds{1500}, ack_offset));
   CHECK(to.unacknowledged_bytes() == 120);
-  to.received(1000); // More than was sent: not from a peer of ours.
+  to.received(1000); // Ignored, because it exceeds the bytes sent.
   CHECK(to.unacknowledged_bytes() == 120);
   to.received(ack_offset);
   to.received(60); // Late.
@@ -28,7 +28,7 @@ TEST_CASE("flow control lets through what its limit allows, then a probe a secon
   CHECK(to.admit(100, now + milliseconds{1500}, ack_offset));
 }
 
-TEST_CASE("beyond twice its limit flow control probes after pauses that double, until something is received") {
+TEST_CASE("above twice the limit, the pause between probes doubles until an acknowledgement arrives") {
   using std::chrono::seconds;
   flow_control to{100};
   auto now = caf::actor_clock::time_point{} + std::chrono::hours{1};
@@ -41,7 +41,7 @@ TEST_CASE("beyond twice its limit flow control probes after pauses that double, 
     }
     return passed;
   };
-  CHECK(probes(2) == 2); // The limit, and a probe up to twice as much.
+  CHECK(probes(2) == 2); // One message within the limit, and one probe.
   CHECK(probes(3600) <= 12);
   CHECK(to.unacknowledged_bytes() <= 1400);
   to.received(ack_offset - 150);
@@ -49,7 +49,7 @@ TEST_CASE("beyond twice its limit flow control probes after pauses that double, 
   CHECK(probes(4) >= 2);
 }
 
-TEST_CASE("a mark is returned once, and is urgent when a mebibyte came since the last one was returned") {
+TEST_CASE("an ack offset is returned once, and becomes urgent after 1 MiB") {
   test::actor_world in;
   test::probe sender{in}, other{in};
   constexpr uint64_t mebibyte = 1u << 20;
@@ -66,13 +66,13 @@ TEST_CASE("a mark is returned once, and is urgent when a mebibyte came since the
   CHECK(subject.empty());
   CHECK(subject.take().empty());
   subject.note(sender.ptr(), mebibyte + 1);
-  CHECK_FALSE(subject.urgent()); // Two bytes have come.
+  CHECK_FALSE(subject.urgent()); // Only two new bytes.
   CHECK(subject.take().size() == 1);
   subject.note(sender.ptr(), 3 * mebibyte);
   CHECK(subject.urgent());
 }
 
-TEST_CASE("a sender that counts anew gets its new marks") {
+TEST_CASE("a lower ack offset restarts the sender's count") {
   test::actor_world in;
   test::probe sender{in};
   pending_acks subject;
@@ -87,7 +87,7 @@ TEST_CASE("a sender that counts anew gets its new marks") {
   CHECK(subject.urgent());
 }
 
-TEST_CASE("a sender that is gone gets no mark") {
+TEST_CASE("a destroyed sender gets no acknowledgement") {
   test::actor_world in;
   pending_acks subject;
   {

@@ -22,7 +22,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "peers are reached in the order of nodes, each at the handle told last") {
+TEST_CASE_FIXTURE(fixture, "peers are sorted by node, and each has its latest handle") {
   CHECK(subject.empty());
   subject.renew({9, "acceptor", first.ptr()});
   subject.renew({4, "acceptor", second.ptr()});
@@ -44,7 +44,7 @@ TEST_CASE_FIXTURE(fixture, "peers are reached in the order of nodes, each at the
   CHECK(subject.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "each peer has a flow of its own, and a renewed one owes nothing") {
+TEST_CASE_FIXTURE(fixture, "each peer has its own flow control, which renew resets") {
   subject.renew({1, "acceptor", first.ptr()});
   subject.renew({2, "acceptor", second.ptr()});
   uint64_t ack_offset = 0;
@@ -55,7 +55,7 @@ TEST_CASE_FIXTURE(fixture, "each peer has a flow of its own, and a renewed one o
   CHECK(subject.max_unacknowledged_bytes() == 30);
 }
 
-TEST_CASE_FIXTURE(fixture, "copies share what is owed") {
+TEST_CASE_FIXTURE(fixture, "copies share their flow control") {
   subject.renew({1, "acceptor", first.ptr()});
   auto copy = subject;
   uint64_t ack_offset = 0;
@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(fixture, "copies share what is owed") {
   CHECK(copy.max_unacknowledged_bytes() == 80);
 }
 
-TEST_CASE_FIXTURE(fixture, "credit that comes back is told of when something was not admitted") {
+TEST_CASE_FIXTURE(fixture, "new credit is reported once, and only after a message was rejected") {
   subject.renew({1, "acceptor", first.ptr()});
   uint64_t ack_offset = 0;
   CHECK(admit(1, 90, ack_offset));

@@ -8,9 +8,9 @@
 namespace synod {
 
 caf::expected<std::unique_ptr<write_ahead_log>> write_ahead_log::open(disk& files, log_segments::options opts,
-                                                                      const log_recovery::visitor& visit, progress told) {
+                                                                      const log_recovery::visitor& visit, progress on_progress) {
   auto segments = std::make_shared<log_segments>(std::move(opts));
-  auto end = log_recovery{files, *segments, std::move(told)}.run(visit);
+  auto end = log_recovery{files, *segments, std::move(on_progress)}.run(visit);
   if (!end)
     return end.error();
   return std::unique_ptr<write_ahead_log>{new write_ahead_log{files, std::move(segments), std::move(*end)}};
@@ -34,73 +34,74 @@ write_ahead_log::write_ahead_log(disk& files, std::shared_ptr<const log_segments
 
 // -- appending ----------------------------------------------------------------
 
-write_ahead_log::placed write_ahead_log::append(record_kind kind, const block_ptr& content) {
-  check_invariant(content->size_bytes() <= record_limit_bytes, "record limit", "a record of {} bytes", content->size_bytes());
+write_ahead_log::appended_record write_ahead_log::append(record_kind kind, const block_ptr& content) {
+  check_invariant(content->size_bytes() <= record_limit_bytes, "record limit", "a record of {} bytes is too large",
+                  content->size_bytes());
   if (auto bytes = record_bytes(content); offset_ + bytes + closing_bytes_ > last_.bytes)
     enter_next(bytes);
-  return place(kind, content);
+  return enqueue(kind, content);
 }
 
-bool write_ahead_log::has_room(record_kind kind, size_t content_bytes, bool full) const {
+bool write_ahead_log::has_space(record_kind kind, size_t content_bytes, bool full) const {
   if (!full && !lacks_segment_)
     return true;
   auto record = record_header_bytes + content_bytes;
   if (auto needs = segments_->start_bytes() + record + closing_bytes_;
-      is_there(last_.number) && prepared_.number == last_.number + 1 && needs <= prepared_.bytes)
+      segment_exists(last_.number) && prepared_.number == last_.number + 1 && needs <= prepared_.bytes)
     return true;
   auto kept = kind == record_kind::pvalue ? last_.bytes / 2 : kind == record_kind::promise ? last_.bytes / 4 : 0;
-  return is_there(last_.number) && offset_ + record + closing_bytes_ + kept <= last_.bytes;
+  return segment_exists(last_.number) && offset_ + record + closing_bytes_ + kept <= last_.bytes;
 }
 
-/// Goes on in the next segment: one with room for a record of that size.
+/// Continues in a new segment that is large enough for a record of `record` bytes.
 void write_ahead_log::enter_next(size_t record) {
   last_ = {last_.number + 1, std::max(segments_->segment_bytes(), segments_->start_bytes() + record + closing_bytes_)};
   entered_.push_back(last_);
   offset_ = 0;
-  place(record_kind::segment_start, segments_->start_of(last_.number, last_.bytes, carried_));
+  enqueue(record_kind::segment_start, segments_->start_of(last_.number, last_.bytes, carried_));
 }
 
-write_ahead_log::placed write_ahead_log::place(record_kind kind, const block_ptr& content) {
+write_ahead_log::appended_record write_ahead_log::enqueue(record_kind kind, const block_ptr& content) {
   record_position where{last_.number, offset_, record_bytes(content)};
   offset_ += where.bytes;
-  waiting_.push_back({++sequence_, kind, content, where});
+  queue_.push_back({++sequence_, kind, content, where});
   return {sequence_, where};
 }
 
-// -- at the disk --------------------------------------------------------------
+// -- disk work ----------------------------------------------------------------
 
 std::optional<disk::records> write_ahead_log::next_write() {
-  if (writing() || waiting_.empty())
+  if (writing() || queue_.empty())
     return std::nullopt;
-  auto number = waiting_.front().where.segment;
+  auto number = queue_.front().where.segment;
   if (number != open_segment_) {
     if (prepared_.number != number || prepared_.bytes < entered_.front().bytes)
       return std::nullopt;
     entered_.pop_front();
     open_segment_ = number;
-    left_ = std::exchange(file_, std::move(*opened_));
+    previous_file_ = std::exchange(file_, std::move(*opened_));
     prepared_ = {};
   }
-  std::vector<waiting> batch;
-  auto end = std::find_if(waiting_.begin(), waiting_.end(), [&](auto& x) { return x.where.segment != number; });
-  if (end == waiting_.end()) {
-    batch.swap(waiting_);
+  std::vector<queued_record> batch;
+  auto end = std::find_if(queue_.begin(), queue_.end(), [&](auto& x) { return x.where.segment != number; });
+  if (end == queue_.end()) {
+    batch.swap(queue_);
   } else {
-    batch.assign(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
-    waiting_.erase(waiting_.begin(), end);
+    batch.assign(std::make_move_iterator(queue_.begin()), std::make_move_iterator(end));
+    queue_.erase(queue_.begin(), end);
   }
   writing_until_ = batch.back().number;
   written_offset_ = batch.back().where.offset + batch.back().where.bytes;
   return to_write(std::move(batch), durable_);
 }
 
-/// Records one behind the other, each with its header.
-disk::records write_ahead_log::to_write(std::vector<waiting> batch, record_number durable) const {
+/// Returns the write for consecutive records. The writing thread computes their headers and checksums.
+disk::records write_ahead_log::to_write(std::vector<queued_record> batch, record_number durable) const {
   auto& first = batch.front().where;
   auto& last = batch.back().where;
   disk::records x{file_, first.offset, last.offset + last.bytes - first.offset, {}};
   struct written {
-    std::vector<waiting> records;
+    std::vector<queued_record> records;
     std::vector<record_header> headers;
   };
   x.parts = [all = std::make_shared<written>(written{std::move(batch), {}}), durable, token = segments_->token()] {
@@ -120,16 +121,16 @@ disk::records write_ahead_log::to_write(std::vector<waiting> batch, record_numbe
 
 std::optional<disk_work> write_ahead_log::next_segment() {
   auto wanted = entered_.empty() ? segment{last_.number + 1, segments_->segment_bytes()} : entered_.front();
-  if (waits_for_room_ || preparing_.number > 0 || (prepared_.number == wanted.number && prepared_.bytes >= wanted.bytes))
+  if (awaits_retry_ || preparing_.number > 0 || (prepared_.number == wanted.number && prepared_.bytes >= wanted.bytes))
     return std::nullopt;
   opened_ = std::make_shared<file_ptr>();
   preparing_ = wanted;
-  auto again = first_free_ < released_before_ ? first_free_++ : 0;
+  auto reusable = first_free_ < released_before_ ? first_free_++ : 0;
   return disk_work{disk::lane::background,
-                   [&files = files_, segments = segments_, wanted, first = std::max(released_before_, releasing_before_), again,
-                    into = opened_, left = std::exchange(left_, nullptr)]() mutable -> caf::error {
+                   [&files = files_, segments = segments_, wanted, first = std::max(released_before_, releasing_before_),
+                    reusable, into = opened_, left = std::exchange(previous_file_, nullptr)]() mutable -> caf::error {
                      left.reset();
-                     if (auto failure = segments->prepare(files, wanted.number, wanted.bytes, first, again))
+                     if (auto failure = segments->prepare(files, wanted.number, wanted.bytes, first, reusable))
                        return failure;
                      auto opened = segments->open_to_append(files, wanted.number);
                      if (!opened)
@@ -141,7 +142,7 @@ std::optional<disk_work> write_ahead_log::next_segment() {
 
 void write_ahead_log::segment_failed() {
   preparing_ = {};
-  lacks_segment_ = waits_for_room_ = true;
+  lacks_segment_ = awaits_retry_ = true;
 }
 
 void write_ahead_log::release_before(std::optional<uint64_t> segment) {
@@ -150,7 +151,7 @@ void write_ahead_log::release_before(std::optional<uint64_t> segment) {
 
 std::optional<disk_work> write_ahead_log::next_release() {
   auto too_many_free = released_before_ > first_free_ + max_free_;
-  if (preparing_.number > 0) // It might not be made: then the extent must not count it.
+  if (preparing_.number > 0) // The preparation may fail, so the log's last segment is unknown.
     return std::nullopt;
   if (releasing_before_ > 0 || (first_segment_ == released_before_ && !too_many_free))
     return std::nullopt;
@@ -164,8 +165,8 @@ std::optional<disk_work> write_ahead_log::next_release() {
 }
 
 void write_ahead_log::written() {
-  check_invariant(writing_until_ > durable_, "log", "a write up to record {} is done, and {} is durable", writing_until_,
-                  durable_);
+  check_invariant(writing_until_ > durable_, "log", "a write up to record {} completed, but record {} was already durable",
+                  writing_until_, durable_);
   durable_ = std::exchange(writing_until_, 0);
 }
 
@@ -202,7 +203,7 @@ disk_work write_ahead_log::read(std::vector<record_position> where, std::shared_
 }
 
 disk::records write_ahead_log::close() {
-  waiting_.clear();
+  queue_.clear();
   auto before = std::max(durable_, writing_until_);
   auto content = segments_->start_of(open_segment_, 0, carried_);
   return to_write({{before + 1, record_kind::closed, content, {open_segment_, written_offset_, record_bytes(content)}}}, before);

@@ -10,45 +10,43 @@
 
 namespace synod {
 
-/// An acceptor's records, durable in the order in which they were appended: segments (segments.hpp) of records (record.hpp),
-/// read and mended at a start (recovery.hpp).
+/// Makes an acceptor's records durable in the order of appending. The log consists of segments (segments.hpp) of records
+/// (role/internal/record.hpp), and is replayed and repaired at startup (recovery.hpp).
 ///
-/// It writes nothing itself: it tells what is to be done at the disk, and is told when that is done. Appends collect while a
-/// write is under way; the next write takes all of them, with one sync (group commit). At most one write is under way, and none
-/// reaches over the end of a segment: a segment is begun when the one before it is durable, so only the last one may end torn.
-/// The segment behind the last one is prepared beforehand, so that a write seldom waits for it. Segments that are not needed any
-/// more are released, whole ones, and used again.
+/// Only `open` and `settle` do I/O. Otherwise the log returns disk work, and the caller reports its completion. At most one write
+/// is in flight. Records appended meanwhile share the next write and its sync (group commit). A write never crosses a segment
+/// boundary, so only the last segment can have a torn end. The next segment is prepared in advance, so that writes rarely wait
+/// for it. Segments that are no longer needed are released and reused.
 ///
-/// A segment that cannot be made for want of room ends nothing: it is tried again, and meanwhile what there is is used sparingly
-/// (`has_room`).
+/// If the disk is too full for a new segment, the caller retries later. Meanwhile `has_space` rations the existing segments.
 ///
-/// Bounds: what waits for its write is what was appended and not answered; one segment is prepared ahead, `max_free` wait to be
-/// used again.
+/// Bounds: the queue holds only records whose replies are pending. One segment is prepared ahead, and `max_free` are kept for
+/// reuse.
 class write_ahead_log {
 public:
   static constexpr uint64_t max_free = 8; ///< segments
 
-  /// Where a record is, or will be.
-  struct placed {
+  /// The number and position assigned to a record.
+  struct appended_record {
     record_number number;
     record_position where;
   };
 
-  /// Opens and replays a log; blocks. What is wrong with it is the error. `files` outlives the log and all its works.
+  /// Opens and replays a log. Returns an error if it is unusable. `files` must outlive the log and its disk work. Blocks.
   static caf::expected<std::unique_ptr<write_ahead_log>> open(disk& files, log_segments::options opts,
-                                                              const log_recovery::visitor& visit, progress told = {});
+                                                              const log_recovery::visitor& visit, progress on_progress = {});
 
-  /// What segments that are entered from now on carry on. To be told before the record of it is appended.
-  void carry(const log_segments::carried& on) { carried_ = on; }
-  /// A record can be added, and will not wait for room on the disk: what becomes of it depends on nothing but the next write.
-  /// While the disk is full (`full`), or a segment could not be made, only what goes into segments that are there, and the last
-  /// one keeps room for what must not wait behind pvalues: promises, and above all what is collected. At other times always.
-  bool has_room(record_kind kind, size_t content_bytes, bool full) const;
-  /// Adds a record; it is durable when a write that takes it is done.
-  placed append(record_kind kind, const block_ptr& content);
+  /// Sets the state that the headers of new segments repeat. Call it before appending the record that changes this state.
+  void carry(const log_segments::carried& state) { carried_ = state; }
+  /// Returns whether a record can be appended without waiting for disk space. This is always true unless the disk is `full` or a
+  /// segment could not be created. Then the record must fit into an existing segment. Pvalues may fill half of the last segment
+  /// and promises three quarters. The rest is reserved for truncation records, which free space.
+  bool has_space(record_kind kind, size_t content_bytes, bool full) const;
+  /// Queues a record. It is durable once `durable()` reaches its number.
+  appended_record append(record_kind kind, const block_ptr& content);
 
-  // Each `next_` function returns what the caller is to submit to the disk; the function after it is called when that is done. A
-  // failure other than a full disk ends the log: nothing is tried again.
+  // Each `next_` function returns work to submit to the disk. When the work completes, call the function declared after it. After
+  // any failure other than a full disk, the log must not be used again.
 
   /// Returns the appended records, or `nullopt` if there are none, if a write is in flight, or if their segment is not prepared.
   std::optional<disk::records> next_write();
@@ -56,46 +54,45 @@ public:
   /// Returns the preparation of the next segment, or `nullopt` if it is prepared or in flight.
   std::optional<disk_work> next_segment();
   void segment_prepared();
-  /// The disk is full. The segment is prepared again after `try_segment_again`.
+  /// Reports that the preparation failed because the disk is full. It is repeated after `try_segment_again`.
   void segment_failed();
-  void try_segment_again() { waits_for_room_ = false; }
-  /// It has failed, and has not been made since.
+  void try_segment_again() { awaits_retry_ = false; }
+  /// Returns whether the last completed preparation failed.
   bool lacks_segment() const { return lacks_segment_; }
-  /// While the disk is full, fewer segments wait to be used again.
-  void be_sparing(bool on) { max_free_ = on ? 1 : max_free; }
-  /// Segments before this one hold nothing that is needed, but for what later ones carry on (none: no segment does). The one that
-  /// writes go to stays.
+  /// While the disk is full, the log keeps only one free segment for reuse.
+  void set_disk_full(bool full) { max_free_ = full ? 1 : max_free; }
+  /// Marks the segments before `segment` as unneeded, or all segments for `nullopt`. The segment being written is always kept.
   void release_before(std::optional<uint64_t> segment);
-  /// Returns the work for that, or `nullopt` if there is none, if it is in flight, or while a segment is prepared.
+  /// Returns the release of unneeded segments, or `nullopt` if there are none, or if a release or preparation is in flight.
   std::optional<disk_work> next_release();
   void released();
 
   /// Writes and syncs all appended records. Blocks.
   caf::error settle();
 
-  /// The highest record that is durable, with all before it.
+  /// Returns the number up to which all records are durable.
   record_number durable() const { return durable_; }
   bool writing() const { return writing_until_ > 0; }
-  /// Of a segment, as a rule.
+  /// Returns the normal segment size. A large record gets a larger segment.
   size_t segment_bytes() const { return segments_->segment_bytes(); }
   uint64_t last_segment() const { return last_.number; }
   const std::filesystem::path& directory() const { return segments_->directory(); }
-  /// In segments that are not released.
+  /// Returns the approximate size of the segments that are not released.
   uint64_t kept_bytes() const { return (last_.number - first_segment_) * segments_->segment_bytes() + offset_; }
 
-  /// Reads durable records back, in their order.
+  /// Returns work that reads durable records into `into`, in the order of `where`.
   disk_work read(std::vector<record_position> where, std::shared_ptr<std::vector<block_ptr>> into) const;
 
-  /// Marks an orderly end, behind a write that may be under way. What still waits was told to nobody and is dropped.
+  /// Returns the record that marks a clean shutdown, placed after any write in flight. Drops the queued, unacknowledged records.
   disk::records close();
 
-  /// What the start cut off, in words; empty: nothing was torn.
+  /// Returns a description of the torn write that recovery removed, or an empty string if there was none.
   const std::string& cut() const { return cut_; }
 
 private:
   using file_ptr = std::shared_ptr<disk::file>;
 
-  struct waiting {
+  struct queued_record {
     record_number number;
     record_kind kind;
     block_ptr content;
@@ -108,10 +105,10 @@ private:
   };
 
   write_ahead_log(disk& files, std::shared_ptr<const log_segments> segments, log_end end);
-  bool is_there(uint64_t segment) const { return segment == open_segment_ || segment == prepared_.number; }
+  bool segment_exists(uint64_t segment) const { return segment == open_segment_ || segment == prepared_.number; }
   void enter_next(size_t record);
-  placed place(record_kind kind, const block_ptr& content);
-  disk::records to_write(std::vector<waiting> batch, record_number durable) const;
+  appended_record enqueue(record_kind kind, const block_ptr& content);
+  disk::records to_write(std::vector<queued_record> batch, record_number durable) const;
 
   disk& files_;
   std::shared_ptr<const log_segments> segments_;
@@ -123,26 +120,26 @@ private:
   segment last_;
   size_t offset_;
   record_number sequence_;      // of the last record
-  std::deque<segment> entered_; // segments with records, no write to them has begun
-  std::vector<waiting> waiting_;
+  std::deque<segment> entered_; // segments that have queued records but no write so far
+  std::vector<queued_record> queue_;
 
-  // at the disk
-  uint64_t open_segment_; // that writes go to, as of the last one handed over
-  file_ptr file_;         // its own
-  file_ptr left_;         // of the one before: to be closed by the disk's thread
-  size_t written_offset_; // where records end in it, that write's included
+  // disk state
+  uint64_t open_segment_;  // the segment of the latest write
+  file_ptr file_;          // of open_segment_
+  file_ptr previous_file_; // closed later, in the disk's thread
+  size_t written_offset_;  // end of the latest write in open_segment_
   record_number durable_;
-  record_number writing_until_ = 0; // 0: no write is under way
-  segment prepared_;                // number 0: none
+  record_number writing_until_ = 0; // last record of the write in flight, or 0
+  segment prepared_;                // number 0 if there is none
   segment preparing_;
-  std::shared_ptr<file_ptr> opened_; // by the last preparation, to append to it
-  bool lacks_segment_ = false;       // it could not be made, and
-  bool waits_for_room_ = false;      // is not to be tried now
+  std::shared_ptr<file_ptr> opened_; // the file that the last preparation opened
+  bool lacks_segment_ = false;       // the last preparation failed
+  bool awaits_retry_ = false;        // no preparation until `try_segment_again`
   uint64_t max_free_ = max_free;
-  uint64_t first_segment_;        // those before are released, as soon as
-  uint64_t released_before_;      // that is durable
-  uint64_t releasing_before_ = 0; // is about to be; 0: no release is under way
-  uint64_t first_free_;           // the first of those that are released and there
+  uint64_t first_segment_;        // earlier segments are unneeded
+  uint64_t released_before_;      // earlier segments are durably released
+  uint64_t releasing_before_ = 0; // target of the release in flight, or 0
+  uint64_t first_free_;           // the first released segment whose file still exists
 };
 
 } // namespace synod

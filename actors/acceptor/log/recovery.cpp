@@ -13,21 +13,21 @@ std::string at(size_t offset) {
   return "offset " + std::to_string(offset) + ": ";
 }
 
-/// What a header can be, if it is one: looked at before its content is read and summed up, for any word of a value may look like
-/// one.
-enum class looks_like { nothing, unfinished, later };
+/// Classifies a possible record header after the end of the log. `unfinished` was written before the missing record was durable,
+/// and `later` afterwards. This cheap test precedes the checksum, because any bytes in a value may resemble a header.
+enum class header_class { nothing, unfinished, later };
 
-looks_like look_at(std::span<const std::byte> bytes, record_number missing) {
+header_class classify_header(std::span<const std::byte> bytes, record_number missing) {
   if (bytes.size() < record_header_bytes)
-    return looks_like::nothing;
+    return header_class::nothing;
   record_header x;
   std::memcpy(&x, bytes.data(), sizeof x);
-  // What is left of an earlier use of the segment has lower numbers.
+  // Leftovers in a reused segment have lower sequence numbers.
   if (x.sequence < missing || x.durable >= x.sequence || !schema_of(x.kind))
-    return looks_like::nothing;
+    return header_class::nothing;
   if (x.durable < missing)
-    return looks_like::unfinished;
-  return x.sequence > missing ? looks_like::later : looks_like::nothing;
+    return header_class::unfinished;
+  return x.sequence > missing ? header_class::later : header_class::nothing;
 }
 
 caf::error write_bytes(disk::file& to, size_t offset, std::span<const std::byte> bytes) {
@@ -48,46 +48,46 @@ caf::expected<log_end> log_recovery::run(const visitor& visit) {
   auto failure = files_.make_directory(segments_.directory());
   if (!failure)
     failure = find_segments();
-  if (!failure && is_there_) // An earlier process may have been killed before it had synced it.
+  if (!failure && has_extent_) // An earlier process may have been killed before it synced the extent.
     failure = segments_.set_extent(files_, extent_);
   if (!failure)
     failure = segments_.clean_up(files_, numbers_.empty() ? 1 : numbers_.front());
   if (!failure && numbers_.empty())
-    failure = begin_log();
+    failure = create_log();
   if (!failure)
     failure = replay(visit);
   if (!failure)
-    failure = look_behind();
+    failure = scan_tail();
   if (!failure)
     failure = remove_unused();
   if (failure)
     return failure;
-  return mend_end();
+  return repair_end();
 }
 
-caf::error log_recovery::begin_log() {
-  if (!is_there_)
+caf::error log_recovery::create_log() {
+  if (!has_extent_)
     if (auto failure = segments_.set_extent(files_, {}))
       return failure;
   numbers_ = {1};
   return segments_.prepare(files_, 1, segments_.segment_bytes());
 }
 
-caf::expected<log_recovery::looked_at> log_recovery::look(const visitor& visit) {
+caf::expected<log_recovery::summary> log_recovery::inspect(const visitor& visit) {
   auto failure = find_segments();
   if (!failure)
     failure = replay(visit);
   if (!failure)
-    failure = look_behind();
+    failure = scan_tail();
   if (failure)
     return failure;
   if (numbers_.empty())
-    return looked_at{};
-  return looked_at{numbers_.front(), numbers_[end_.index], sequence_, result_.cut};
+    return summary{};
+  return summary{numbers_.front(), numbers_[end_.index], sequence_, result_.cut};
 }
 
-/// Opens the last segment and leaves it as appends want it.
-caf::expected<log_end> log_recovery::mend_end() {
+/// Opens the last segment and prepares it for appending.
+caf::expected<log_end> log_recovery::repair_end() {
   auto number = numbers_[end_.index];
   auto last = segments_.open_to_append(files_, number);
   if (!last)
@@ -95,9 +95,9 @@ caf::expected<log_end> log_recovery::mend_end() {
   result_.segment = number;
   result_.segment_bytes = (*last)->size();
   result_.file = std::move(*last);
-  auto failure = mend(*result_.file);
+  auto failure = repair(*result_.file);
   if (!failure && sequence_ == 0)
-    failure = begin_first();
+    failure = write_first_record();
   if (failure)
     return failure;
   result_.sequence = sequence_;
@@ -131,11 +131,11 @@ caf::expected<bool> log_recovery::replay_segment(const visitor& visit, size_t in
       if (!*found)
         return log_problem(segments_.path_of(numbers_[index]),
                            "offset 0: does not begin with a segment start: the log is damaged");
-      sequence_ = (*found)->sequence - 1; // What came before was dropped.
+      sequence_ = (*found)->sequence - 1; // Earlier segments were released.
     }
     if (!*found || (*found)->sequence != sequence_ + 1)
       return offset > 0;
-    if (auto failure = take(**found, {index, offset}, bytes.file_bytes(), visit))
+    if (auto failure = replay_record(**found, {index, offset}, bytes.file_bytes(), visit))
       return failure;
     offset += (*found)->bytes();
     end_ = {index, offset};
@@ -144,14 +144,14 @@ caf::expected<bool> log_recovery::replay_segment(const visitor& visit, size_t in
   }
 }
 
-/// The next record of the log.
-caf::error log_recovery::take(const record_view& found, place where, size_t file_bytes, const visitor& visit) {
+/// Validates the next record of the log and passes it to `visit`.
+caf::error log_recovery::replay_record(const record_view& found, cursor where, size_t file_bytes, const visitor& visit) {
   auto number = numbers_[where.index];
   auto path = segments_.path_of(number);
   auto* expected = schema_of(found.kind);
   auto content = expected ? check(found.content, *expected) : nullptr;
   if (!content)
-    return log_problem(path, at(where.offset) + "a record whose checksum is right has a content that this version does not know");
+    return log_problem(path, at(where.offset) + "the record has a valid checksum, but this version cannot read its content");
   if ((found.kind == record_kind::segment_start) != (where.offset == 0))
     return log_problem(path, at(where.offset)
                                + (where.offset == 0 ? "does not begin with a segment start" : "segment start out of place")
@@ -161,12 +161,12 @@ caf::error log_recovery::take(const record_view& found, place where, size_t file
     if (auto wrong = segments_.check_start(*start, number, file_bytes))
       return wrong;
     if (start->getToken() != segments_.token())
-      return log_problem(path, "offset 0: is of another log");
+      return log_problem(path, "offset 0: the segment belongs to another log");
   }
   if (found.kind != record_kind::closed)
     visit(found.kind, content, {number, where.offset, found.bytes()});
   if (where.offset == 0)
-    not_synced_.clear(); // A segment is begun when the one before it is durable.
+    not_synced_.clear(); // A segment is written only after the previous one is durable.
   sequence_ = found.sequence;
   durable_ = std::max(durable_, found.durable);
   closed_ = found.kind == record_kind::closed;
@@ -176,7 +176,7 @@ caf::error log_recovery::take(const record_view& found, place where, size_t file
   return caf::none;
 }
 
-/// The log is there, from the segment on that it says to have kept up to the one that was made last.
+/// Lists the segments, and checks that all segments of the extent exist.
 caf::error log_recovery::find_segments() {
   auto extent = segments_.find_extent(files_);
   if (!extent)
@@ -186,9 +186,9 @@ caf::error log_recovery::find_segments() {
     return numbers.error();
   numbers_ = std::move(*numbers);
   auto last = numbers_.empty() ? 0 : numbers_.back();
-  if (!*extent && (last > 0 || segments_.is_begun()))
-    return log_part_missing(segments_.extent_path(), last > 0 ? "there are segments" : "the log was begun");
-  is_there_ = static_cast<bool>(*extent);
+  if (!*extent && (last > 0 || segments_.must_exist()))
+    return log_part_missing(segments_.extent_path(), last > 0 ? "there are segments" : "this node has created a log before");
+  has_extent_ = static_cast<bool>(*extent);
   if (!*extent)
     return caf::none;
   extent_ = **extent;
@@ -200,15 +200,15 @@ caf::error log_recovery::find_segments() {
   return caf::none;
 }
 
-/// Looks behind the end: a record that counts the missing one as durable proves damage; what else is there is cut.
-caf::error log_recovery::look_behind() {
+/// Scans the bytes after the last valid record. A record there that counts the missing one as durable proves damage.
+caf::error log_recovery::scan_tail() {
   for (auto index = end_.index; index < numbers_.size(); ++index)
-    if (auto failure = look_behind(index, index == end_.index ? end_.offset : 0))
+    if (auto failure = scan_tail(index, index == end_.index ? end_.offset : 0))
       return failure;
   return caf::none;
 }
 
-caf::error log_recovery::look_behind(size_t index, size_t begin) {
+caf::error log_recovery::scan_tail(size_t index, size_t begin) {
   auto file = segments_.open(files_, numbers_[index]);
   if (!file)
     return file.error();
@@ -222,26 +222,26 @@ caf::error log_recovery::look_behind(size_t index, size_t begin) {
     for (; part->size() >= sizeof(uint64_t); offset += sizeof(uint64_t), *part = part->subspan(sizeof(uint64_t))) {
       uint64_t word;
       std::memcpy(&word, part->data(), sizeof word);
-      // This may be a record's word that says which one it is: the second one.
+      // Test whether this word can be the sequence number in a record header.
       constexpr auto in_header = offsetof(record_header, sequence);
       if (word < missing || offset < begin + in_header)
         continue;
       auto header = records.from(offset - in_header, record_header_bytes);
       if (!header)
         return header.error();
-      auto looks = look_at(*header, missing);
-      unfinished |= looks == looks_like::unfinished && offset == begin + in_header; // The missing one, not whole.
-      if (looked_at_bytes_ > max_looked_at_bytes || looks == looks_like::nothing || content_bytes(*header) > record_limit_bytes)
+      auto candidate = classify_header(*header, missing);
+      unfinished |= candidate == header_class::unfinished && offset == begin + in_header; // The missing record itself is torn.
+      if (scanned_bytes_ > max_scanned_bytes || candidate == header_class::nothing || content_bytes(*header) > record_limit_bytes)
         continue;
-      looked_at_bytes_ += content_bytes(*header);
+      scanned_bytes_ += content_bytes(*header);
       auto found = records.record(offset - in_header);
       if (!found)
         return found.error();
-      auto start = *found && (*found)->kind == record_kind::segment_start; // At another place it is part of a value.
+      auto start = *found && (*found)->kind == record_kind::segment_start; // Valid only at offset 0.
       if (!*found || (start && offset != in_header))
         continue;
-      unfinished |= looks == looks_like::unfinished; // One behind the missing one.
-      if (looks == looks_like::later)
+      unfinished |= candidate == header_class::unfinished; // An intact record after the missing one.
+      if (candidate == header_class::later)
         return log_problem(segments_.path_of(numbers_[end_.index]), at(end_.offset) + "record " + std::to_string(missing)
                                                                       + " is damaged: it was durable before record "
                                                                       + std::to_string((*found)->sequence) + " was written ("
@@ -255,7 +255,7 @@ caf::error log_recovery::look_behind(size_t index, size_t begin) {
   return caf::none;
 }
 
-/// Segments behind the end hold nothing; they were prepared.
+/// Removes the segments after the end of the log. They were prepared, but hold no durable records.
 caf::error log_recovery::remove_unused() {
   if (numbers_.size() == end_.index + 1)
     return caf::none;
@@ -267,11 +267,10 @@ caf::error log_recovery::remove_unused() {
   return files_.sync_directory(segments_.directory());
 }
 
-/// Makes the end what replay took it for, durably. The records that an earlier process may not have synced are written
-/// again, not synced alone: a kernel that failed to write them back does not try again. What lies behind becomes zeros,
-/// whatever is read there now, so that a later record never meets remains of a cut one. (Behind the record of an orderly end
-/// there are zeros.)
-caf::error log_recovery::mend(disk::file& last) {
+/// Makes the replayed end of the log durable. Rewrites records that may be unsynced, because the kernel does not retry a failed
+/// writeback on a later sync. Zeroes the rest of the segment, so that new records are never followed by remains of a torn write.
+/// A cleanly closed log has no such remains.
+caf::error log_recovery::repair(disk::file& last) {
   if (!not_synced_.empty()) {
     auto begin = not_synced_.front().second;
     std::vector<std::byte> records(end_.offset - begin);
@@ -289,8 +288,8 @@ caf::error log_recovery::mend(disk::file& last) {
   return last.sync();
 }
 
-/// The very first record of a log.
-caf::error log_recovery::begin_first() {
+/// Writes the segment start of a new log.
+caf::error log_recovery::write_first_record() {
   auto content = segments_.start_of(numbers_.front(), result_.segment_bytes, {});
   auto header = header_of(1, 0, record_kind::segment_start, content, segments_.token());
   std::span<const std::byte> parts[]{std::as_bytes(std::span{&header, 1}), std::as_bytes(content->words())};

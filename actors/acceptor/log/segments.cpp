@@ -20,23 +20,24 @@ caf::error log_problem(const fs::path& file, const std::string& what) {
 }
 
 caf::error log_part_missing(const fs::path& file, const std::string& why) {
-  return caf::make_error(caf::sec::invalid_argument, file.string() + ": is missing, although " + why
-                                                       + ": the log is damaged, bring back its directory as it was");
+  return caf::make_error(caf::sec::invalid_argument,
+                         file.string() + ": is missing, although " + why
+                           + ": the log is damaged; put the missing file back, or replace this node with a new one");
 }
 
 fs::path log_segments::path_of(uint64_t number) const {
   return options_.directory / numbered_name(number, digits, suffix);
 }
 
-block_ptr log_segments::start_of(uint64_t number, size_t bytes, const carried& on) const {
+block_ptr log_segments::start_of(uint64_t number, size_t bytes, const carried& state) const {
   builder<schema::SegmentStart> start;
   start->setFormatVersion(format_version);
   start->setCluster(options_.cluster);
   start->setNode(options_.node);
   start->setSegment(number);
   start->setSize(bytes);
-  write(on.promised, start->initPromised());
-  start->setFirstKept(on.first_kept);
+  write(state.promised, start->initPromised());
+  start->setFirstKept(state.first_kept);
   start->setToken(options_.token);
   return start.finish().content();
 }
@@ -44,17 +45,17 @@ block_ptr log_segments::start_of(uint64_t number, size_t bytes, const carried& o
 caf::error log_segments::check_start(schema::SegmentStart::Reader start, uint64_t number, size_t file_bytes) const {
   auto path = path_of(number);
   if (start.getFormatVersion() != format_version)
-    return log_problem(path, "has format version " + std::to_string(start.getFormatVersion()) + ", this program knows "
+    return log_problem(path, "has format version " + std::to_string(start.getFormatVersion()) + ", expected "
                                + std::to_string(format_version));
   if (start.getCluster() != options_.cluster.c_str() || start.getNode() != options_.node.c_str())
     return log_problem(path, "belongs to node '" + std::string{start.getNode().cStr()} + "' of cluster '"
                                + start.getCluster().cStr() + "', not to '" + options_.node + "' of '" + options_.cluster + "'");
   if (start.getSize() > file_bytes)
-    return log_problem(path, "is " + std::to_string(file_bytes) + " bytes long and was made with "
-                               + std::to_string(start.getSize()) + ": the log is damaged (truncated at offset "
-                               + std::to_string(file_bytes) + ")");
+    return log_problem(path, "is " + std::to_string(file_bytes) + " bytes long, expected " + std::to_string(start.getSize())
+                               + ": the log is damaged (truncated at offset " + std::to_string(file_bytes) + ")");
   if (start.getSegment() != number)
-    return log_problem(path, "offset 0: says that it is segment " + std::to_string(start.getSegment()) + ": the log is damaged");
+    return log_problem(path,
+                       "offset 0: the header belongs to segment " + std::to_string(start.getSegment()) + ": the log is damaged");
   return caf::none;
 }
 
@@ -64,7 +65,7 @@ caf::expected<std::vector<uint64_t>> log_segments::find(disk& files, uint64_t fi
     return names.error();
   std::vector<uint64_t> numbers;
   for (auto& name : *names)
-    if (auto number = number_of_name(name, suffix); number >= std::max<uint64_t>(1, first)) // None is less than any.
+    if (auto number = number_of_name(name, suffix); number >= std::max<uint64_t>(1, first)) // False for `nullopt`.
       numbers.push_back(*number);
   std::sort(numbers.begin(), numbers.end());
   for (size_t i = 1; i < numbers.size(); ++i)
@@ -80,7 +81,7 @@ caf::error log_segments::clean_up(disk& files, uint64_t first) const {
   for (auto& name : *names) {
     auto number = number_of_name(name, suffix);
     if (name.ends_with(unfinished_suffix) || (number > 0u && number < first))
-      // The crash came before it was whole, or before it was used again. Left there it does no harm.
+      // Best effort: unfinished files and free segments are harmless.
       static_cast<void>(files.remove(options_.directory / name));
   }
   return caf::none;
@@ -101,8 +102,8 @@ log_segments::opened log_segments::check_size(opened file, uint64_t number) cons
   return file;
 }
 
-caf::error log_segments::prepare(disk& files, uint64_t number, size_t bytes, uint64_t first, uint64_t again) const {
-  auto failure = again > 0 ? use_again(files, again, number, bytes) : write_zeros(files, number, bytes);
+caf::error log_segments::prepare(disk& files, uint64_t number, size_t bytes, uint64_t first, uint64_t reusable) const {
+  auto failure = reusable > 0 ? reuse(files, reusable, number, bytes) : write_zeros(files, number, bytes);
   return failure ? failure : set_extent(files, {first, number});
 }
 
@@ -110,13 +111,13 @@ caf::error log_segments::write_zeros(disk& files, uint64_t number, size_t bytes)
   static const std::vector<std::byte> zeros(1u << 20);
   auto left = std::max(bytes, smallest_bytes);
   return write_atomically(files, path_of(number), [&] {
-    auto piece = std::span{zeros}.first(std::min(left, zeros.size()));
-    left -= piece.size();
-    return piece;
+    auto chunk = std::span{zeros}.first(std::min(left, zeros.size()));
+    left -= chunk.size();
+    return chunk;
   });
 }
 
-caf::error log_segments::use_again(disk& files, uint64_t free, uint64_t number, size_t bytes) const {
+caf::error log_segments::reuse(disk& files, uint64_t free, uint64_t number, size_t bytes) const {
   auto file = open(files, free);
   if (!file)
     return file.error();
@@ -143,16 +144,16 @@ caf::expected<std::optional<log_segments::extent>> log_segments::find_extent(dis
   return std::optional{extent{std::max<uint64_t>(1, (*found)->getFirstSegment()), (*found)->getLastSegment()}};
 }
 
-caf::error log_segments::set_extent(disk& files, const extent& x) const {
+caf::error log_segments::set_extent(disk& files, const extent& range) const {
   builder<schema::LogExtent> extent;
-  extent->setFirstSegment(x.first);
-  extent->setLastSegment(x.last);
+  extent->setFirstSegment(range.first);
+  extent->setLastSegment(range.last);
   extent->setToken(options_.token);
   return write_in_place(files, extent_path(), extent.finish().content());
 }
 
-caf::error log_segments::release(disk& files, const extent& x, uint64_t delete_from, uint64_t delete_end) const {
-  if (auto failure = set_extent(files, x))
+caf::error log_segments::release(disk& files, const extent& range, uint64_t delete_from, uint64_t delete_end) const {
+  if (auto failure = set_extent(files, range))
     return failure;
   for (auto number = delete_from; number < delete_end; ++number)
     if (auto failure = files.remove(path_of(number)))
@@ -166,7 +167,7 @@ caf::expected<std::vector<block_ptr>> log_segments::read(disk& files, const std:
   std::unique_ptr<disk::file> file;
   uint64_t number = 0;
   for (auto& each : where) {
-    if (!file || each.segment != number) { // Most pieces are of one segment.
+    if (!file || each.segment != number) { // Most reads stay within one segment.
       auto opened = open(files, each.segment);
       if (!opened)
         return opened.error();

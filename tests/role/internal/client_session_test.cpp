@@ -13,18 +13,18 @@ using std::chrono::milliseconds;
 
 namespace {
 
-/// Keeps what becomes of commands, as text.
+/// Records the outcomes of commands as text.
 struct outcomes : recipient {
-  void deliver(ticket whose, schema::Reply::Reader reply) override {
-    say(whose, reply.isInteger() ? std::to_string(reply.getInteger()) : "another reply");
+  void deliver(ticket origin, schema::Reply::Reader reply) override {
+    say(origin, reply.isInteger() ? std::to_string(reply.getInteger()) : "another reply");
   }
-  void fail(ticket whose, session_failure what, std::string_view why) override {
+  void fail(ticket origin, session_failure what, std::string_view why) override {
     constexpr const char* names[] = {"not-sent", "refused", "too-many", "timed-out", "lost", "not-read", "read-refused"};
-    say(whose, names[static_cast<size_t>(what)] + std::string{why.empty() ? "" : ":"} + std::string{why});
+    say(origin, names[static_cast<size_t>(what)] + std::string{why.empty() ? "" : ":"} + std::string{why});
   }
 
-  void say(ticket whose, std::string_view what) {
-    text += std::to_string(whose.connection) + "/" + std::to_string(whose.number) + "=" + std::string{what} + " ";
+  void say(ticket origin, std::string_view what) {
+    text += std::to_string(origin.connection) + "/" + std::to_string(origin.number) + "=" + std::string{what} + " ";
   }
   std::string take() { return std::exchange(text, {}); }
 
@@ -113,7 +113,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "commands that came before the session wait for it, and get cids without a gap") {
+TEST_CASE_FIXTURE(fixture, "commands wait until the session is open, and get consecutive cids") {
   CHECK(submit(1));
   CHECK(submit(2));
   open(77);
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "replies go to the commands in the order of cids, eac
   CHECK(subject.waiting() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "only as many replies count as are given") {
+TEST_CASE_FIXTURE(fixture, "replies beyond the answered count are ignored") {
   open();
   submit(1);
   submit(2);
@@ -153,7 +153,7 @@ TEST_CASE_FIXTURE(fixture, "only as many replies count as are given") {
   CHECK(to.take() == "1/1=10 ");
 }
 
-TEST_CASE_FIXTURE(fixture, "a session is lost whose replica leaves out replies, or answers what was not sent") {
+TEST_CASE_FIXTURE(fixture, "a session is lost if its replica skips replies or answers unsent commands") {
   constexpr auto last = std::numeric_limits<uint64_t>::max();
   for (auto& wrong :
        {responses(77, 2, {20}), responses(77, 1, {10, 20, 30}), responses(77, 4, {}), responses(77, last, {1, 2})}) {
@@ -183,10 +183,10 @@ TEST_CASE_FIXTURE(fixture, "bytes are outstanding until the last command of thei
   CHECK(subject.outstanding_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "no command is taken above the limit, and reads have a limit of their own") {
+TEST_CASE_FIXTURE(fixture, "commands are refused above the byte limit, and reads have a separate limit") {
   open();
   std::string large(3u << 20, 'x');
-  CHECK(submit(1, large)); // One may go across it.
+  CHECK(submit(1, large)); // One submission may exceed the limit.
   CHECK_FALSE(submit(2));
   CHECK(sent() == "77: 1+1");
   CHECK_FALSE(submit(2));
@@ -201,7 +201,7 @@ TEST_CASE_FIXTURE(fixture, "no command is taken above the limit, and reads have 
   CHECK(read(4));
 }
 
-TEST_CASE_FIXTURE(fixture, "no read is taken while too many queries are under way") {
+TEST_CASE_FIXTURE(fixture, "reads are refused while max_queries are in flight") {
   for (size_t i = 1; i <= client_session::max_queries; ++i) {
     REQUIRE(read(i));
     REQUIRE(asked() != "nothing");
@@ -213,7 +213,7 @@ TEST_CASE_FIXTURE(fixture, "no read is taken while too many queries are under wa
   CHECK(read(5000));
 }
 
-TEST_CASE_FIXTURE(fixture, "versions are asked for alone, before all that is read behind them") {
+TEST_CASE_FIXTURE(fixture, "a request for versions gets its own query, which is sent before later reads") {
   CHECK(read(1));
   CHECK(read_versions(2));
   CHECK(read(3));
@@ -230,7 +230,7 @@ TEST_CASE_FIXTURE(fixture, "versions are asked for alone, before all that is rea
   CHECK(asked() == "nothing");
 }
 
-TEST_CASE_FIXTURE(fixture, "what waited for long goes in messages of bounded size") {
+TEST_CASE_FIXTURE(fixture, "a backlog is sent in messages of bounded size") {
   std::string text(100u << 10, 'x');
   for (uint64_t i = 1; i <= 12; ++i) {
     CHECK(submit(i, text));
@@ -251,7 +251,7 @@ TEST_CASE_FIXTURE(fixture, "what waited for long goes in messages of bounded siz
   CHECK(to.take() == "1/6=70 ");
 }
 
-TEST_CASE_FIXTURE(fixture, "a command that passes its deadline has an unknown outcome, and its reply finds nobody") {
+TEST_CASE_FIXTURE(fixture, "a sent command that times out has an unknown outcome, and its late reply has no ticket") {
   open();
   submit(1, "x", 0);
   sent();
@@ -283,7 +283,7 @@ TEST_CASE_FIXTURE(fixture, "a command that passes its deadline before it was sen
   open(77, 5500);
   CHECK(sent() == "77: 1+1");
   submit(3, "x", 5500);
-  subject.on_tick(at(6000), to); // The one that was sent, and then the one that was not.
+  subject.on_tick(at(6000), to); // The sent command times out first, then the unsent one.
   CHECK(to.take() == "1/2=timed-out ");
   subject.on_tick(at(10500), to);
   CHECK(to.take() == "1/3=not-sent ");
@@ -296,14 +296,14 @@ TEST_CASE_FIXTURE(fixture, "a command that passes its deadline before it was sen
 }
 
 TEST_CASE_FIXTURE(fixture,
-                  "a session that has ended is opened anew; what was sent is unknown, what was not goes under the next") {
+                  "after a session is lost, sent commands have an unknown outcome and unsent ones use the next session") {
   open();
   submit(1);
   sent();
   submit(2);
   builder<schema::Responses> ended;
   ended->setSession(77);
-  SUBCASE("by the replicas") {
+  SUBCASE("the replicas ended the session") {
     ended->setSessionEnded(true);
   }
   SUBCASE("a request was refused") {
@@ -319,8 +319,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(to.take() == "1/2=20 ");
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "what the replica has refused, and what came behind it, was not performed; what came before may have been") {
+TEST_CASE_FIXTURE(fixture, "a refused request and its successors were not performed, but earlier ones may have been") {
   open();
   submit(1);
   sent();
@@ -332,12 +331,12 @@ TEST_CASE_FIXTURE(fixture,
   builder<schema::Responses> refused;
   refused->setSession(77);
   refused->setRefused(true);
-  SUBCASE("") {
+  SUBCASE("the refused request has no replies") {
     refused->setFirstCid(2);
     CHECK_FALSE(subject.on_responses(refused.finish(), at(0), to));
     CHECK(to.take() == "1/1=lost 1/2=refused 1/3=refused 1/4=refused ");
   }
-  SUBCASE("but for what was answered already") {
+  SUBCASE("a refusal of answered commands leaves the outcome unknown") {
     subject.on_responses(responses(77, 1, {10, 20}), at(0), to);
     to.take();
     refused->setFirstCid(2);
@@ -347,7 +346,7 @@ TEST_CASE_FIXTURE(fixture,
   CHECK(subject.waiting() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "with the replica its session is lost; the next one is asked what has no answer yet") {
+TEST_CASE_FIXTURE(fixture, "losing the replica loses the session, and unanswered reads go to the next replica") {
   open();
   submit(1);
   sent();
@@ -363,8 +362,8 @@ TEST_CASE_FIXTURE(fixture, "with the replica its session is lost; the next one i
   CHECK(asked() == "3: 1");
   CHECK(asked() == "nothing");
   open(78);
-  subject.on_answers(answers(1, 0, {10}), at(0),
-                     to); // By the first one: it may be older than what the next one has told meanwhile.
+  // A late answer from the first replica, which may be stale.
+  subject.on_answers(answers(1, 0, {10}), at(0), to);
   CHECK(to.take().empty());
   subject.on_answers(answers(2, 0, {20}), at(0), to);
   CHECK(to.take() == "1/2=20 ");
@@ -373,7 +372,7 @@ TEST_CASE_FIXTURE(fixture, "with the replica its session is lost; the next one i
   CHECK(subject.read_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "at the end all that waits is told, sent or not") {
+TEST_CASE_FIXTURE(fixture, "end fails all pending operations, sent or not") {
   open();
   submit(1);
   sent();
@@ -387,7 +386,7 @@ TEST_CASE_FIXTURE(fixture, "at the end all that waits is told, sent or not") {
   CHECK(subject.read_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "an opening is asked for again after growing pauses, under the same number") {
+TEST_CASE_FIXTURE(fixture, "an open request is retried with backoff and the same number") {
   auto first = subject.next_request(at(0));
   REQUIRE(first);
   auto number = (*first)->getOpen().getNumber();
@@ -403,11 +402,11 @@ TEST_CASE_FIXTURE(fixture, "an opening is asked for again after growing pauses, 
   CHECK(subject.session() == 0);
   subject.on_opened(opened(number, 5), at(310), to);
   CHECK(subject.session() == 5);
-  subject.on_opened(opened(number, 5), at(320), to); // To the second asking.
+  subject.on_opened(opened(number, 5), at(320), to); // The reply to the retry.
   CHECK(sent(5000) == "nothing");
 }
 
-TEST_CASE_FIXTURE(fixture, "the session behind a lost one is asked for under a number of its own") {
+TEST_CASE_FIXTURE(fixture, "the open request after a lost session has a new number") {
   auto first = subject.next_request(at(0));
   REQUIRE(first);
   auto number = (*first)->getOpen().getNumber();
@@ -419,7 +418,7 @@ TEST_CASE_FIXTURE(fixture, "the session behind a lost one is asked for under a n
   CHECK((*next)->getOpen().getNumber() != number);
 }
 
-TEST_CASE_FIXTURE(fixture, "a session that is not used is kept alive") {
+TEST_CASE_FIXTURE(fixture, "an idle session is kept alive") {
   open();
   constexpr int64_t quarter_hour = 900'000;
   subject.on_tick(at(quarter_hour), to);
@@ -428,12 +427,12 @@ TEST_CASE_FIXTURE(fixture, "a session that is not used is kept alive") {
   auto request = subject.next_request(at(quarter_hour + 1));
   REQUIRE(request);
   CHECK(operation_of((*request)->getCommands().getOperations(), 0).what() == operation::kind::keep_alive);
-  subject.on_tick(at(quarter_hour + 6000), to); // Its deadline is nobody's.
+  subject.on_tick(at(quarter_hour + 6000), to); // The timeout of a keep-alive is not reported.
   CHECK(to.take().empty());
   CHECK(subject.timed_out() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a session that is opened replaces the one that was lost before it") {
+TEST_CASE_FIXTURE(fixture, "a new session replaces the last lost one") {
   auto opening = [&](int64_t ms) {
     auto asked = subject.next_request(at(ms));
     REQUIRE(asked);
@@ -442,7 +441,7 @@ TEST_CASE_FIXTURE(fixture, "a session that is opened replaces the one that was l
   };
   auto first = opening(0);
   CHECK(first.second == 0);
-  subject.lose_replica(to); // Nobody knows whether it was opened.
+  subject.lose_replica(to); // The outcome of the open request is unknown.
   subject.begin();
   auto again = opening(100);
   CHECK(again.first == first.first);
@@ -468,11 +467,11 @@ TEST_CASE_FIXTURE(fixture, "a session that is opened replaces the one that was l
   CHECK(opening(400).second == 78);
 }
 
-TEST_CASE_FIXTURE(fixture, "answers to a query come in pieces, or not at all") {
+TEST_CASE_FIXTURE(fixture, "a query is answered in parts, refused, or times out") {
   for (uint64_t i = 1; i <= 3; ++i)
     read(i);
   CHECK(asked() == "1: 3");
-  SUBCASE("in pieces") {
+  SUBCASE("in parts") {
     subject.on_answers(answers(1, 0, {10, 20}), at(0), to);
     CHECK(to.take() == "1/1=10 1/2=20 ");
     CHECK(subject.read_bytes() > 0);
@@ -497,7 +496,7 @@ TEST_CASE_FIXTURE(fixture, "answers to a query come in pieces, or not at all") {
   CHECK(subject.read_bytes() == 0);
 }
 
-TEST_CASE("reads that no replica can be asked for are given up at the deadline") {
+TEST_CASE("reads time out while no replica is reachable") {
   fixture apart;
   apart.subject.lose_replica(apart.to);
   apart.read(1);
@@ -526,7 +525,7 @@ TEST_CASE_FIXTURE(fixture, "answers after lost ones are ignored, and each read i
   CHECK(subject.read_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "of a query that is given up those that were answered are not told of again") {
+TEST_CASE_FIXTURE(fixture, "a query's timeout fails only its unanswered reads") {
   read(1);
   read(2);
   asked();
@@ -537,7 +536,7 @@ TEST_CASE_FIXTURE(fixture, "of a query that is given up those that were answered
   CHECK(subject.timed_out() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "what is refused for full disks gets an error of its own kind, with and without a session") {
+TEST_CASE_FIXTURE(fixture, "a refusal for full disks carries its reason, with and without a session") {
   open();
   submit(1);
   sent();
@@ -558,7 +557,7 @@ TEST_CASE_FIXTURE(fixture, "what is refused for full disks gets an error of its 
   builder<schema::Opened> none;
   none->setNumber(number);
   none->setRefused();
-  SUBCASE("") {
+  SUBCASE("a refusal with a reason fails the waiting commands") {
     none->setWhy("the disks are full");
     subject.on_opened(none.finish(), at(10), to);
     CHECK(to.take() == "1/3=refused:the disks are full 1/4=refused:the disks are full ");
@@ -570,7 +569,7 @@ TEST_CASE_FIXTURE(fixture, "what is refused for full disks gets an error of its 
     subject.on_opened(opened(number, 78), at(2000), to);
     CHECK(sent(2000) == "78: 1+1");
   }
-  SUBCASE("another opening's refusal, and one that will not last, change nothing") {
+  SUBCASE("a temporary refusal, or one for another open request, changes nothing") {
     subject.on_opened(none.finish(), at(10), to);
     builder<schema::Opened> other;
     other->setNumber(number + 2);
@@ -632,7 +631,7 @@ TEST_CASE_FIXTURE(keeping_fixture, "a session that keeps results is opened when 
   CHECK((*asked)->getOpen().getKeepResults());
 }
 
-TEST_CASE_FIXTURE(keeping_fixture, "the next replica is sent all that has no reply, and each operation gets one reply") {
+TEST_CASE_FIXTURE(keeping_fixture, "unanswered requests go to the next replica, and each operation gets one reply") {
   submit(1);
   open();
   CHECK(sent() == "77: 1+1");
@@ -645,7 +644,7 @@ TEST_CASE_FIXTURE(keeping_fixture, "the next replica is sent all that has no rep
   CHECK(sent() == "77: 2+1");
   CHECK(sent() == "77: 3+1");
   CHECK(sent() == "nothing");
-  subject.on_responses(responses(77, 2, {20}), at(0), to); // Late, of the first replica.
+  subject.on_responses(responses(77, 2, {20}), at(0), to); // A late reply from the first replica.
   CHECK(to.take().empty());
   subject.on_responses(responses(77, 1, {10}), at(0), to);
   subject.on_responses(responses(77, 1, {10, 20}), at(0), to);
@@ -655,8 +654,7 @@ TEST_CASE_FIXTURE(keeping_fixture, "the next replica is sent all that has no rep
   CHECK(subject.outstanding_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(keeping_fixture,
-                  "operations that are submitted together are sent together, within the limit of those in flight") {
+TEST_CASE_FIXTURE(keeping_fixture, "a submission is sent in one request, within max_in_flight") {
   submit_together(1, 3);
   submit_together(11, 2);
   submit_together(21, 5);
@@ -668,12 +666,11 @@ TEST_CASE_FIXTURE(keeping_fixture,
   subject.on_responses(responses(77, 2, {2, 3, 4}), at(0), to);
   CHECK(sent() == "nothing");
   subject.on_responses(responses(77, 5, {5}), at(0), to);
-  CHECK(sent() == "77: 6+5"); // Alone there may be more of them.
+  CHECK(sent() == "77: 6+5"); // A single submission may exceed the limit.
   CHECK(to.take() == "1/1=1 1/2=2 1/3=3 1/11=4 1/12=5 ");
 }
 
-TEST_CASE_FIXTURE(keeping_fixture,
-                  "refused requests are sent again after a pause, however often they are refused, and nothing new before") {
+TEST_CASE_FIXTURE(keeping_fixture, "refused requests are resent after one pause, and before any new request") {
   submit(1);
   open();
   sent();
@@ -688,7 +685,7 @@ TEST_CASE_FIXTURE(keeping_fixture,
   CHECK(sent(100) == "nothing");
 }
 
-TEST_CASE_FIXTURE(keeping_fixture, "only refused queries are asked again after a pause") {
+TEST_CASE_FIXTURE(keeping_fixture, "only refused queries are resent after a pause") {
   read_together(1, 1);
   read_together(2, 1);
   CHECK(asked() == "1: 1");
@@ -703,7 +700,7 @@ TEST_CASE_FIXTURE(keeping_fixture, "only refused queries are asked again after a
   CHECK(to.take().empty());
 }
 
-TEST_CASE_FIXTURE(keeping_fixture, "the replies to queries that were submitted together are of one replica") {
+TEST_CASE_FIXTURE(keeping_fixture, "all replies to one submission of reads come from the same replica") {
   read_together(1, 2);
   CHECK(asked() == "1: 2");
   subject.on_answers(answers(1, 0, {10}), at(0), to);
@@ -717,7 +714,7 @@ TEST_CASE_FIXTURE(keeping_fixture, "the replies to queries that were submitted t
   CHECK(subject.idle());
 }
 
-TEST_CASE_FIXTURE(keeping_fixture, "when the session has ended, what was sent is lost, and the next session gets the rest") {
+TEST_CASE_FIXTURE(keeping_fixture, "when a session expires, sent operations are lost and unsent ones use the next session") {
   submit_together(1, 3);
   submit_together(11, 2);
   open();
@@ -731,7 +728,7 @@ TEST_CASE_FIXTURE(keeping_fixture, "when the session has ended, what was sent is
   CHECK(sent() == "78: 1+2");
 }
 
-TEST_CASE_FIXTURE(keeping_fixture, "when the replicas open no further session, what waits for one fails") {
+TEST_CASE_FIXTURE(keeping_fixture, "waiting operations fail when the replicas' session limit is reached") {
   submit(1);
   auto asked = subject.next_request(at(0));
   REQUIRE(asked);
@@ -743,7 +740,7 @@ TEST_CASE_FIXTURE(keeping_fixture, "when the replicas open no further session, w
   CHECK(sent(5000) == "nothing");
 }
 
-TEST_CASE_FIXTURE(keeping_fixture, "a session that ends in order is closed") {
+TEST_CASE_FIXTURE(keeping_fixture, "closing_request closes an open session") {
   CHECK_FALSE(subject.closing_request());
   submit(1);
   open();

@@ -22,7 +22,7 @@ struct fixture {
 
   caf::error write(uint32_t number) { return write_in_place(*files, "/data/number", numbered(number)); }
 
-  /// 0: it cannot be read.
+  /// Returns the stored number, or 0 on error.
   uint32_t read() {
     auto found = read_message<schema::Incarnation>(*files, "/data/number");
     return found ? (*found)->getNumber() : 0;
@@ -40,7 +40,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "what is written in place is read back, and needs no room once it is there") {
+TEST_CASE_FIXTURE(fixture, "write_in_place updates an existing file on a full disk") {
   REQUIRE(!write(1));
   CHECK(read() == 1);
   on.fill(0);
@@ -49,7 +49,7 @@ TEST_CASE_FIXTURE(fixture, "what is written in place is read back, and needs no 
   CHECK(read() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a file that was written whole is read, and made one that is written in place") {
+TEST_CASE_FIXTURE(fixture, "write_in_place converts a file from write_message") {
   REQUIRE(!write_message(*files, "/data/number", numbered(5)));
   CHECK(read() == 5);
   REQUIRE(!write(6));
@@ -59,7 +59,7 @@ TEST_CASE_FIXTURE(fixture, "a file that was written whole is read, and made one 
   CHECK(read() == 7);
 }
 
-TEST_CASE_FIXTURE(fixture, "a block that goes bad takes nothing away; two do, and that is noticed") {
+TEST_CASE_FIXTURE(fixture, "one damaged copy is tolerated, and two are detected") {
   REQUIRE(!write(1));
   REQUIRE(!write(2));
   SUBCASE("the first") {
@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "a block that goes bad takes nothing away; two do, an
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "a message that has grown gets a larger file, up to the limit of messages, and is read in any case") {
+TEST_CASE_FIXTURE(fixture, "the file grows with its message, up to the size limit") {
   for (size_t bytes : {10, 4000, 4100, 9000, 4000, 20'000, 40'000, 10}) {
     builder<schema::Identity> grown{bytes + 64};
     grown->setAgreement(std::string(bytes, 'x'));
@@ -93,29 +93,29 @@ TEST_CASE_FIXTURE(fixture, "a message that has grown gets a larger file, up to t
   CHECK(write_in_place(*files, "/data/grown", too_large.finish().content()));
 }
 
-TEST_CASE("whenever the power goes, what was told of is there, and nothing that was never written") {
+TEST_CASE("a completed write survives a power failure at any time") {
   simulation::random_stream random{1, "in place"};
   fixture x;
   REQUIRE(!x.write(1));
-  uint32_t told = 1, interrupted = 0, newer = 0;
+  uint32_t acknowledged = 1, interrupted = 0, newer = 0;
   for (int i = 0; i < 1000; ++i) {
     x.files = x.on.plug();
     x.on.behaviour().torn = random.below(2) == 0;
     auto found = x.read();
-    REQUIRE(found >= told);
-    newer += found > told;
+    REQUIRE(found >= acknowledged);
+    newer += found > acknowledged;
     if (random.below(2) == 0)
       x.on.unplug_after(random.below(5));
     auto failure = x.write(found + 1);
     if (x.on.plugged() && !failure)
-      told = found + 1;
+      acknowledged = found + 1;
     else
       ++interrupted;
     x.on.unplug();
     x.on.cut_power();
   }
   CHECK(interrupted > 100);
-  CHECK(newer > 10); // Not told of, and there.
+  CHECK(newer > 10); // Some interrupted writes took effect.
 }
 
 } // namespace synod::durable_message_test

@@ -19,25 +19,25 @@ std::string text_of_thrown(Exception x) {
 
 } // namespace
 
-TEST_CASE("an error is told in the words that it was made with") {
+TEST_CASE("the text of an error is its message") {
   CHECK(text_of(caf::make_error(caf::sec::runtime_error, std::string{"the disk is full"})) == "the disk is full");
   CHECK(text_of(caf::make_error(caf::sec::runtime_error, "the disk is full")) == "the disk is full");
 }
 
-TEST_CASE("an error that was made without words is told in those for its kind") {
+TEST_CASE("the text of an error without a message is the name of its code") {
   CHECK(text_of(caf::sec::cannot_connect_to_node) == "cannot connect to node");
   CHECK(text_of(caf::exit_reason::remote_link_unreachable) == "remote link unreachable");
   CHECK(text_of(caf::error{77, caf::atom("elsewhere")}) == "error 77");
   CHECK(text_of(caf::error{}) == "no error");
 }
 
-TEST_CASE("an exception is told in its words") {
+TEST_CASE("the text of an exception is its message") {
   CHECK(text_of_thrown(std::runtime_error{"no thread"}) == "no thread");
   CHECK(text_of_thrown(std::bad_alloc{}) == "out of memory");
   CHECK(text_of_thrown(7) == "unknown exception");
 }
 
-TEST_CASE("what a thread that cannot be made says names the limits to look at") {
+TEST_CASE("the error for a failed thread creation names the limits to check") {
   auto text = text_of_thrown(std::system_error{EAGAIN, std::generic_category()});
   CHECK(text.starts_with("cannot create a thread: Resource temporarily unavailable"));
   CHECK(text.find("ulimit -u") != std::string::npos);

@@ -16,19 +16,19 @@ std::string commands_in(std::vector<message<schema::Request>> requests) {
 
 } // namespace
 
-TEST_CASE("a batch's commands are told by name, with how many there are") {
+TEST_CASE("a batch's commands are listed by name and count") {
   CHECK(commands_in({}).empty());
   CHECK(commands_in({open_request(1), request_of(5, 1, {{"SET", "k", "v"}, {"incr", "n"}, {"set", "k", "v"}}), open_request(2)})
         == "open a session 2, SET 2, INCR");
 }
 
-TEST_CASE("a transaction is told with what is in it") {
+TEST_CASE("a transaction is listed with its commands") {
   operation_writer whole;
   whole.transaction(watched_keys{}, command_list{{"DEL"}, {"DEL"}});
   CHECK(commands_in({request_of(5, 1, whole)}) == "EXEC, DEL 2");
 }
 
-TEST_CASE("names that a client made up are printed so that they do no harm, and not at any length") {
+TEST_CASE("command names from clients are sanitized, and limited in length and number") {
   CHECK(commands_in({request_of(5, 1, {{"a\x1b[31m\n"}, {}})}) == "A?[31M?, (no name)");
   CHECK(commands_in({request_of(5, 1, {{std::string(1000, 'x')}})}) == std::string(max_name, 'X'));
   std::vector<std::vector<std::string>> many;

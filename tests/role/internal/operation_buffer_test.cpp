@@ -16,7 +16,7 @@ void add(operation_buffer& to, std::string_view key, const std::string& value) {
 
 } // namespace
 
-TEST_CASE("operations leave in the order in which they came, with all their parts") {
+TEST_CASE("operations keep their order and their arguments") {
   operation_buffer subject;
   add(subject, "a", "1");
   subject.add([](auto& packed) { packed.versions({"k", "l"}); });
@@ -36,19 +36,19 @@ TEST_CASE("operations leave in the order in which they came, with all their part
   CHECK(subject.bytes() == 0);
 }
 
-TEST_CASE("what is dropped leaves nothing behind, although others come without end") {
+TEST_CASE("memory of dropped operations is released even if the buffer never becomes empty") {
   operation_buffer subject;
   std::string large(10'000, 'x');
   for (int i = 0; i < 20; ++i)
     add(subject, std::to_string(i), i % 3 == 0 ? large : "");
-  auto most = subject.bytes();
+  auto peak = subject.bytes();
   for (int i = 20; i < 2000; ++i) {
     subject.drop();
     add(subject, std::to_string(i), i % 3 == 0 ? large : "");
-    most = std::max(most, subject.bytes());
+    peak = std::max(peak, subject.bytes());
   }
   CHECK(subject.size() == 20);
-  CHECK(subject.held_bytes() <= 2 * most + large.size());
+  CHECK(subject.held_bytes() <= 2 * peak + large.size());
   auto request = subject.take_request(1, 1);
   auto operations = request->getCommands().getOperations();
   REQUIRE(operations.getCount() == 20);
@@ -60,7 +60,7 @@ TEST_CASE("what is dropped leaves nothing behind, although others come without e
   CHECK(subject.empty());
 }
 
-TEST_CASE("what was submitted together leaves together, and a message has a limit") {
+TEST_CASE("messages respect the count limit, but never split a submission") {
   operation_buffer subject;
   auto add_commands = [&](uint32_t count) {
     subject.add([&](auto& packed) {

@@ -4,9 +4,9 @@
 
 namespace synod::recent_slots_test {
 
-TEST_CASE("a slot's entry is there until a slot that many later has its place") {
+TEST_CASE("a slot's entry is overwritten by the slot that is max_entries higher") {
   recent_slots<int> subject;
-  constexpr auto most = recent_slots<int>::max_entries;
+  constexpr auto max_entries = recent_slots<int>::max_entries;
   CHECK(subject.find(1) == nullptr);
   *subject.at(1) = 10;
   *subject.at(2) = 20;
@@ -15,7 +15,7 @@ TEST_CASE("a slot's entry is there until a slot that many later has its place") 
   CHECK(*subject.find(2) == 20);
   CHECK(subject.find(3) == nullptr);
   CHECK(subject.find(0) == nullptr);
-  CHECK(*subject.at(most + 1) == 0); // A new one.
+  CHECK(*subject.at(max_entries + 1) == 0); // A new one.
   CHECK(subject.find(1) == nullptr);
   CHECK(subject.at(1) == nullptr);
   CHECK(*subject.find(2) == 20);

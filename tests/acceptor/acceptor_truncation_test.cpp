@@ -1,19 +1,19 @@
-// An acceptor forgets what f+1 replicas hold durably, and knows what it has forgotten.
+// Log truncation at the acceptor.
 #include "acceptor_fixture.hpp"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
-namespace synod::acceptor_collection_test {
+namespace synod::acceptor_truncation_test {
 
 using namespace synod::test;
 using fixture = acceptor_fixture;
 
 namespace {
 
-struct collecting : fixture {
-  collecting() {
+struct truncation_fixture : fixture {
+  truncation_fixture() {
     auto described = std::make_shared<cluster>(*config);
     described->nodes.clear();
     described->nodes.push_back({"a", 1, {}, {}, {"acceptor", "replica"}});
@@ -27,7 +27,7 @@ struct collecting : fixture {
     start();
   }
 
-  void tell_durable(node_id node, slot_number below, slot_number keep_from = 0) {
+  void report_snapshot(node_id node, slot_number below, slot_number keep_from = 0) {
     builder<schema::Durable> durable;
     durable->setNode(node);
     durable->setBelow(below);
@@ -35,9 +35,9 @@ struct collecting : fixture {
     replica.send(subject, durable.finish());
     run();
   }
-  void collect(slot_number below) {
-    tell_durable(1, below);
-    tell_durable(2, below);
+  void truncate(slot_number below) {
+    report_snapshot(1, below);
+    report_snapshot(2, below);
   }
 
   void accept_below(slot_number end, size_t bytes = 0) {
@@ -60,41 +60,44 @@ struct collecting : fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(collecting, "what f+1 replicas hold durably is forgotten, and scouts, replicas and reads are told so") {
+TEST_CASE_FIXTURE(truncation_fixture, "slots that f+1 replicas hold durably are truncated, and all replies reflect this") {
   accept_below(11);
-  tell_durable(1, 6);
+  report_snapshot(1, 6);
   CHECK(p1a(low)->getFirstKept() == 1);
-  tell_durable(3, 8);
+  report_snapshot(9, 6);
+  CHECK(host->reported("ignored snapshot report: the replica is not a member"));
+  report_snapshot(3, 8);
+  CHECK(host->reported("is now truncating its log"));
   auto answer = p1a(low);
   CHECK(answer->getFirstKept() == 6);
   CHECK(answer->getDecidedBelow() == 6);
   CHECK(answer->getPvalues().size() == 5);
-  auto told = learned(1);
-  CHECK(told->getFirstKept() == 6);
-  CHECK(told->getAccepted().size() == 5);
-  CHECK(told->getAccepted()[0].getSlot() == 6);
-  collect(11);
+  auto received = learned(1);
+  CHECK(received->getFirstKept() == 6);
+  CHECK(received->getAccepted().size() == 5);
+  CHECK(received->getAccepted()[0].getSlot() == 6);
+  truncate(11);
   CHECK(learned(1)->getAccepted().size() == 0);
   CHECK(ask_highest()->getSlot() == 10);
 }
 
-TEST_CASE_FIXTURE(collecting, "a scout that asks about slots again is told which of them were collected") {
+TEST_CASE_FIXTURE(truncation_fixture, "a p1b for a range of slots reports which of them were truncated") {
   accept_below(11);
-  collect(6);
+  truncate(6);
   auto answer = p1a(low, 2, 9);
   CHECK(answer->getFirstKept() == 6);
   CHECK(answer->getPvalues().size() == 3);
 }
 
-TEST_CASE_FIXTURE(collecting, "a restart forgets neither the first kept slot nor the promise nor the highest slot") {
+TEST_CASE_FIXTURE(truncation_fixture, "the first kept slot, the promise and the highest slot survive a restart") {
   p1a(high);
   p2a(pvalue_of(high, 1));
   p2a(pvalue_of(high, 2));
-  collect(3);
-  SUBCASE("in order") {
+  truncate(3);
+  SUBCASE("after a clean shutdown") {
     restart();
   }
-  SUBCASE("by a crash") {
+  SUBCASE("after a crash") {
     crash_and_restart();
   }
   auto answer = p1a(low);
@@ -104,9 +107,9 @@ TEST_CASE_FIXTURE(collecting, "a restart forgets neither the first kept slot nor
   CHECK(learned(1)->getFirstKept() == 3);
 }
 
-TEST_CASE_FIXTURE(collecting, "what is proposed for a collected slot is voted for, and not kept") {
+TEST_CASE_FIXTURE(truncation_fixture, "a p2a for a truncated slot gets a vote, but is not stored") {
   accept_below(6);
-  collect(6);
+  truncate(6);
   auto vote = p2a(pvalue_of(low, 3));
   CHECK(ballot_of(vote->getBallot()) == low);
   CHECK(vote->getSlots().size() == 1);
@@ -120,10 +123,10 @@ TEST_CASE_FIXTURE(collecting, "what is proposed for a collected slot is voted fo
   CHECK(ballot_of(p1a(low)->getBallot()) == high);
 }
 
-TEST_CASE_FIXTURE(collecting, "a vote for a collected slot waits until that is durable") {
+TEST_CASE_FIXTURE(truncation_fixture, "a vote for a truncated slot waits until the truncation is durable") {
   accept_below(6);
   storage.waits = true;
-  collect(6);
+  truncate(6);
   leader.send(subject, p2a_atom_v, pvalue_of(low, 3), uint64_t{1});
   run();
   CHECK_FALSE(leader->has<message<schema::P2b>>());
@@ -131,7 +134,7 @@ TEST_CASE_FIXTURE(collecting, "a vote for a collected slot waits until that is d
   CHECK(leader->has<message<schema::P2b>>());
 }
 
-TEST_CASE_FIXTURE(collecting, "whole segments go, when it is durable that they are not needed, and are used again") {
+TEST_CASE_FIXTURE(truncation_fixture, "segments are released after the truncation is durable, and are then reused") {
   p1a(high);
   auto large = [&](slot_number end) {
     for (; next < end; ++next)
@@ -141,20 +144,20 @@ TEST_CASE_FIXTURE(collecting, "whole segments go, when it is durable that they a
   auto before = segments();
   CHECK(before >= 7);
   storage.waits = true;
-  collect(40);
+  truncate(40);
   while (storage.count(disk::lane::background) > 0)
     finish(disk::lane::background);
   CHECK(segments() >= before);
   storage.waits = false;
   while (!storage.asked.empty())
     finish(storage.asked.front().lane);
-  CHECK(segments() >= before - 1); // Some wait to be used again.
+  CHECK(segments() >= before - 1); // Free segments are kept for reuse.
   large(80);
-  auto most = segments();
+  auto peak = segments();
   for (slot_number end = 120; end <= 400; end += 40) {
-    collect(end - 40);
+    truncate(end - 40);
     large(end);
-    CHECK(segments() <= most + 2);
+    CHECK(segments() <= peak + 2);
   }
   crash_and_restart();
   CHECK(ballot_of(p1a(low)->getBallot()) == high);
@@ -162,16 +165,16 @@ TEST_CASE_FIXTURE(collecting, "whole segments go, when it is durable that they a
   CHECK(ask_highest()->getSlot() == 399);
 }
 
-TEST_CASE_FIXTURE(collecting, "what a replica that fetches a snapshot will need is kept, up to a limit") {
+TEST_CASE_FIXTURE(truncation_fixture, "slots reserved by a replica that fetches a snapshot are kept, up to spare-limit") {
   accept_below(21, 9000);
-  tell_durable(3, 1, 10);
-  collect(20);
+  report_snapshot(3, 1, 10);
+  truncate(20);
   CHECK(learned(1)->getFirstKept() == 10);
   options.set("spare-limit", int64_t{0});
   restart();
-  tell_durable(3, 1, 12);
-  collect(20);
+  report_snapshot(3, 1, 12);
+  truncate(20);
   CHECK(learned(1)->getFirstKept() == 20);
 }
 
-} // namespace synod::acceptor_collection_test
+} // namespace synod::acceptor_truncation_test
