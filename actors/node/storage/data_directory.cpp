@@ -26,10 +26,9 @@ namespace {
 
 constexpr const char* former_lock_file = "lock";
 
-using failure = data_directory::failure;
 using fault = data_directory::fault;
 
-failure unusable(const fs::path& path, const std::string& what) {
+data_directory::failure unusable(const fs::path& path, const std::string& what) {
   return {fault::unusable, path.string() + ": " + what};
 }
 
@@ -61,15 +60,15 @@ caf::expected<bool> contains_data(disk& files, const fs::path& directory) {
 
 } // namespace
 
-failure data_directory::failure_of(const caf::error& problem) {
+data_directory::failure data_directory::failure_of(const caf::error& problem) {
   return {problem == caf::sec::invalid_argument ? fault::wrong_directory : fault::unusable, text_of(problem)};
 }
 
-failure data_directory::wrong_directory(const std::string& what) const {
+data_directory::failure data_directory::wrong_directory(const std::string& what) const {
   return {fault::wrong_directory, path_.string() + ": " + what};
 }
 
-std::optional<failure> data_directory::check(disk& files, const fs::path& path, const owner& expected_owner) {
+std::optional<data_directory::failure> data_directory::check(disk& files, const fs::path& path, const owner& expected_owner) {
   path_ = path;
   owner_ = expected_owner;
   if (auto problem = files.make_directory(path_))
@@ -82,8 +81,8 @@ std::optional<failure> data_directory::check(disk& files, const fs::path& path, 
   return check_complete(files, *names);
 }
 
-std::optional<failure> data_directory::open(disk& files, const fs::path& path, const owner& expected_owner,
-                                            uint64_t fresh_token) {
+std::optional<data_directory::failure> data_directory::open(disk& files, const fs::path& path, const owner& expected_owner,
+                                                            uint64_t fresh_token) {
   if (auto wrong = check(files, path, expected_owner))
     return wrong;
   auto names = files.list(path_);
@@ -97,8 +96,8 @@ std::optional<failure> data_directory::open(disk& files, const fs::path& path, c
   return increment_incarnation(files, *names);
 }
 
-std::optional<failure> data_directory::make(disk& files, const fs::path& path, const owner& expected_owner, uint64_t fresh_token,
-                                            const std::vector<std::string>& roles) {
+std::optional<data_directory::failure> data_directory::make(disk& files, const fs::path& path, const owner& expected_owner,
+                                                            uint64_t fresh_token, const std::vector<std::string>& roles) {
   path_ = path;
   owner_ = expected_owner;
   token_ = fresh_token | 1;
@@ -112,7 +111,7 @@ std::string data_directory::origin_of(disk& files, const fs::path& path) {
   return found ? origin_in((*found)->getAgreement().cStr()) : std::string{}; // `check` reports the error.
 }
 
-std::optional<failure> data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
+std::optional<data_directory::failure> data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
   if (!has(names, identity_file)) {
     auto other = std::find_if(names.begin(), names.end(), is_foreign);
     if (other == names.end())
@@ -150,7 +149,7 @@ std::optional<failure> data_directory::check_identity(disk& files, const std::ve
   return std::nullopt;
 }
 
-std::optional<failure> data_directory::check_complete(disk& files, const std::vector<std::string>& names) const {
+std::optional<data_directory::failure> data_directory::check_complete(disk& files, const std::vector<std::string>& names) const {
   std::vector<std::string> missing;
   for (auto& each : required_entries_) {
     caf::expected<bool> there{has(names, each)};
@@ -169,7 +168,7 @@ std::optional<failure> data_directory::check_complete(disk& files, const std::ve
                                      fmt::join(missing, ", ")));
 }
 
-std::optional<failure> data_directory::write_identity(disk& files) const {
+std::optional<data_directory::failure> data_directory::write_identity(disk& files) const {
   builder<schema::Identity> identity;
   identity->setFormatVersion(format_version);
   identity->setCluster(owner_.cluster);
@@ -186,7 +185,7 @@ std::optional<failure> data_directory::write_identity(disk& files) const {
   return std::nullopt;
 }
 
-std::optional<failure> data_directory::increment_incarnation(disk& files, const std::vector<std::string>& names) {
+std::optional<data_directory::failure> data_directory::increment_incarnation(disk& files, const std::vector<std::string>& names) {
   auto file = path_ / incarnation_file;
   if (has(names, incarnation_file)) {
     auto found = read_message<schema::Incarnation>(files, file);
@@ -203,7 +202,7 @@ std::optional<failure> data_directory::increment_incarnation(disk& files, const 
   return write_incarnation(files);
 }
 
-std::optional<failure> data_directory::add_start(disk& files, uint64_t number, uint64_t record) {
+std::optional<data_directory::failure> data_directory::add_start(disk& files, uint64_t number, uint64_t record) {
   auto& starts = history_.starts;
   if (starts.size() == directory_history::max_starts)
     starts.erase(starts.begin());
@@ -212,7 +211,7 @@ std::optional<failure> data_directory::add_start(disk& files, uint64_t number, u
   return write_incarnation(files);
 }
 
-std::optional<failure> data_directory::write_incarnation(disk& files) const {
+std::optional<data_directory::failure> data_directory::write_incarnation(disk& files) const {
   builder<schema::Incarnation> known;
   known->setNumber(incarnation_);
   write(history_, known->initStarts(directory_history::max_starts)); // A constant size lets a node start on a full disk.
@@ -221,7 +220,7 @@ std::optional<failure> data_directory::write_incarnation(disk& files) const {
   return std::nullopt;
 }
 
-std::optional<failure> data_directory::seal(disk& files, const std::vector<std::string>& roles) {
+std::optional<data_directory::failure> data_directory::seal(disk& files, const std::vector<std::string>& roles) {
   auto before = required_entries_.size(); // Entries of roles that the node no longer has stay, because a role may return.
   required_entries_.insert({incarnation_file, peer_identities::file_name});
   auto names = files.list(path_);
@@ -259,7 +258,7 @@ directory_lock::~directory_lock() {
     ::close(directory_);
 }
 
-std::optional<failure> directory_lock::acquire(const fs::path& directory) {
+std::optional<data_directory::failure> directory_lock::acquire(const fs::path& directory) {
   directory_ = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0)
     return unusable(directory, std::string{"cannot open: "} + std::strerror(errno));
