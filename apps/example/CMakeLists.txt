@@ -1,5 +1,5 @@
-# A project of its own, as a user of an installed Synod has it:
-#   cmake -B build -DCMAKE_PREFIX_PATH=WHERE_SYNOD_IS && cmake --build build
+# A separate project that uses an installed Synod:
+#   cmake -B build -DCMAKE_PREFIX_PATH=PREFIX_OF_SYNOD && cmake --build build
 cmake_minimum_required(VERSION 3.25)
 project(bank LANGUAGES CXX)
 find_package(synod REQUIRED)

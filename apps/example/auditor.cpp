@@ -16,7 +16,7 @@ using auditor_actor = synod::role_actor::extend<caf::reacts_to<synod::decision_a
                                                                uint64_t>, // from replicas that it follows
                                                 caf::reacts_to<synod::tick_atom>>;
 
-constexpr uint64_t window_bytes = 4u << 20; // that a replica may have on the way here
+constexpr uint64_t window_bytes = 4u << 20; // in flight from each replica
 constexpr std::chrono::milliseconds tick_interval{50};
 
 /// Follows every replica and compares, slot by slot, what they performed.
@@ -54,7 +54,7 @@ private:
     send(replica, synod::follow_atom_v, window_bytes);
   }
 
-  /// Flow control: each replica sends more when it knows what came.
+  /// Flow control: a replica sends more decisions after an acknowledgement.
   void send_acks() { synod::send_acks(*this, acks_, 0); }
 
   void on_decision(const synod::message<synod::schema::Pvalue>& decided) {
@@ -78,9 +78,9 @@ private:
   }
 
   uint64_t window_;
-  std::map<synod::node_id, synod::replica_actor> replicas_; // that it follows
-  synod::pending_acks acks_;                                // to be returned
-  std::map<synod::slot_number, uint64_t> values_;
+  std::map<synod::node_id, synod::replica_actor> replicas_;
+  synod::pending_acks acks_;
+  std::map<synod::slot_number, uint64_t> values_; // the hash of each recent decision
   uint64_t decisions_ = 0;
   uint64_t compared_ = 0;
   uint64_t disagreements_ = 0;

@@ -10,7 +10,7 @@ namespace {
 /// Commands: BANK.OPEN account amount; BANK.MOVE from to amount; BANK.BALANCE account; BANK.TOTAL.
 class machine : public synod::state_machine {
 public:
-  explicit machine(int64_t most) : most_{most} {}
+  explicit machine(int64_t max_amount) : max_amount_{max_amount} {}
 
   std::span<const synod::command_spec> commands() const override {
     using synod::command_spec;
@@ -25,7 +25,7 @@ public:
 
   void apply(synod::arguments command, synod::reply answer) override {
     auto amount = number(command.back());
-    if (!amount || *amount < 0 || *amount > most_)
+    if (!amount || *amount < 0 || *amount > max_amount_)
       return query(command, answer);
     if (command.size() == 3) {
       auto fresh = accounts_.try_emplace(std::string{command[1]}, *amount).second;
@@ -49,7 +49,7 @@ public:
       return answer.integer(total);
     }
     if (command.size() != 2)
-      return answer.error("ERR the amount is not a number from 0 to " + std::to_string(most_));
+      return answer.error("ERR the amount is not a number from 0 to " + std::to_string(max_amount_));
     auto found = accounts_.find(command[1]);
     found == accounts_.end() ? answer.nil() : answer.integer(found->second);
   }
@@ -78,7 +78,7 @@ private:
     return failure == std::errc{} && end == text.data() + text.size() ? std::optional{value} : std::nullopt;
   }
 
-  int64_t most_;
+  int64_t max_amount_;
   std::map<std::string, int64_t, std::less<>> accounts_;
 };
 
@@ -88,8 +88,8 @@ synod::state_machine_definition bank_machine() {
   using kind = synod::option_spec::kind;
   return {"bank",
           "accounts that never go below zero",
-          {{"most", kind::number, "1000000", "largest amount", 1}},
-          [](const synod::option_values& options, uint64_t) { return std::make_unique<machine>(options.number("most")); }};
+          {{"max-amount", kind::number, "1000000", "largest amount", 1}},
+          [](const synod::option_values& options, uint64_t) { return std::make_unique<machine>(options.number("max-amount")); }};
 }
 
 } // namespace bank

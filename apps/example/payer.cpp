@@ -21,7 +21,7 @@ struct order {
   std::chrono::milliseconds interval;
 };
 
-/// Pays the same amount again and again, each time exactly once: its client asks until it is answered.
+/// Pays the same amount at each interval. The client retries until it gets an answer, and each payment is performed once.
 class payer : public payer_actor::base {
 public:
   payer(caf::actor_config& config, synod::environment_ptr environment, synod::client::options with, order what)
@@ -45,8 +45,8 @@ private:
     auto next = [this] { delayed_send(this, order_.interval, synod::tick_atom_v); };
     request(client_, caf::infinite, synod::perform_atom_v, synod::command({"BANK.MOVE", order_.from, order_.to, order_.amount}))
       .then(
-        [this, next](const synod::message<synod::schema::Replies>& told) {
-          ++(told->getReplies()[0].isInteger() ? paid_ : refused_);
+        [this, next](const synod::message<synod::schema::Replies>& result) {
+          ++(result->getReplies()[0].isInteger() ? paid_ : refused_);
           next();
         },
         [this, next](const caf::error&) {
@@ -63,7 +63,7 @@ private:
   synod::session_actor client_;
   int64_t paid_ = 0;
   int64_t refused_ = 0; // by the bank
-  int64_t unknown_ = 0; // whether it was paid: the session had ended
+  int64_t unknown_ = 0; // the session expired before the answer arrived
 };
 
 } // namespace

@@ -28,18 +28,18 @@ std::vector<std::string> next(random_stream& random, uint32_t) {
   }
 }
 
-/// Money comes with the accounts and stays.
+/// The total must equal the opening amounts. A BANK.OPEN without a reply may or may not have been performed.
 std::optional<std::string> check(const synod::state_machine& bank, std::span<const asked_command> all) {
-  int64_t least = 0, most = 0, total = 0;
+  int64_t min_total = 0, max_total = 0, total = 0;
   for (auto& x : all)
     if (x.command[0] == "BANK.OPEN") {
       auto amount = std::stoll(x.command[2]);
-      least += x.reply == "OK" ? amount : 0;
-      most += x.reply == "OK" || !x.reply ? amount : 0;
+      min_total += x.reply == "OK" ? amount : 0;
+      max_total += x.reply == "OK" || !x.reply ? amount : 0;
     }
   bank.snapshot([&](std::string_view account) { total += std::stoll(std::string{account}); });
-  if (total < least || total > most)
-    return "accounts were opened with " + std::to_string(least) + " to " + std::to_string(most) + ", they hold "
+  if (total < min_total || total > max_total)
+    return "accounts were opened with " + std::to_string(min_total) + " to " + std::to_string(max_total) + ", they hold "
            + std::to_string(total);
   return std::nullopt;
 }
@@ -51,6 +51,6 @@ int main(int argc, char** argv) {
   known.add(bank::bank_machine());
   known.add(bank::auditor_role());
   bank::add_offices(known);
-  return synod::simulation::run_simulator(known, {"bank", {{"most", "1000"}}, {"auditor", "head-office", "branch"}, next, check},
-                                          argc, argv);
+  return synod::simulation::run_simulator(
+    known, {"bank", {{"max-amount", "1000"}}, {"auditor", "head-office", "branch"}, next, check}, argc, argv);
 }

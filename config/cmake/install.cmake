@@ -25,8 +25,14 @@ if(SYNOD_APPS)
   set(synod-node_is "one node of a Synod cluster")
   set(synod-sim_is "simulate Synod clusters under faults")
   install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-  install(FILES README.md config/three-nodes.conf config/separate-acceptors.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
-  install(FILES config/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
+  # The pages keep their folders, so that the links between them work.
+  foreach(page README.md actors/README.md actors/gateway/README.md apps/compare/README.md apps/compare/compare.svg apps/example/README.md
+      apps/example/renamed.md config/README.md config/three-nodes.conf config/separate-acceptors.conf messages/protocol.md tests/README.md
+      tests/simulation/edits.md tests/simulation/mutants.md)
+    cmake_path(GET page PARENT_PATH folder)
+    install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
+  endforeach()
+  install(DIRECTORY apps/example DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN *.md EXCLUDE PATTERN build EXCLUDE)
 
   # Man pages are generated from --help.
   find_program(HELP2MAN help2man)

@@ -101,7 +101,7 @@ def in_one_process(cluster):
 
 
 def main():
-    with Cluster(LAYOUT, extra="[auditor]\nwindow = 2048\n[payer]\ninterval = \"1ms\"\n[state-machine]\nname = \"bank\"\nmost = 1000\n", program=os.path.join(BANK, "bank-node")) as cluster:
+    with Cluster(LAYOUT, extra="[auditor]\nwindow = 2048\n[payer]\ninterval = \"1ms\"\n[state-machine]\nname = \"bank\"\nmax-amount = 1000\n", program=os.path.join(BANK, "bank-node")) as cluster:
         cluster.leader()
         use_bank(cluster.resp.values())
         check_auditor(cluster)

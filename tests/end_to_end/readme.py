@@ -1,94 +1,147 @@
 #!/usr/bin/python3
-"""The README's commands, exactly as printed: the first session against synod-dev, and three processes."""
+"""Runs the commands that the documentation prints, and checks its links. The programs of SYNOD_BIN take the place of `apps/run`."""
 
+import contextlib
 import os
+import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
-import time
 
-from cluster import BIN, Client, Cluster, ReplyError, check
+from cluster import BIN, CONFIG, Cluster, check
 
-ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/gateway/README.md", "apps/example/README.md"
+PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "apps/compare/README.md", "tests/README.md"]
+
+# The sections whose commands have run. These need a build or a bare system, so other tests run them.
+covered = {
+    ("README.md", "Two commands"),  # tests/package/check-source and .ci/run
+    ("README.md", "Three hosts"),  # tests/package/check
+    (OPERATIONS, "Installing"),  # the stage `package` of tests/run
+    (EXAMPLE, "Copy, build and run"),  # tests/package/check and tests/end_to_end/installed
+    (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
+    ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
+    ("tests/README.md", "Real processes"),  # the test end-to-end-soak, for one minute
+}
 
 
-def section(title):
-    text = open(os.path.join(ROOT, "README.md")).read()
-    body = text.split("## " + title + "\n")[1].split("\n## ")[0]
-    return re.findall(r"```sh\n(.*?)```", body, re.S)[0]
+def sections(page):
+    """Returns the text of each section by its title."""
+    parts = re.split(r"^##+ (.*)\n", (ROOT / page).read_text(), flags=re.M)
+    return dict(zip(["", *parts[1::2]], parts[::2]))
 
 
-def wait_until_served(port):
-    deadline = time.monotonic() + 60
-    while True:
+def blocks(page, *titles, language="sh"):
+    covered.update((page, title) for title in titles)
+    return [block for title in titles for block in re.findall(r"```%s\n(.*?)```" % language, sections(page)[title], re.S)]
+
+
+def run(folder, *scripts):
+    """Runs the scripts in one shell and returns their output. Fails if a command fails, and leaves no process."""
+    script = "\n".join(scripts).replace("apps/run ", "")
+    with tempfile.TemporaryFile("w+") as output:
+        shell = subprocess.Popen(["bash", "-euc", script], cwd=folder, stdout=output, start_new_session=True,
+                                 env={**os.environ, "PATH": os.path.abspath(BIN) + ":" + os.environ["PATH"]})
         try:
-            return Client(port)("SET", "waits", "1")
-        except (OSError, ReplyError):
-            check(time.monotonic() < deadline, "nobody serves port %d" % port)
-            time.sleep(0.05)
+            status = shell.wait(400)
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(shell.pid, signal.SIGKILL)
+        output.seek(0)
+        text = output.read()
+    check(status == 0, "exit status %d of\n%s\n%s" % (status, script, text))
+    return text
 
 
-def bash(script):
-    return subprocess.run(["bash", "-euc", script], cwd=ROOT, stdout=subprocess.PIPE, text=True, timeout=1000)
+def wait_for(port):
+    return "until redis-cli -e -p %d del unused >/dev/null 2>&1; do sleep 0.1; done" % port
 
 
-def first_session():
+STOP_NODES = "for node in $(jobs -pr); do kill $node || true; wait $node; done"  # A removed node stops by itself.
+
+
+@contextlib.contextmanager
+def synod_dev(folder):
     dev = subprocess.Popen([os.path.join(BIN, "synod-dev")], stdout=subprocess.PIPE, text=True)
     try:
-        wait_until_served(7101)
-        done = bash(section("A first session"))
-        check(done.stdout.split() == ["OK", "hello", "1"], "the first session: %r" % done.stdout)
-        done = bash(section("How fast").replace("apps/run ", BIN + "/"))
-        check(done.returncode == 0 and "commands a second" in done.stdout and "errors" not in done.stdout, "load: %r" % done.stdout)
+        run(folder, *map(wait_for, (7101, 7102, 7103)))
+        yield
     finally:
         dev.terminate()
-        check(dev.wait(10) == 0, "synod-dev ends in order")
-    where = re.search(r"data in (\S+) \(deleted", dev.stdout.read()).group(1)
-    check(not os.path.exists(where), "the temporary directory is deleted")
+        check(dev.wait(10) == 0, "synod-dev stops cleanly")
+    data = re.search(r"data in (\S+) \(deleted", dev.stdout.read()).group(1)
+    check(not os.path.exists(data), "the temporary directory is deleted")
 
 
-def three_processes():
-    script = section("Three processes, or three hosts")
-    check("apps/run synod-node" in script, "the README starts nodes by apps/run")
-    script = script.replace("apps/run ", BIN + "/").replace("data/", "\"$DATA\"/").replace("mkdir -p data", "DATA=$(mktemp -d)")
-    # What a person does between two commands: waits until the nodes are ready.
-    script = script.replace("redis-cli -p 7201 set", "until " + BIN + "/synod-ctl --config-file=config/three-nodes.conf status; do sleep 0.1; done >/dev/null 2>&1\nredis-cli -p 7201 set", 1)
-    # Of the same cluster, while it runs.
-    script += "\n" + section("Backup and restore").replace("/tmp/", "$DATA/").replace("apps/run ", BIN + "/").replace(" data/", " \"$DATA\"/")
-    script += "\npids=$(jobs -p)\nkill $pids\nfor p in $pids; do wait $p; done\nrm -r \"$DATA\"\necho ended\n"
-    done = bash("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n" + script)  # None is left when a command fails.
-    check(done.returncode == 0 and done.stdout.endswith("ended\n"), "three processes: %s" % done.stdout)
-    check("today.backup: is intact" in done.stdout and done.stdout.count("was restored from backup") == 3, "backup: %s" % done.stdout)
-    check("\nOK\nhello\n" in done.stdout and "state active" in done.stdout, "three processes: %s" % done.stdout)
+def first_session(folder):
+    with synod_dev(folder):
+        output = run(folder, *blocks("README.md", "A first session"))
+        check(output.split() == ["OK", "hello", "1"], "the first session: %r" % output)
+        for script in blocks("apps/compare/README.md", "Measuring your own load"):
+            output = run(folder, script)
+            check("commands a second" in output and "errors" not in output, "load: %r" % output)
 
 
-def secured_cluster():
-    """config/README.md: its last commands need running nodes, and all others prepare their files."""
-    page = open(os.path.join(ROOT, "config/README.md")).read()
-    *prepare, use = re.findall(r"```sh\n(.*?)```", page, re.S)
-    *top, end = re.findall(r"```toml\n(.*?)```", page, re.S)
+def application_examples(folder):
+    with synod_dev(folder):
+        session = "".join(blocks(APPLICATIONS, *sections(APPLICATIONS), language="console"))
+        check(session, "the page for applications has examples")
+        for example in re.split(r"^\$ ", session, flags=re.M)[1:]:
+            command, _, expected = example.partition("\n")
+            output = run(folder, command)
+            check(output.split() == expected.split(), "%s prints %r instead of %r" % (command, output, expected))
+
+
+def backup_and_disaster(folder):
+    output = run(folder, *blocks(OPERATIONS, "Starting nodes", "Runbook", "Backup and restore"), STOP_NODES,
+                 *blocks(OPERATIONS, "After losing a majority of disks"), wait_for(7203), STOP_NODES)
+    check("\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output)
+    check(sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node")
+
+
+def changing_members(folder):
+    with open(folder + "/cluster.conf", "a") as config:
+        config.write(*blocks(OPERATIONS, "Leases", language="toml"))
+    output = run(folder, *blocks(OPERATIONS, "Starting nodes", "Changing members"), wait_for(7204), "redis-cli -p 7204 get greeting",
+                 STOP_NODES)
+    check(output.count("hello\n") == 2, "the new node has the data: %s" % output)
+
+
+def secured_cluster(_):
+    titles = "The secret", "Users", "TLS for clients"
+    *prepare, use = blocks(OPERATIONS, *titles)
+    *top, end = blocks(OPERATIONS, *titles, language="toml")
     cluster = Cluster(top="".join(top), extra=end)
     cluster.resp["a"] = 7201
     cluster.write_config(cluster.config, cluster.layout)
-    there = "cd '%s'; PATH='%s':$PATH\n" % (cluster.dir, os.path.abspath(BIN))
-    check(bash(there + "".join(prepare)).returncode == 0, "the commands that make a secret, a user and a certificate")
+    run(cluster.dir, *prepare)
     with cluster:
         cluster.leader()
-        done = bash(there + use)
-        check(done.returncode == 0 and done.stdout.startswith("app\n"), "clients with TLS and a password: %s" % done.stdout)
+        output = run(cluster.dir, use)
+        check(output.startswith("app\n"), "clients with TLS and a password: %s" % output)
 
 
-def simulation():
+def simulation(folder):
+    output = run(folder, *blocks("tests/README.md", "The simulator"))
+    check("50 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output)
+
+
+def check_page(page):
+    for title, text in sections(page).items():
+        check("```sh" not in text or (page, title) in covered, "no test runs the commands of '%s' in %s" % (title, page))
+        for path, anchor in re.findall(r"\]\(([\w./-]*)#?([\w-]*)\)", re.sub(r"```.*?```", "", text, flags=re.S)):
+            target = (ROOT / page).parent / path if path else ROOT / page
+            check(target.exists() and (not anchor or anchor in [x.lower().replace(" ", "-") for x in sections(target)]),
+                  "%s has a broken link: %s#%s" % (page, path, anchor))
+
+
+for test in first_session, application_examples, backup_and_disaster, changing_members, secured_cluster, simulation:
     with tempfile.TemporaryDirectory() as scratch:
-        script = section("Why believe it").replace("/tmp/", scratch + "/").replace("apps/run ", BIN + "/")
-        done = bash(script)
-        check(done.returncode == 0 and "50 runs" in done.stdout, "the simulator: %s" % done.stdout)
-        check(os.path.getsize(os.path.join(scratch, "seven")) > 0, "its trace")
-
-
-first_session()
-three_processes()
-secured_cluster()
-simulation()
-print("readme: its commands work as printed")
+        shutil.copy(os.path.join(CONFIG, "three-nodes.conf"), scratch + "/cluster.conf")
+        test(scratch)
+for each in PAGES:
+    check_page(each)
+print("readme: the documented commands work as printed")
