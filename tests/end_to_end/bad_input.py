@@ -9,6 +9,7 @@ import re
 import select
 import shutil
 import socket
+import struct
 import subprocess
 import tempfile
 import time
@@ -156,6 +157,18 @@ def interrupted_starts():
         check(dev.returncode in (0, -15) and "error" not in output, "stopped after %d ms with status %d: %s" % (milliseconds, dev.returncode, output))
 
 
+def append_torn_record(log):
+    """Appends a record header without its content. Tearing the last record would destroy one that other nodes know to be durable."""
+    header = struct.Struct("<QQQII")  # actors/role/internal/record.hpp
+    with open(log, "r+b") as f:
+        content, offset, last = f.read(), 0, 0
+        while header.unpack_from(content, offset)[1] == last + 1:
+            _, last, durable, words, kind = header.unpack_from(content, offset)
+            offset += header.size + 8 * words
+        f.seek(offset)
+        f.write(header.pack(1, last + 1, durable, words, kind))
+
+
 def damaged_logs(cluster):
     cluster.wait_for_service()
     c = cluster.client("a")
@@ -173,11 +186,7 @@ def damaged_logs(cluster):
     os.truncate(log, 20000)
     refused(2, "truncated", *options(cluster, node="c"))
     shutil.copy(kept, log)
-    size = len(open(log, "rb").read().rstrip(b"\0"))
-    with open(log, "r+b") as f:
-        # After the last record, which may end with zeros. Other nodes would notice the loss of a record that was durable.
-        f.seek(size + 512)
-        f.write(b"torn")
+    append_torn_record(log)
     os.remove(kept)
     cluster.start("c")
     cluster.wait_for_service("c")
