@@ -165,6 +165,8 @@ void link_broker::on_link_end(link& x, const std::string& why) {
   for (auto& [watcher, actor] : std::exchange(x.relayed_monitors, {}))
     if (auto route = link_to(watcher))
       route->send_down(x.node, actor);
+  for (auto& [handle, other] : links_)
+    std::erase_if(other->relayed_monitors, [&](auto& each) { return each.first == x.node; });
   std::vector<caf::node_id> lost; // processes that were reachable only through this link
   for (auto& [node, hops] : instance.tbl().indirect_)
     if (!instance.tbl().lookup(node))
@@ -248,6 +250,7 @@ bool link_broker::on_frame(link& from, header& frame, std::string_view payload) 
   reading_ = &from;
   loop_.unit().proxy_registry_ptr(&proxies());
   bool good = false;
+  auto routes = instance.tbl().indirect_.size();
   try {
     if (caf::io::basp::is_handshake(frame))
       good = on_handshake(from, frame, payload);
@@ -259,13 +262,13 @@ bool link_broker::on_frame(link& from, header& frame, std::string_view payload) 
       good = on_monitor(from, frame, payload);
     else
       good = frame.operation == message_type::heartbeat || on_message(from, frame, payload);
-  } catch (const std::exception& thrown) { // By a user's type, or there is no memory for it.
-    log_lost("a message from another node cannot be read: " + std::string{thrown.what()});
+  } catch (...) { // From a user's type, or there is no memory for it.
+    log_lost("a message from another node cannot be read: " + text_of(std::current_exception()));
     good = true;
   }
   loop_.unit().proxy_registry_ptr(nullptr);
   reading_ = nullptr;
-  if (good && from.proxies >= max_proxies)
+  if (good && (from.proxies >= max_proxies || instance.tbl().indirect_.size() > std::max(routes, max_proxies)))
     from.end("the peer sent too many actor handles");
   return good;
 }
@@ -317,8 +320,11 @@ bool link_broker::on_monitor(link& from, header& frame, std::string_view payload
   caf::node_id source, to;
   if (bounded_reader{&loop_.unit(), payload}(source, to) || !source || !to)
     return false;
-  if (to == system().node())
+  if (to == system().node()) {
+    if (source != from.node) // Routes are limited, and the monitor is removed together with its route.
+      instance.tbl().add_indirect(from.node, source);
     return forward(from, frame, payload);
+  }
   auto route = link_to(to);
   if (!route || route->relayed_monitors.size() >= max_proxies) {
     from.send_down(to, frame.dest_actor);

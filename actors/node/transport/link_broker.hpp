@@ -29,7 +29,8 @@ class bounded_reader;
 /// (`on_handshake`), what `instance::handle` does with each type of frame, and which functions CAF's broker calls from other
 /// threads.
 ///
-/// Bounds: a connection beyond `max_links` is refused. A process that names more than `max_proxies` actors is disconnected.
+/// Bounds: a connection beyond `max_links` is refused. A process that names more than `max_proxies` actors or third processes is
+/// disconnected.
 class link_broker : public caf::io::basp_broker {
 public:
   static constexpr size_t max_links = 1000;

@@ -180,6 +180,18 @@ TEST_CASE("a peer that sends too many actor handles is disconnected") {
   CHECK(end_after_sending(subject, published) == "the peer sent too many actor handles");
 }
 
+TEST_CASE("a peer that relays monitors for too many processes is disconnected") {
+  bare_peer subject;
+  auto published = subject.accept();
+  auto watched = subject.process.echo();
+  subject.process.system.registry().put(watched.id(), caf::actor_cast<caf::strong_actor_ptr>(watched));
+  for (uint32_t process = 1; process <= link_broker::max_proxies + 1; ++process)
+    subject.add({message_type::monitor_message, 0, 0, 0, 0, watched.id()},
+                caf::make_node_id(process, caf::node_id::default_data::host_id_type{{2}}), subject.process.system.node());
+  CHECK(end_after_sending(subject, published) == "the peer sent too many actor handles");
+  end(watched);
+}
+
 TEST_CASE("a peer that reads nothing is disconnected when the send buffer is full") {
   bare_peer subject;
   auto published = subject.accept();
