@@ -57,6 +57,8 @@ caf::message altered(const message<schema::P1b>& answer, Change change) {
   other->setNextSlot(answer->getNextSlot());
   other->setDecidedBelow(answer->getDecidedBelow());
   other->setPvalues(answer->getPvalues());
+  other->setFirstKept(answer->getFirstKept());
+  other->setFull(answer->getFull());
   other->setWallClock(answer->getWallClock());
   change(*other);
   return caf::make_message(other.finish());
@@ -87,6 +89,7 @@ struct with_inverted_ballots {
             inverted->initBallot());
       inverted->setSlot(report->getSlot());
       inverted->setDecidedBelow(report->getDecidedBelow());
+      inverted->setConfiguration(report->getConfiguration());
       inverted->setValue(report->getValue());
       x.getPvalues().set(i, inverted.finish().as_data());
     }
@@ -105,6 +108,7 @@ struct as_if_time_stood_still {
     late->setBallot((*proposed)->getBallot());
     late->setSlot((*proposed)->getSlot());
     late->setDecidedBelow((*proposed)->getDecidedBelow());
+    late->setConfiguration((*proposed)->getConfiguration());
     late->setValue((*proposed)->getValue());
     late->getValue().setTime(first_);
     return caf::make_message(propose_atom_v, late.finish(), content.get_as<uint64_t>(2));
