@@ -25,16 +25,15 @@ class actor_world {
 public:
   actor_world() : scheduler_{dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler())} {}
   ~actor_world() {
+    max_steps = SIZE_MAX;
     for (auto& each : alive_)
       caf::anon_send_exit(each, caf::exit_reason::user_shutdown);
     run();
   }
 
   /// Runs actors until all mailboxes are empty.
-  void run() {
-    while (scheduler_.has_job())
-      scheduler_.run();
-  }
+  void run() { scheduler_.run(max_steps); }
+  bool is_idle() const { return !scheduler_.has_job(); }
 
   /// Advances the clock in small steps and runs the actors after each step.
   void pass(std::chrono::milliseconds time) {
@@ -63,6 +62,7 @@ public:
     run();
   }
 
+  size_t max_steps = SIZE_MAX; ///< for each call of `run`
   config settings;
   caf::actor_system system{settings};
 

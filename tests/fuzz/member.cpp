@@ -126,6 +126,28 @@ public:
   }
 };
 
+/// A member may claim that 2^60 slots are decided, and the roles then fill one slot after another with no-ops. Only roles that
+/// stay busy without performing slots are a finding.
+void require_progress(test::actor_world& world, const caf::actor& replica) {
+  test::probe observer{world};
+  auto slot_out = [&] {
+    caf::send_as(observer.as<caf::actor>(), replica, status_atom_v);
+    world.run();
+    if (observer->has<message<schema::RoleStatus>>()) {
+      auto [status] = observer->take<message<schema::RoleStatus>>();
+      for (auto entry : status->getEntries())
+        if (entry.getName() == "slot_out")
+          return entry.getNumber();
+    }
+    return int64_t{0};
+  };
+  auto before = slot_out();
+  if (slot_out() == before && !world.is_idle()) {
+    std::cerr << "the roles exchange messages without end, and perform no slot" << std::endl;
+    std::abort();
+  }
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -137,6 +159,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   simulation::platter storage{1, 0};
   auto files = storage.plug();
   test::actor_world world;
+  world.max_steps = 10'000;
   auto environment = std::make_shared<node_environment>(world.system, files.get());
   test::probe members{world};
   std::map<std::string, caf::actor> roles;
@@ -153,9 +176,15 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     for (auto& [name, role] : roles)
       caf::send_as(members.as<caf::actor>(), role, content);
     world.run();
+    if (!world.is_idle() && environment->ended.empty()) {
+      require_progress(world, roles["replica"]);
+      break;
+    }
   }
   for (auto& [name, role] : roles)
-    world.end(role);
+    caf::anon_send_exit(role, caf::exit_reason::user_shutdown);
+  world.max_steps = SIZE_MAX;
+  world.run();
   members->inbox.clear();
   return 0;
 }
