@@ -29,6 +29,8 @@ add_library(synod STATIC
   leader/cluster_clock.cpp
   leader/commander.cpp
   leader/leader.cpp
+  leader/leader_acceptors.cpp
+  leader/leader_elections.cpp
   leader/leader_lease.cpp
   leader/leader_peers.cpp
   leader/leader_role.cpp

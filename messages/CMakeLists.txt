@@ -23,7 +23,7 @@ target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp
 set_source_files_properties(precompiled.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON)
 synod_unity(synod_messages 13)
 
-# Installed headers.
+# The installed headers.
 set(api ballot.hpp batch.hpp configuration.hpp message.hpp operations.hpp roles.hpp status.hpp versions.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/messages/)
 target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} ${generated_root}

@@ -9,23 +9,23 @@
 
 namespace synod {
 
-/// Names a node in messages and in ballots: given once in the cluster file, or derived from the node's name, never its place
-/// in a list.
+/// Identifies a node in messages and ballots. The id is set in the cluster file or derived from the node's name, and never
+/// reused.
 using node_id = uint32_t;
 
 /// Index, from 1, of one position in the sequence of batches.
 using slot_number = uint64_t;
 
-/// <round, leader id>, ordered lexicographically; a default one is the bottom, below every other.
+/// <round, leader, incarnation>, ordered lexicographically. The default value is the paper's bottom, below all other ballots.
 struct ballot {
   uint64_t round = 0;
   node_id leader = 0;       ///< the leader's node
-  uint32_t incarnation = 0; ///< from 1; which start of that leader
+  uint32_t incarnation = 0; ///< counts the starts of that node, from 1
 
   auto operator<=>(const ballot&) const = default;
 };
 
-/// Higher than any round that leaders come to: a message that bears one is not heard, since no round would be left above it.
+/// Messages with a higher round are ignored, so that the next round cannot overflow. Elections never reach this limit.
 constexpr uint64_t max_round = uint64_t{1} << 62;
 
 inline ballot ballot_of(schema::Ballot::Reader source) {

@@ -8,12 +8,11 @@
 
 namespace synod {
 
-/// Most requests in a batch: a session that one of them opens has the id slot * max_requests + the request's place. The
-/// operations of a request are bounded by its bytes alone.
+/// Maximum number of requests in a batch. A new session gets the id slot * max_requests + the index of its request.
 constexpr uint64_t max_requests = 65536;
 
-/// Largest request that a replica takes, and largest pvalue that a leader takes: each with what is put around it, up to an
-/// acceptor's piece, is less than a message may have.
+/// The largest request that a replica accepts, and the largest pvalue that a leader accepts. The margins ensure that the
+/// enclosing messages, up to a p1b, stay below `message_limit_bytes`.
 constexpr size_t request_limit_bytes = message_limit_bytes - (4u << 20);
 constexpr size_t pvalue_limit_bytes = message_limit_bytes - (2u << 20);
 
@@ -23,13 +22,13 @@ constexpr int64_t bounded_time(int64_t ms) {
   return std::clamp<int64_t>(ms, 0, int64_t{1} << 48);
 }
 
-/// The same for the same value, however it is laid out in its message, and very probably for that one alone.
+/// Returns a hash of the value that is independent of its layout in the message. Different values may collide.
 uint64_t fingerprint(schema::Batch::Reader value);
 
-/// Whether two slots' values are the same.
+/// Returns whether two values are equal, regardless of their layout.
 bool same_value(schema::Batch::Reader a, schema::Batch::Reader b);
 
-/// A request out of a batch, as a message of its own.
+/// Copies a request from a batch into a separate message.
 message<schema::Request> copy_of(schema::Request::Reader x);
 
 } // namespace synod

@@ -1,4 +1,4 @@
-# Clients and gateways with replicas: sessions, commands, queries, replies.
+# Messages between clients (including gateways) and replicas.
 @0xa95bd9b76b8d30cf;
 
 using Configuration = import "configuration.capnp".Configuration;
@@ -6,11 +6,11 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("synod::schema");
 
 struct Operations {
-  # What the state machine performs, one after the other: commands, transactions and what else messages/operations.hpp tells of,
-  # which packs and reads them. Argument by argument they would take twice the bytes.
+  # A sequence of commands, transactions and other operations, packed as described in operations.hpp. Cap'n Proto lists of
+  # arguments would need up to twice the bytes.
   count @0 :UInt32;
   packed @1 :Data;
-  lost @2 :Lost;             # which requests before these are missing in a log that synod-ctl restore has built
+  lost @2 :Lost;             # the earlier requests that are missing in a log built by synod-ctl restore
   enum Lost {
     nothing @0;
     commands @1;             # earlier commands of the session, which continues with these
@@ -19,11 +19,11 @@ struct Operations {
 }
 
 struct Open {
-  # Opens a session. The same number opens one session, however often it is asked for while that lasts.
-  number @0 :UInt64;         # a random one of the client's own choice
-  keepResults @1 :Bool;      # keep the last replies in the replicated state: the client may turn to another replica
-  replaces @2 :UInt64;       # the client's session before, which ends in the same step: what is still under way of it is not
-                             # performed behind anything of the new one; 0: none
+  # Opens a session. While the session exists, repeating the request with the same number returns the same session.
+  number @0 :UInt64;         # random, chosen by the client
+  keepResults @1 :Bool;      # store recent replies in the replicated state, so that the client can retry at another replica
+  replaces @2 :UInt64;       # the client's previous session, or 0. That session is closed in the same step, so that its
+                             # commands in flight cannot be performed after commands of the new session.
 }
 
 struct Commands {
@@ -34,22 +34,22 @@ struct Commands {
 }
 
 struct Request {
-  # Client or gateway to replica; replica to replica when forwarded; in the batch of a slot (paxos.capnp).
+  # Client to replica, which proposes it in a batch (paxos.capnp) or forwards it to the proposing replica.
   union {
     open @0 :Open;
     commands @1 :Commands;
-    configuration @2 :Configuration; # is to be the next one; skipped if another one has its number already
+    configuration @2 :Configuration; # the next configuration; skipped if its number is already used
   }
 }
 
 struct Query {
   # Client or gateway to replica: read-only operations, which take no slot.
-  number @0 :UInt64;         # of the client's own choice; comes back
+  number @0 :UInt64;         # chosen by the client; repeated in Answers
   operations @1 :Operations; # commands and versions
 }
 
 struct Reply {
-  # What the state machine answers; a gateway writes it in its client's protocol.
+  # The result of one operation. A gateway translates it into its client's protocol.
   union {
     nil @0 :Void;
     status @1 :Text;
@@ -62,20 +62,20 @@ struct Reply {
 }
 
 struct Replies {
-  # Client actor to whoever asked it for operations: a reply to each, in their order.
+  # Client actor to the requesting actor: one reply for each operation, in order.
   replies @0 :List(Reply);
 }
 
 struct Opened {
-  # Replica to client: what became of an Open.
-  number @0 :UInt64;         # its
+  # Replica to client: the result of an Open.
+  number @0 :UInt64;         # from the Open
   union {
     session @1 :UInt64;      # the session's id
-    refused @2 :Void;        # not taken: the replica's queue is full
-    tooMany @3 :Void;        # there are as many sessions as there may be
-    behind @5 :Void;         # the replica lacks so much that it fetches a snapshot: another one answers sooner
+    refused @2 :Void;        # see `why`
+    tooMany @3 :Void;        # the session limit is reached
+    behind @5 :Void;         # the replica is lagging and fetches a snapshot; try another replica
   }
-  why @4 :Text;              # it is refused, in words; empty: for want of room in the queue
+  why @4 :Text;              # reason for the refusal; empty if the replica's queue is full
 }
 
 struct Responses {
@@ -83,19 +83,19 @@ struct Responses {
   session @0 :UInt64;
   firstCid @1 :UInt64;
   replies @2 :List(Reply);
-  answered @3 :UInt32;       # so many of `replies`, from the front, are given; the others follow in a further message
-  sessionEnded @4 :Bool;     # the session is not known (any more): nothing of it will be performed
-  refused @5 :Bool;          # not taken, not performed: the replica's queue is full, or `why`
-  ackOffset @6 :UInt64;           # flow control: comes back in Received
-  why @7 :Text;              # it is refused, in words; empty: for want of room in the queue
+  answered @3 :UInt32;       # number of valid entries at the front of `replies`; the rest follows in another message
+  sessionEnded @4 :Bool;     # the session is unknown or closed, so no further commands of it will be performed
+  refused @5 :Bool;          # the replica did not accept the commands; see `why`
+  ackOffset @6 :UInt64;      # flow control; the client returns it in Received
+  why @7 :Text;              # reason for the refusal; empty if the replica's queue is full
 }
 
 struct Answers {
-  # Replica to client: replies to the operations of a query, from the one at `first` on.
-  number @0 :UInt64;         # the query's
+  # Replica to client: replies to the operations of a query, starting at index `first`.
+  number @0 :UInt64;         # from the Query
   first @1 :UInt32;
   replies @2 :List(Reply);
-  answered @3 :UInt32;       # so many of `replies`, from the front, are given; the others follow in a further message
-  refused @4 :Bool;          # nothing was read: too much waits at the replica
-  ackOffset @5 :UInt64;           # flow control: comes back in Received
+  answered @3 :UInt32;       # number of valid entries at the front of `replies`; the rest follows in another message
+  refused @4 :Bool;          # nothing was read, because too many reads wait at the replica
+  ackOffset @5 :UInt64;      # flow control; the client returns it in Received
 }

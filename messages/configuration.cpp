@@ -32,14 +32,14 @@ const member* configuration::find(const std::string& name) const {
   return found == nodes_.end() ? nullptr : &*found;
 }
 
-std::string refusal_of(const configuration& next, const configuration& now) {
-  if (next.number() != now.number() + 1)
-    return "configuration " + std::to_string(now.number()) + " is followed by number " + std::to_string(now.number() + 1)
-           + ", not " + std::to_string(next.number());
+std::string refusal_of(const configuration& next, const configuration& current) {
+  if (next.number() != current.number() + 1)
+    return "configuration " + std::to_string(current.number()) + " must be followed by number "
+           + std::to_string(current.number() + 1) + ", not " + std::to_string(next.number());
   if (next.nodes().size() > configuration::max_nodes)
-    return "there may be " + std::to_string(configuration::max_nodes) + " nodes";
+    return "a cluster can have at most " + std::to_string(configuration::max_nodes) + " nodes";
   if (next.removed().size() > configuration::max_removed)
-    return "no more than " + std::to_string(configuration::max_removed) + " nodes can be removed from a cluster in its life";
+    return "at most " + std::to_string(configuration::max_removed) + " nodes can be removed in the lifetime of a cluster";
   std::set<node_id> ids;
   std::set<std::string> names;
   for (auto& each : next.nodes()) {
@@ -48,7 +48,7 @@ std::string refusal_of(const configuration& next, const configuration& now) {
     if (!ids.insert(each.id).second || !names.insert(each.name).second)
       return "node '" + each.name + "' is named twice, or has the id of another one";
     if (next.removed().contains(each.id))
-      return "node '" + each.name + "' has id " + std::to_string(each.id) + " of a node that was removed: an id is given once";
+      return "node '" + each.name + "' has id " + std::to_string(each.id) + " of a node that was removed; ids cannot be reused";
   }
   for (auto* members : {&next.replicas(), &next.leaders(), &next.acceptors()})
     if (members->empty())
@@ -93,20 +93,20 @@ void write(const configuration& x, schema::Configuration::Builder to) {
 
 const configuration& configurations::for_slot(slot_number slot) const {
   auto later = std::find_if(all_.rbegin(), all_.rend(), [slot](auto& x) { return x.from <= slot; });
-  return later == all_.rend() ? all_.front().what : later->what;
+  return later == all_.rend() ? all_.front().config : later->config;
 }
 
 const configuration* configurations::find(uint64_t number) const {
-  auto found = std::find_if(all_.begin(), all_.end(), [number](auto& x) { return x.what.number() == number; });
-  return found == all_.end() ? nullptr : &found->what;
+  auto found = std::find_if(all_.begin(), all_.end(), [number](auto& x) { return x.config.number() == number; });
+  return found == all_.end() ? nullptr : &found->config;
 }
 
 bool configurations::promised(slot_number first, slot_number end, const node_set& answered) const {
   return first >= first_slot() && !any(first, end, [&](auto& x) { return !x.quorum(phase::promise).satisfied_by(answered); });
 }
 
-bool configurations::promises_need_one_of(const node_set& some, slot_number first) const {
-  return first >= first_slot() && !any(first, no_end, [&](auto& x) { return !x.quorum(phase::promise).needs_one_of(some); });
+bool configurations::promises_need_one_of(const node_set& subset, slot_number first) const {
+  return first >= first_slot() && !any(first, no_end, [&](auto& x) { return !x.quorum(phase::promise).needs_one_of(subset); });
 }
 
 node_set configurations::acceptors(slot_number first, slot_number end) const {
@@ -128,14 +128,14 @@ void configurations::add(configuration next, slot_number from) {
 configurations configurations_of(schema::Configurations::Reader x) {
   configurations found;
   for (auto each : x.getList()) {
-    auto told = each.getConfiguration();
-    if (told.getNodes().size() > configuration::max_nodes || told.getRemoved().size() > configuration::max_removed)
+    auto encoded = each.getConfiguration();
+    if (encoded.getNodes().size() > configuration::max_nodes || encoded.getRemoved().size() > configuration::max_removed)
       return {};
-    auto what = configuration_of(told);
-    auto follows = found.empty() || (what.number() == found.latest().number() + 1 && each.getFirstSlot() > found.latest_from());
+    auto config = configuration_of(encoded);
+    auto follows = found.empty() || (config.number() == found.latest().number() + 1 && each.getFirstSlot() > found.latest_from());
     if (!follows)
       return {};
-    found.add(std::move(what), each.getFirstSlot());
+    found.add(std::move(config), each.getFirstSlot());
   }
   return found;
 }
@@ -144,7 +144,7 @@ void write(const configurations& x, schema::Configurations::Builder to) {
   auto list = to.initList(static_cast<unsigned>(x.all_.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setFirstSlot(x.all_[i].from);
-    write(x.all_[i].what, list[i].initConfiguration());
+    write(x.all_[i].config, list[i].initConfiguration());
   }
 }
 

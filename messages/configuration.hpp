@@ -15,7 +15,7 @@
 
 namespace synod {
 
-/// A set of nodes: few, sorted, without a gap in memory.
+/// A small set of node ids, stored as a sorted vector.
 class node_set {
 public:
   node_set() = default;
@@ -24,12 +24,12 @@ public:
       insert(each);
   }
 
-  /// True if it was not in the set.
+  /// Returns false if the node was already in the set.
   bool insert(node_id node) {
-    auto place = std::lower_bound(nodes_.begin(), nodes_.end(), node);
-    if (place != nodes_.end() && *place == node)
+    auto position = std::lower_bound(nodes_.begin(), nodes_.end(), node);
+    if (position != nodes_.end() && *position == node)
       return false;
-    nodes_.insert(place, node);
+    nodes_.insert(position, node);
     return true;
   }
 
@@ -45,30 +45,30 @@ private:
   std::vector<node_id> nodes_;
 };
 
-/// The two phases of the Synod protocol. Any quorum of the one has an acceptor in common with any quorum of the other.
+/// The two phases of the Synod protocol. Every promise quorum intersects every accept quorum.
 enum class phase : uint8_t {
-  promise, ///< p1a and p1b: a ballot is adopted. A read asks such a quorum, too: one of them knows of every chosen value
+  promise, ///< p1a and p1b: a ballot is adopted. Reads use this quorum, too, because it has seen every chosen slot.
   accept,  ///< p2a and p2b: a pvalue is chosen
 };
 
-/// Which acceptors are enough.
+/// Tests whether a set of acceptors is a quorum. Keeps a reference to `acceptors`.
 class quorum {
 public:
   quorum(const node_set& acceptors, size_t needed) : acceptors_{&acceptors}, needed_{needed} {}
 
-  /// True if those of the acceptors that have answered are enough. Others than acceptors do not count.
+  /// Returns whether `answered` contains a quorum. Nodes that are not acceptors do not count.
   bool satisfied_by(const node_set& answered) const {
     auto members = std::count_if(answered.begin(), answered.end(), [this](auto each) { return acceptors_->contains(each); });
     return static_cast<size_t>(members) >= needed_;
   }
 
-  /// True if there is no quorum without one of these.
-  bool needs_one_of(const node_set& some) const {
-    auto others = std::count_if(acceptors_->begin(), acceptors_->end(), [&](auto each) { return !some.contains(each); });
+  /// Returns whether every quorum contains a node of `subset`.
+  bool needs_one_of(const node_set& subset) const {
+    auto others = std::count_if(acceptors_->begin(), acceptors_->end(), [&](auto each) { return !subset.contains(each); });
     return static_cast<size_t>(others) < needed_;
   }
 
-  /// So many have to answer, whichever they are.
+  /// Returns the size of a quorum.
   size_t needed() const { return needed_; }
 
 private:
@@ -78,13 +78,13 @@ private:
 
 /// A node of a configuration.
 struct member {
-  node_id id = 0;   ///< given once, never again
-  std::string name; ///< in one configuration no other has it
-  std::string host; ///< where other nodes find it
+  node_id id = 0;   ///< never reused
+  std::string name; ///< unique within a configuration
+  std::string host; ///< address for connections from other nodes
   uint16_t port = 0;
   std::vector<std::string> roles;
-  uint64_t since = 0; ///< the number of the configuration that took it in
-  uint64_t token = 0; ///< of its data directory, which it was added with; 0: it was there when the cluster began
+  uint64_t since = 0; ///< number of the configuration that added the node
+  uint64_t token = 0; ///< identifies the data directory with which the node was added; 0 for initial members
 
   bool has(std::string_view role) const { return std::find(roles.begin(), roles.end(), role) != roles.end(); }
   bool operator==(const member&) const = default;
@@ -97,9 +97,9 @@ public:
   static constexpr size_t max_nodes = 64;
   static constexpr size_t max_removed = 1024; ///< in the life of a cluster
 
-  /// Quorums are majorities of the acceptors. `number`: 0 is the one that the cluster began with, each change counts one up.
+  /// Quorums are majorities of the acceptors. `number` is 0 for the initial configuration, and increases by 1 with each change.
   configuration(uint64_t number, std::vector<member> nodes, node_set removed = {});
-  /// Of nodes that nothing else is known of.
+  /// Creates a configuration from ids only. `nodes()` is empty.
   configuration(node_set replicas, node_set leaders, node_set acceptors, uint64_t number = 0)
     : number_{number},
       replicas_{std::move(replicas)},
@@ -108,7 +108,7 @@ public:
       promises_needed_{acceptors_.size() / 2 + 1},
       accepts_needed_{promises_needed_} {}
 
-  /// The same with quorums of other sizes: together they must be larger than the number of acceptors.
+  /// Returns a copy with other quorum sizes. Their sum must exceed the number of acceptors.
   configuration with_quorums(size_t promises_needed, size_t accepts_needed) const {
     auto x = *this;
     x.promises_needed_ = promises_needed;
@@ -118,9 +118,9 @@ public:
 
   uint64_t number() const { return number_; }
   const std::vector<member>& nodes() const { return nodes_; }
-  /// Those that were members once.
+  /// Returns the ids of former members.
   const node_set& removed() const { return removed_; }
-  /// Null: there is none.
+  /// Returns the member, or null if there is none.
   const member* find(node_id id) const;
   const member* find(const std::string& name) const;
 
@@ -128,11 +128,12 @@ public:
   const node_set& leaders() const { return leaders_; }
   const node_set& acceptors() const { return acceptors_; }
 
-  /// Valid as long as this configuration.
+  /// The result refers to this configuration and must not outlive it.
   synod::quorum quorum(phase which) const { return {acceptors_, which == phase::promise ? promises_needed_ : accepts_needed_}; }
 
-  /// So many replicas have to hold durably what slots led to before those may be collected (PMMC section 4.2): one of them is
-  /// left when as many nodes fail as the acceptors may lack. 0: there is no replica.
+  /// Returns how many replicas need a durable snapshot of a slot before the slot may be truncated (PMMC section 4.2). The number
+  /// equals a majority of the acceptors, so that a snapshot survives all tolerated failures, but is at most the number of
+  /// replicas.
   size_t durable_needed() const { return std::min(replicas_.size(), acceptors_.size() / 2 + 1); }
 
   bool operator==(const configuration&) const = default;
@@ -150,14 +151,16 @@ private:
   size_t accepts_needed_ = 1;
 };
 
-/// Why the one cannot follow the other; empty: it can.
-std::string refusal_of(const configuration& next, const configuration& now);
+/// Returns why `next` cannot follow `current`, or an empty string if it can.
+std::string refusal_of(const configuration& next, const configuration& current);
 
 configuration configuration_of(schema::Configuration::Reader x);
 void write(const configuration& x, schema::Configuration::Builder to);
 
-/// The configurations that rule slots: the last `max_size`, which all who have performed as many slots know alike. Everything
-/// that counts votes asks here, with the slot at hand. Slots before those that the first of them rules are long decided.
+/// Maps slots to the configurations that apply to them. All code that counts votes gets its quorum here.
+///
+/// Bound: keeps the latest `max_size` configurations. Replicas with the same `slot_out` have the same list. All slots before
+/// `first_slot()` are decided.
 class configurations {
 public:
   static constexpr size_t max_size = 8;
@@ -167,31 +170,31 @@ public:
   explicit configurations(configuration first, slot_number from = 1) { all_.push_back({from, std::move(first)}); }
 
   bool empty() const { return all_.empty(); }
-  /// The one that rules this slot. There must be one.
+  /// Returns the configuration that applies to `slot`, or the oldest one for a slot before `first_slot()`. Requires `!empty()`.
   const configuration& for_slot(slot_number slot) const;
   synod::quorum quorum(phase which, slot_number slot) const { return for_slot(slot).quorum(which); }
-  /// The first slot that may be asked about here.
+  /// Returns the first slot whose configuration is known.
   slot_number first_slot() const { return all_.empty() ? no_end : all_.front().from; }
 
-  const configuration& latest() const { return all_.back().what; }
-  /// The one with that number; null: it is not among them.
+  const configuration& latest() const { return all_.back().config; }
+  /// Returns the configuration with this number, or null if it is not in the list.
   const configuration* find(uint64_t number) const;
-  /// One of them has got that node.
+  /// Returns whether any configuration in the list contains the node.
   bool knows(node_id node) const {
     return any(1, no_end, [node](auto& x) { return x.find(node) != nullptr; });
   }
-  /// The latest one rules from here on.
+  /// Returns the first slot to which the latest configuration applies.
   slot_number latest_from() const { return all_.back().from; }
 
-  /// Those who answered are a quorum of the first phase of each configuration that rules a slot of [first, end): together they
-  /// know of every value that was chosen there.
+  /// Returns whether `answered` contains a promise quorum of every configuration that applies to [first, end). These acceptors
+  /// together know every value that was chosen in the range.
   bool promised(slot_number first, slot_number end, const node_set& answered) const;
-  /// No ballot is adopted for any slot from `first` on without one of these: none is by any configuration that rules one.
-  bool promises_need_one_of(const node_set& some, slot_number first) const;
-  /// The acceptors of all configurations that rule a slot of [first, end).
+  /// Returns whether `subset` intersects every promise quorum of every configuration that applies from slot `first` on.
+  bool promises_need_one_of(const node_set& subset, slot_number first) const;
+  /// Returns the acceptors of all configurations that apply to [first, end).
   node_set acceptors(slot_number first, slot_number end) const;
 
-  /// It follows the latest one.
+  /// Appends the next configuration, which applies from slot `from`.
   void add(configuration next, slot_number from);
 
   bool operator==(const configurations&) const = default;
@@ -200,27 +203,27 @@ private:
   friend configurations configurations_of(schema::Configurations::Reader x);
   friend void write(const configurations& x, schema::Configurations::Builder to);
 
-  struct rule {
+  struct entry {
     slot_number from;
-    configuration what;
-    bool operator==(const rule&) const = default;
+    configuration config;
+    bool operator==(const entry&) const = default;
   };
 
-  /// True as soon as it is for one that rules a slot of [first, end).
+  /// Returns whether `test` holds for any configuration that applies to [first, end).
   template <class Test>
   bool any(slot_number first, slot_number end, Test test) const {
     for (size_t i = 0; i < all_.size(); ++i) {
       auto until = i + 1 < all_.size() ? all_[i + 1].from : no_end;
-      if (all_[i].from < end && first < until && test(all_[i].what))
+      if (all_[i].from < end && first < until && test(all_[i].config))
         return true;
     }
     return false;
   }
 
-  std::vector<rule> all_; // in ascending order
+  std::vector<entry> all_; // in ascending order
 };
 
-/// Empty if they do not follow each other as they should, or are larger than any.
+/// Returns the decoded list, or an empty list if the configurations are not consecutive or exceed the limits.
 configurations configurations_of(schema::Configurations::Reader x);
 void write(const configurations& x, schema::Configurations::Builder to);
 

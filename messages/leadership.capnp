@@ -1,4 +1,4 @@
-# Leaders among each other: a passive leader pings the one it watches.
+# Messages between leaders, for failure detection and leadership transfer.
 @0xc4df1f5b3f6b2a97;
 
 using Cxx = import "/capnp/c++.capnp";
@@ -6,28 +6,30 @@ using Paxos = import "paxos.capnp";
 $Cxx.namespace("synod::schema");
 
 struct ClusterTime {
-  # What the wall clocks of a quorum of acceptors show in the middle, milliseconds since 1970. An even number of them has two in
-  # the middle, and either may be wrong. Both 0: not known.
+  # The median of the acceptors' wall clocks, in milliseconds since 1970. With an even number of clocks, the fields are the two
+  # middle values. Both are 0 if the time is unknown.
   atLeast @0 :Int64;
   atMost @1 :Int64;
 }
 
 struct Ping {
+  # Leader to leader, every ping interval. The receiver answers with a Pong.
   node @0 :UInt32;
   wallClock @1 :Int64;       # milliseconds since 1970
-  asksToLead @2 :Bool;       # the sender does not hear the active leader, the receiver does: better the receiver leads
-  ballot @3 :Paxos.Ballot;   # the sender's own while it is active, otherwise the one it watches
-  clusterTime @4 :ClusterTime; # known to the active leader alone
-  wasAsked @5 :Bool;         # `ballot` is the sender's own, and it was asked to lead by an operator or by the leader before
+  asksToLead @2 :Bool;       # asks the receiver to start an election
+  ballot @3 :Paxos.Ballot;   # the sender's ballot if it is active, otherwise the ballot that it watches
+  clusterTime @4 :ClusterTime; # set only by the active leader
+  wasAsked @5 :Bool;         # the sender became active in a planned election, which does not count as a conflict
 }
 
 struct Pong {
+  # Leader to leader: the answer to a Ping. A Pong of the active leader restarts the receiver's timeout.
   node @0 :UInt32;
-  ballot @1 :Paxos.Ballot;   # the highest one this leader knows of
-  active @2 :Bool;           # it is this leader's own, and a majority answers it
+  ballot @1 :Paxos.Ballot;   # the highest ballot that the sender knows
+  active @2 :Bool;           # the sender is active and not stalled
   wallClock @3 :Int64;
-  hears @4 :Bool;            # it is another's, and this leader hears from that one
-  decidedBelow @5 :UInt64;   # this leader knows that every slot below is decided
+  hears @4 :Bool;            # the sender is not active, but has contact with the leader that it watches
+  decidedBelow @5 :UInt64;   # all lower slots are decided
   clusterTime @6 :ClusterTime;
-  performedBelow @7 :UInt64; # by the replica beside this leader; 0: there is none, or it has not told
+  performedBelow @7 :UInt64; # slot_out of the sender's local replica; 0 if unknown
 }

@@ -1,4 +1,4 @@
-# Records on disk. An accepted pvalue is logged as the Pvalue it came as (paxos.capnp).
+# Records on disk. An accepted pvalue is logged as the unchanged Pvalue message (paxos.capnp).
 @0x9c55a9f3d46e7b21;
 
 using Configurations = import "configuration.capnp".Configurations;
@@ -12,42 +12,42 @@ struct Promise {
 }
 
 struct Collected {
-  # The acceptor's first kept slot, when it went up.
+  # Log truncation: the acceptor has dropped all slots below `firstKept`.
   firstKept @0 :UInt64;
 }
 
 struct SegmentStart {
-  # The first record of every segment of the log. What must outlive the segments before is carried on in it.
+  # The first record of each log segment. Repeats the acceptor's state, so that earlier segments can be dropped.
   formatVersion @0 :UInt32;
   cluster @1 :Text;
   node @2 :Text;
   segment @3 :UInt64;
-  size @4 :UInt64;           # of the file, bytes; fixed when the segment is begun
-  promised @5 :Paxos.Ballot; # the acceptor's ballot when this segment was begun
-  token @6 :UInt64;          # of the log: random, seeds the checksums of all its records but those of this kind
-  firstKept @7 :UInt64;      # the acceptor's first kept slot then
+  size @4 :UInt64;           # of the file, in bytes; fixed when the segment starts
+  promised @5 :Paxos.Ballot; # the acceptor's ballot at the start of the segment
+  token @6 :UInt64;          # random id of the log; seeds the checksums of all records except SegmentStart
+  firstKept @7 :UInt64;      # the first slot that was not truncated at the start of the segment
 }
 
 struct LogExtent {
-  # Kept beside the segments, and there before the first of them.
-  lastSegment @0 :UInt64;    # every segment up to this one is there, if only prepared
+  # The range of segments that form the log. Stored in a separate file, which is written before the first segment.
+  lastSegment @0 :UInt64;    # all segments up to this number exist, but may be unused
   token @1 :UInt64;          # of the log
-  firstSegment @2 :UInt64;   # the log begins with this one; those before it are free to be used again
+  firstSegment @2 :UInt64;   # earlier segments may be reused
 }
 
 struct Identity {
-  # Whose data directory this is.
+  # Identifies a data directory and its owner.
   formatVersion @0 :UInt32;
   cluster @1 :Text;
   node @2 :Text;
-  id @3 :UInt32;             # of the node: its name in votes, ballots and messages
-  token @4 :UInt64;          # of this directory: random, never 0; another directory of the same node has another one
-  holds @5 :List(Text);      # what was in it when its node had started last; without one of these it is not whole
-  agreement @6 :Text;        # what the cluster file said, when it was begun, that must not change; a line for each thing
+  id @3 :UInt32;             # the node id, as used in votes, ballots and messages
+  token @4 :UInt64;          # random id of this data directory; never 0
+  holds @5 :List(Text);      # the directory's entries at the last start; the directory is incomplete if one is missing
+  agreement @6 :Text;        # the settings of the cluster file that must never change, one per line
 }
 
 struct KnownNodes {
-  # The data directories that other nodes had when this one met them, or when others did who told it.
+  # The data directories of other nodes, as reported by those nodes or by their peers.
   nodes @0 :List(Known);
   struct Known {
     node @0 :Text;
@@ -58,16 +58,16 @@ struct KnownNodes {
 }
 
 struct KnownConfigurations {
-  # What a node knows of decided configurations.
-  beginning @0 :Configurations; # the one that the cluster began with; empty: this node was not there
-  last @1 :Configurations;   # the last ones
-  left @2 :Bool;             # the node was removed, and has ended
+  # The decided configurations that a node knows.
+  beginning @0 :Configurations; # the initial configuration; empty if this node joined later
+  last @1 :Configurations;   # the latest configurations
+  left @2 :Bool;             # the node was removed and has shut down
 }
 
 struct Incarnation {
-  # How often the leader of this node has been started.
+  # Counts the starts of this node.
   number @0 :UInt32;
-  starts @1 :List(Start);    # the last ones, in order, then zeros: the file has a constant size
+  starts @1 :List(Start);    # the latest starts in order, padded with zeros to keep the file size constant
 }
 
 struct Start {

@@ -23,7 +23,7 @@ std::unique_ptr<uint64_t[]> zeroed(size_t words) {
   return std::make_unique<uint64_t[]>(words);
 }
 
-/// Reads every pointer once, as its schema says: throws where one is not what it should be.
+/// Reads every pointer once, following the schema. Throws if a pointer is invalid.
 void visit(capnp::DynamicStruct::Reader value);
 
 void visit(capnp::DynamicList::Reader list) {
@@ -61,7 +61,7 @@ void visit_field(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field 
   }
 }
 
-/// Another kind than this version knows: readers would take it for one of theirs.
+/// Rejects a union member of a later version, which readers would mistake for a known member.
 [[noreturn]] void refuse_kind() {
   KJ_FAIL_REQUIRE("a member of a union that is not known");
 }
@@ -93,8 +93,8 @@ void visit(schema::Configuration::Reader configuration) {
   configuration.getRemoved();
 }
 
-/// The same, by hand, for the message that carries all commands: acceptors log it and replicas perform it by the million. What
-/// replicas read of a batch is read here, so that nobody checks a request again.
+/// Validates a pvalue without reflection, for speed, because pvalues carry all commands. Must visit every field that replicas
+/// read, because requests are not validated again.
 void visit(schema::Pvalue::Reader pvalue) {
   pvalue.getBallot();
   auto batch = pvalue.getValue();
@@ -114,7 +114,7 @@ void visit(schema::Pvalue::Reader pvalue) {
 block::block(std::unique_ptr<uint64_t[]> words, size_t size)
   : words_{std::move(words)},
     size_{size},
-    // Sound by construction or by check(): reading it costs no more than its size.
+    // No traversal limit is needed, because the words were built locally or validated.
     reader_{as_capnp({words_.get(), size_}), capnp::ReaderOptions{UINT64_MAX, nesting_limit}} {}
 
 block::~block() noexcept = default;
@@ -124,18 +124,18 @@ bool is_sound(std::span<const uint64_t> words, const std::function<void(capnp::M
   if (words.size() < 2 || words.size() * sizeof(uint64_t) > message_limit_bytes || (words[0] & 0xffffffff) != 0
       || (words[0] >> 32) != words.size() - 1)
     return false;
-  // Twice its own size covers every pointer read once plus empty elements; what points into itself runs out.
+  // Twice the size suffices to read every pointer once, including empty elements. Cyclic pointers exceed the limit.
   capnp::ReaderOptions limits{2 * words.size() + 64, nesting_limit};
   auto failure = kj::runCatchingExceptions([&] {
     capnp::FlatArrayMessageReader reader{as_capnp(words), limits};
     visit_message(reader);
   });
-  return failure == nullptr; // Why it failed is the foreign sender's affair.
+  return failure == nullptr;
 }
 
 namespace {
 
-/// There is nothing in it to be looked at, but where it lies.
+/// Returns whether the struct has no pointers, unions or groups. Validating the root pointer is then sufficient.
 bool holds_numbers_only(const capnp::StructSchema& schema) {
   auto shape = schema.getProto().getStruct();
   if (shape.getPointerCount() > 0 || shape.getDiscriminantCount() > 0)
@@ -150,7 +150,7 @@ bool holds_numbers_only(const capnp::StructSchema& schema) {
 
 bool is_sound(std::span<const uint64_t> words, const capnp::StructSchema& schema) {
   static const capnp::StructSchema pvalue = capnp::Schema::from<schema::Pvalue>();
-  if (holds_numbers_only(schema)) // Most of what acceptors and replicas tell each other.
+  if (holds_numbers_only(schema)) // A fast path for most messages between acceptors and replicas.
     return is_sound(words, [](capnp::MessageReader& reader) { reader.getRoot<capnp::AnyStruct>(); });
   if (schema == pvalue)
     return is_sound(words, [](capnp::MessageReader& reader) { visit(reader.getRoot<schema::Pvalue>()); });
@@ -180,7 +180,7 @@ kj::ArrayPtr<capnp::word> message_builder::allocateSegment(unsigned minimum_size
     first_used_ = true;
     return {reinterpret_cast<capnp::word*>(first_.get() + 1), first_size_};
   }
-  // Each further segment doubles what there is, so that a builder needs few of them.
+  // Segment sizes double, so that a builder needs few segments.
   auto size = std::max<size_t>(minimum_size, first_size_ << std::min<size_t>(more_.size() + 1, 10));
   more_.push_back(zeroed(size));
   return {reinterpret_cast<capnp::word*>(more_.back().get()), size};
@@ -193,7 +193,7 @@ block_ptr message_builder::take() {
     first_[0] = static_cast<uint64_t>(size) << 32;
     return caf::make_counted<block>(std::move(first_), size + 1);
   }
-  // It outgrew what was expected: one copy into one segment.
+  // The message exceeded its expected size, so copy it into a single segment.
   capnp::SegmentArrayMessageReader source{segments, capnp::ReaderOptions{UINT64_MAX, nesting_limit}};
   auto root = source.getRoot<capnp::AnyPointer>();
   message_builder flat{root.targetSize().wordCount + 2};
@@ -203,19 +203,21 @@ block_ptr message_builder::take() {
 
 namespace {
 
-/// Flags in place of a size (recent_blocks.hpp): the number of an earlier block follows; or a number for this one, and its words.
+/// Flags in the size field (recent_blocks.hpp). After `repeated` follows the number of an earlier block. After `numbered` follow
+/// a number for this block, and its words.
 constexpr uint64_t repeated = uint64_t{1} << 63, numbered = uint64_t{1} << 62;
 
 } // namespace
 
 caf::error save_words(caf::serializer& sink, std::span<const uint64_t> words) {
   auto size = static_cast<uint64_t>(words.size());
-  if (auto* by = block_transfer::present; by && by->pvalue_ && by->pvalue_->words().data() == words.data()) {
-    auto known = by->blocks_.number_of(*by->pvalue_);
-    auto number = known.value_or(by->blocks_.next_number());
+  if (auto* transfer = block_transfer::current;
+      transfer && transfer->pvalue_ && transfer->pvalue_->words().data() == words.data()) {
+    auto known = transfer->blocks_.number_of(*transfer->pvalue_);
+    auto number = known.value_or(transfer->blocks_.next_number());
     if (auto problem = sink(known ? repeated : numbered | size, number); problem || known)
       return problem;
-    by->blocks_.add(number, std::exchange(by->pvalue_, nullptr));
+    transfer->blocks_.add(number, std::exchange(transfer->pvalue_, nullptr));
   } else if (auto problem = sink.apply(size)) {
     return problem;
   }
@@ -226,17 +228,17 @@ caf::error load_words(caf::deserializer& source, const capnp::StructSchema& sche
   uint64_t size = 0, number = 0;
   if (auto problem = source.apply(size))
     return problem;
-  auto* by = (size & (repeated | numbered)) != 0 ? block_transfer::present : nullptr;
-  if (by && schema != capnp::Schema::from<schema::Pvalue>())
+  auto* transfer = (size & (repeated | numbered)) != 0 ? block_transfer::current : nullptr;
+  if (transfer && schema != capnp::Schema::from<schema::Pvalue>())
     return caf::sec::invalid_argument;
-  if (by)
+  if (transfer)
     if (auto problem = source.apply(number))
       return problem;
-  if (by && (size & repeated) != 0) {
-    content = by->blocks_.at(number);
+  if (transfer && (size & repeated) != 0) {
+    content = transfer->blocks_.at(number);
     return content ? caf::error{} : caf::error{caf::sec::invalid_argument};
   }
-  if (by)
+  if (transfer)
     size &= ~numbered;
   if (size * sizeof(uint64_t) > message_limit_bytes || size > message_limit_bytes)
     return caf::sec::invalid_argument;
@@ -246,8 +248,8 @@ caf::error load_words(caf::deserializer& source, const capnp::StructSchema& sche
   if (!is_sound({words.get(), size}, schema))
     return caf::sec::invalid_argument;
   content = caf::make_counted<block>(std::move(words), size);
-  if (by)
-    by->blocks_.add(number, content);
+  if (transfer)
+    transfer->blocks_.add(number, content);
   return caf::none;
 }
 

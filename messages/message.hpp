@@ -1,4 +1,4 @@
-// The one wrapper that carries Cap'n Proto payloads as CAF messages and to disk.
+// The wrapper for Cap'n Proto payloads, in CAF messages and on disk.
 #pragma once
 
 #include <capnp/dynamic.h>
@@ -16,7 +16,7 @@
 
 namespace synod {
 
-/// Largest payload that is taken from another host or from disk, in bytes.
+/// The largest payload that is accepted from another host or from disk.
 constexpr size_t message_limit_bytes = 64u << 20;
 
 /// The immutable words of one message: a single-segment Cap'n Proto stream (a
@@ -38,20 +38,19 @@ private:
 
 using block_ptr = caf::intrusive_ptr<block>;
 
-/// Copies `words` into a block if they are a sound message of `schema`: one
-/// segment, every pointer in bounds and of its field's type, no more work to read
-/// than its size accounts for, and operations that can be read (operations.hpp). Null otherwise; never throws. What passes
-/// here can be read without further checks.
+/// Returns a copy of `words` as a block, or null if they are not sound (see `is_sound`). The block can be read without further
+/// checks. Invalid input causes no exception.
 block_ptr check(std::span<const uint64_t> words, const capnp::StructSchema& schema);
 
-/// The same check on words that stay where they are and are only looked at.
+/// Validates untrusted words in place. A sound message has one segment, pointers that are in bounds and match `schema`, and valid
+/// operations (operations.hpp). The work of reading it is proportional to its size.
 bool is_sound(std::span<const uint64_t> words, const capnp::StructSchema& schema);
 
-/// The walk that `is_sound` makes, by another hand: true if the words are one segment and `visit` reads what it needs
-/// without an exception and within their size.
+/// Validates with a custom traversal. Returns whether the words are one segment that `visit` reads without an exception and
+/// within the traversal limit.
 bool is_sound(std::span<const uint64_t> words, const std::function<void(capnp::MessageReader&)>& visit);
 
-/// Views Cap'n Proto data, which starts at a word, as words; empty if it is no whole number of them.
+/// Returns a view of `data` as words, or an empty view if the data is misaligned or not a whole number of words.
 std::span<const uint64_t> words_of(capnp::Data::Reader data);
 
 inline std::string_view view(capnp::Data::Reader data) {
@@ -75,7 +74,7 @@ public:
       reader_ = content_->reader().template getRoot<S>();
   }
 
-  /// Takes foreign words; none if they are not a sound message of this schema.
+  /// Validates and copies untrusted words. Returns `nullopt` if they are not a sound message of this schema.
   static std::optional<message> from(std::span<const uint64_t> words) {
     if (auto content = check(words, capnp::Schema::from<S>()))
       return message{std::move(content)};
@@ -99,8 +98,7 @@ private:
   typename S::Reader reader_;
 };
 
-/// Builds one message in place; `finish` hands its words over without a copy when
-/// they fit the size that was expected.
+/// Builds one message in place. Finishing needs no copy if the message fits its expected size.
 class message_builder : public capnp::MessageBuilder {
 public:
   explicit message_builder(size_t expected_words);
@@ -126,14 +124,14 @@ public:
   typename S::Builder* operator->() { return &root_; }
   typename S::Builder& operator*() { return root_; }
 
-  /// Ends building; the builder must not be used after it.
+  /// Returns the message. The builder must not be used afterwards.
   message<S> finish() { return message<S>{take()}; }
 
 private:
   typename S::Builder root_;
 };
 
-/// Reads a message out of sound words that outlive the reader, without a copy.
+/// Reads a message without copying it. The words must be sound, and must outlive this object.
 template <class S>
 class borrowed {
 public:

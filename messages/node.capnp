@@ -1,4 +1,4 @@
-# Node actors among each other, and with synod-ctl.
+# Messages between node actors, and between synod-ctl and a node.
 @0x8f2f8d7a6b1c4d05;
 
 using Configurations = import "configuration.capnp".Configurations;
@@ -7,52 +7,52 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("synod::schema");
 
 struct Hello {
-  # To another node, answered with the same. The first one asks for the other's; with the second one the sender takes the other,
-  # and both bring the handles of roles beside it. So no role hears of a node before both have looked at each other.
+  # Node to node, answered with a Hello. In the first exchange, the nodes check each other. In the second, they accept each other
+  # and attach the handles of their roles. Roles therefore see only peers that have passed both checks.
   version @0 :UInt32;        # the newest protocol version that the sender supports (versions.hpp)
   cluster @1 :Text;
   node @2 :Text;
   roles @3 :List(Text);      # role names, in the order of the handles
-  refusal @4 :Text;          # why the other is not taken
+  refusal @4 :Text;          # why the sender rejects the receiver; empty otherwise
   token @5 :UInt64;          # of the sender's data directory
-  agreement @6 :Text;        # what its cluster file says that all must agree on, a line for each thing
+  agreement @6 :Text;        # the settings that must be equal on all nodes, one per line
   known @7 :Log.KnownNodes;  # the other nodes' data directories, as the sender knows them
-  takes @8 :Bool;            # the sender has seen the other's greeting; in an answer: the handles are beside it
+  takes @8 :Bool;            # the sender has checked the receiver's Hello and accepts it; the handles are attached
   id @9 :UInt32;             # of the sender
-  host @10 :Text;            # where the sender is found, as its cluster file says
+  host @10 :Text;            # the sender's address, from its cluster file
   port @11 :UInt16;
-  joins @12 :Bool;           # the sender is no member, and wants to be one
-  configurations @13 :Configurations; # the last ones that the sender knows
-  starts @14 :List(Log.Start); # the last ones of the sender
+  joins @12 :Bool;           # the sender is not a member and wants to join
+  configurations @13 :Configurations; # the latest configurations that the sender knows
+  starts @14 :List(Log.Start); # the sender's latest starts
   record @15 :UInt64;        # the last record of the sender's log that is known to be durable
   rules @16 :UInt16;         # the newest version of the rules that the sender supports
 }
 
 struct Change {
-  # synod-ctl to a node: the next configuration. Asked again and again until it is done or refused; the same token is the same change.
+  # synod-ctl to node: change the membership. Repeated with the same token until the change is done or refused.
   token @0 :UInt64;
   union {
-    addNode @1 :Text;        # its name; it has joined
+    addNode @1 :Text;        # name of a node that has joined
     removeNode @2 :Text;
     replaceNode :group {
       node @3 :Text;
-      by @4 :Text;           # that has joined
+      by @4 :Text;           # name of a node that has joined
     }
     setAddress :group {
       node @5 :Text;
       host @6 :Text;
       port @7 :UInt16;
     }
-    moveLeader @8 :Void;     # to the leader of the node that is asked: no change of the configuration
+    moveLeader @8 :Void;     # make the receiver's leader active; does not change the configuration
   }
   configuration @9 :UInt64;  # from ChangeState, because the node may have restarted since then
 }
 
 struct ChangeState {
-  # A node to synod-ctl: what has become of it.
+  # Node to synod-ctl: the progress of a Change.
   outcome @0 :Outcome;
-  text @1 :Text;             # what it waits for, why it is refused, what was done
-  configuration @2 :UInt64;  # the number that the change was proposed under, and may be decided with; 0: it was not proposed
+  text @1 :Text;             # explains the outcome to the operator
+  configuration @2 :UInt64;  # number of the proposed configuration; 0 if none was proposed
   enum Outcome {
     waits @0;
     done @1;
@@ -69,13 +69,13 @@ struct Entry {
 }
 
 struct RoleStatus {
-  # What a role tells of itself; or of a slot, to synod-ctl explain.
+  # Role to its node: the role's status, or its data about one slot for synod-ctl explain.
   role @0 :Text;
   entries @1 :List(Entry);
 }
 
 struct NodeStatus {
-  # What synod-ctl status, or explain, shows of one node.
+  # Node to synod-ctl: the answer to status or explain.
   node @0 :Text;
   version @1 :Text;
   roles @2 :List(RoleStatus);
@@ -83,7 +83,7 @@ struct NodeStatus {
   struct Connection {
     node @0 :Text;
     up @1 :Bool;
-    problem @2 :Text;        # why it is not taken
+    problem @2 :Text;        # why the connection was rejected
   }
   residentBytes @4 :UInt64;  # memory of the node's process; 0: not known
   uptimeMs @5 :UInt64;

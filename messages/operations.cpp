@@ -6,7 +6,7 @@ namespace {
 
 using kind = operation::kind;
 
-/// What is left to be read; everything that is taken lies within.
+/// Consumes bytes with bounds checks. Each `take` function returns false if the input is too short or invalid.
 class cursor {
 public:
   explicit cursor(std::span<const uint8_t> bytes) : at_{bytes.data()}, end_{bytes.data() + bytes.size()} {}
@@ -19,7 +19,7 @@ public:
     x = *at_++;
     return true;
   }
-  /// A number of at most 28 bits: nothing in a message is larger.
+  /// Reads a varint of at most 28 bits, which suffices for any size in a message.
   bool take_number(size_t& x) {
     uint8_t byte = 0x80;
     x = 0;
@@ -38,7 +38,7 @@ public:
     at_ += size;
     return true;
   }
-  bool take_whole(uint64_t& x) {
+  bool take_uint64(uint64_t& x) {
     if (end_ - at_ < 8)
       return false;
     x = 0;
@@ -52,74 +52,74 @@ private:
   const uint8_t* end_;
 };
 
-/// Hears what an operation is made of, and keeps nothing.
-struct ignoring {
+/// Discards the parts of an operation, for validation.
+struct null_listener {
   void on_text(std::string_view) {}
   void on_list() {}
   void on_watched(std::string_view, uint64_t) {}
 };
 
-/// So many follow; lists take room as texts do.
-bool take_count(cursor& from, size_t& room, size_t& count) {
-  if (!from.take_number(count) || count > room)
+/// Reads an element count, and subtracts it from the operation's remaining budget of `max_texts`.
+bool take_count(cursor& from, size_t& budget, size_t& count) {
+  if (!from.take_number(count) || count > budget)
     return false;
-  room -= count;
+  budget -= count;
   return true;
 }
 
 template <class Listener>
-bool take_list(cursor& from, size_t& room, Listener& told) {
+bool take_list(cursor& from, size_t& budget, Listener& listener) {
   size_t count = 0;
-  if (!take_count(from, room, count))
+  if (!take_count(from, budget, count))
     return false;
   std::string_view text;
   for (; count > 0; --count) {
     if (!from.take_text(text))
       return false;
-    told.on_text(text);
+    listener.on_text(text);
   }
-  told.on_list();
+  listener.on_list();
   return true;
 }
 
 template <class Listener>
-bool take_transaction(cursor& from, size_t& room, Listener& told) {
+bool take_transaction(cursor& from, size_t& budget, Listener& listener) {
   size_t count = 0;
-  if (!take_count(from, room, count))
+  if (!take_count(from, budget, count))
     return false;
   std::string_view key;
   uint64_t version = 0;
   for (; count > 0; --count) {
-    if (!from.take_text(key) || !from.take_whole(version))
+    if (!from.take_text(key) || !from.take_uint64(version))
       return false;
-    told.on_watched(key, version);
+    listener.on_watched(key, version);
   }
-  if (!take_count(from, room, count))
+  if (!take_count(from, budget, count))
     return false;
   for (; count > 0; --count)
-    if (!take_list(from, room, told))
+    if (!take_list(from, budget, listener))
       return false;
   return true;
 }
 
 template <class Listener>
-bool take_operation(cursor& from, kind& what, Listener& told) {
+bool take_operation(cursor& from, kind& what, Listener& listener) {
   uint8_t byte = 0;
   if (!from.take(byte))
     return false;
   what = static_cast<kind>(byte);
-  auto room = operation::max_texts;
+  auto budget = operation::max_texts;
   switch (what) {
     case kind::command:
     case kind::versions:
-      return take_list(from, room, told);
+      return take_list(from, budget, listener);
     case kind::transaction:
-      return take_transaction(from, room, told);
+      return take_transaction(from, budget, listener);
     case kind::close:
     case kind::keep_alive:
       return true;
   }
-  return false; // Of a later version: a reader would take it for one of these.
+  return false; // An unknown kind, from a later version.
 }
 
 } // namespace
@@ -128,10 +128,10 @@ bool is_sound(schema::Operations::Reader operations) {
   if (operations.getCount() > max_operations)
     return false;
   cursor from{operations.getPacked()};
-  ignoring nobody;
+  null_listener listener;
   auto what = kind::close;
   for (auto left = operations.getCount(); left > 0; --left)
-    if (!take_operation(from, what, nobody))
+    if (!take_operation(from, what, listener))
       return false;
   return from.rest().empty();
 }
@@ -142,7 +142,7 @@ void operation_reader::begin(schema::Operations::Reader all) {
 }
 
 bool operation_reader::next(operation& into) {
-  struct keeping {
+  struct storing_listener {
     operation& into;
     void on_text(std::string_view x) { into.texts_.push_back(x); }
     void on_list() { into.ends_.push_back(into.texts_.size()); }
@@ -152,8 +152,8 @@ bool operation_reader::next(operation& into) {
   into.ends_.clear();
   into.watched_.clear();
   cursor from{rest_};
-  keeping told{into};
-  if (left_ == 0 || !take_operation(from, into.what_, told)) {
+  storing_listener listener{into};
+  if (left_ == 0 || !take_operation(from, into.what_, listener)) {
     left_ = 0;
     return false;
   }

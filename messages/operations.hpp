@@ -1,4 +1,4 @@
-// What clients ask to be performed, packed into bytes.
+// The packed encoding of client operations.
 #pragma once
 
 #include "synod/messages/client.capnp.h"
@@ -14,39 +14,41 @@
 
 namespace synod {
 
-/// A command's arguments, the command's name first. Views into the message that it came in.
+/// A command's name and arguments, as views into the message that contains them.
 using arguments = std::span<const std::string_view>;
 
-/// One operation of a request or query. Packed it is a byte for its kind, and behind that
+/// One operation of a request or query. The encoding is one byte for the kind, followed by:
 ///
-/// - a command: its arguments; versions: the keys. Such a list is its number, then each text as its size and its bytes. Numbers
-///   and sizes have seven bits in each byte, the lowest first, and the eighth says that more follows;
-/// - a transaction: the number of watched keys, each as a text and eight bytes of version, the lowest first; then the number of
-///   commands, each a list;
-/// - nothing else.
+/// - command: a list of the arguments
+/// - versions: a list of the keys
+/// - transaction: the number of watched keys; for each key a text and its version (8 bytes, little endian); the number of
+///   commands; for each command a list
+/// - close, keep_alive: nothing
 ///
-/// Bound: `max_texts` in all lists of an operation. (A text is kept as a view of 16 bytes, however small it is.) A transaction's
-/// lists count as texts do.
+/// A list is a count followed by texts. A text is a size followed by bytes. Counts and sizes are varints (LEB128).
+///
+/// Bound: `max_texts` texts per operation, because each decoded text needs a view of 16 bytes. Each command of a transaction
+/// counts as one additional text.
 class operation {
 public:
   enum class kind : uint8_t {
     command,     ///< for the state machine
-    versions,    ///< of keys, for a later transaction; the reply is a list of integers
-    transaction, ///< commands, performed as one, if every watched key still has its version
-    close,       ///< the session ends
-    keep_alive,  ///< the session is still in use
+    versions,    ///< reads the versions of keys for a later transaction; the reply is a list of integers
+    transaction, ///< commands that are performed atomically if every watched key still has its version
+    close,       ///< closes the session
+    keep_alive,  ///< keeps the session from expiring
   };
   static constexpr size_t max_texts = size_t{4} << 20;
 
   struct watched_key {
     std::string_view key;
-    uint64_t version; ///< as the state machine's version() told it
+    uint64_t version; ///< as returned by the state machine's `version()`
   };
 
   kind what() const { return what_; }
-  /// Of a command its arguments, of versions the keys.
+  /// Returns the arguments of a `command`, or the keys of `versions`.
   arguments texts() const { return texts_; }
-  /// A transaction's.
+  /// The next three functions apply to transactions.
   std::span<const watched_key> watched() const { return watched_; }
   size_t commands() const { return ends_.size(); }
   arguments command(size_t index) const {
@@ -63,36 +65,36 @@ private:
   std::vector<watched_key> watched_;
 };
 
-/// So many operations a request or query may have: an operation of a byte has a reply of 24, and more.
+/// Maximum number of operations in a request or query. A size limit is not enough: one byte can cause a reply of 24 bytes or
+/// more.
 constexpr uint32_t max_operations = 64u << 10;
 
-/// Whether each of them can be read, there are as many as they say, and not more than `max_operations`. What is not sound is not
-/// read beyond its bytes, but ends early.
+/// Returns whether all operations can be decoded, and their number matches `count` and is at most `max_operations`.
 bool is_sound(schema::Operations::Reader operations);
 
-/// Reads operations one after the other. Keeps its storage, so that in the steady state none is allocated.
+/// Decodes operations in order, and stops at the first invalid one. Reuses its storage to avoid allocations.
 class operation_reader {
 public:
   operation_reader() = default;
   explicit operation_reader(schema::Operations::Reader all) { begin(all); }
 
   void begin(schema::Operations::Reader all);
-  /// Goes on to the next one; false: there is no more.
-  bool next() { return next(present_); }
-  /// The same, kept by who reads several ahead.
+  /// Advances to the next operation. Returns false at the end.
+  bool next() { return next(current_); }
+  /// Like `next()`, but decodes into the caller's object, which allows reading ahead.
   bool next(operation& into);
-  /// The last one that `next` came to; until it is called again, and as long as the message lasts.
-  const operation& operator*() const { return present_; }
-  const operation* operator->() const { return &present_; }
+  /// Returns the current operation. It is valid until the next call of `next()`, and only while the message exists.
+  const operation& operator*() const { return current_; }
+  const operation* operator->() const { return &current_; }
 
 private:
   std::span<const uint8_t> rest_;
   uint32_t left_ = 0;
-  operation present_;
+  operation current_;
 };
 
-/// Packs operations. Texts are whatever converts to `std::string_view`. Throws `std::length_error` for an operation of more texts
-/// than one may have; nothing can be packed behind it.
+/// Packs operations. A text is any type that converts to `std::string_view`. Throws `std::length_error` if an operation exceeds
+/// `operation::max_texts`; the packed bytes are then invalid.
 class operation_writer {
 public:
   template <class Texts>
@@ -116,14 +118,14 @@ public:
     count(static_cast<size_t>(std::ranges::distance(watched)));
     for (auto& [key, version] : watched) {
       text(key);
-      whole(version);
+      fixed_uint64(version);
     }
     count(static_cast<size_t>(std::ranges::distance(commands)));
     for (auto&& each : commands)
       list(each);
   }
 
-  /// Operations that were packed elsewhere.
+  /// Appends operations that are already packed.
   void append(schema::Operations::Reader packed) {
     count_ += packed.getCount();
     bytes_.append(reinterpret_cast<const char*>(packed.getPacked().begin()), packed.getPacked().size());
@@ -136,12 +138,12 @@ public:
   size_t size_bytes() const { return bytes_.size(); }
   void write(schema::Operations::Builder to) const { write(to, {count_, bytes_.size()}); }
 
-  /// So many of them, in so many bytes: who counts both as they are packed can take them out in parts.
+  /// The size of a run of operations. Callers compute it from `count()` and `size_bytes()` while packing.
   struct extent {
     uint32_t count;
     size_t bytes;
   };
-  /// Those behind the first ones that `skipped` tells of.
+  /// Writes the operations of `part`, which follow those of `skipped`.
   void write(schema::Operations::Builder to, extent part, extent skipped = {}) const;
   void drop_front(extent part);
   void clear() { drop_front({count_, bytes_.size()}); }
@@ -149,7 +151,7 @@ public:
 private:
   void begin(operation::kind what) {
     ++count_;
-    room_ = operation::max_texts;
+    text_budget_ = operation::max_texts;
     bytes_ += static_cast<char>(what);
   }
   void number(size_t x) {
@@ -158,16 +160,16 @@ private:
     bytes_ += static_cast<char>(x);
   }
   void count(size_t x) {
-    if (x > room_)
+    if (x > text_budget_)
       throw std::length_error{"an operation has too many texts"};
-    room_ -= x;
+    text_budget_ -= x;
     number(x);
   }
   void text(std::string_view x) {
     number(x.size());
     bytes_ += x;
   }
-  void whole(uint64_t x) {
+  void fixed_uint64(uint64_t x) {
     for (int i = 0; i < 8; ++i, x >>= 8)
       bytes_ += static_cast<char>(x);
   }
@@ -180,7 +182,7 @@ private:
 
   std::string bytes_;
   uint32_t count_ = 0;
-  size_t room_ = 0; // for texts, in the last one
+  size_t text_budget_ = 0; // remaining for the current operation
 };
 
 } // namespace synod

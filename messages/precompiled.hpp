@@ -1,4 +1,4 @@
-// What nearly every source here needs, compiled once. It only saves time: no other source includes it.
+// The precompiled header. It only saves build time, and no source depends on it.
 #pragma once
 
 #include "synod/messages/operations.hpp"
@@ -21,8 +21,8 @@
 #include <unordered_map>
 #include <vector>
 
-// Templates that are instantiated in precompiled.cpp alone. Of each kind of message that is sent CAF makes 50 functions, and
-// every source that sends one would have its own. A message that is missing here costs time, nothing else.
+// These templates are instantiated only in precompiled.cpp. CAF generates 50 functions for each message type, which every sending
+// source would otherwise compile again. A type that is missing here only costs build time.
 #ifndef SYNOD_INSTANTIATED
 #define SYNOD_INSTANTIATED extern template
 #endif
@@ -74,6 +74,6 @@ SYNOD_SENT(caf::atom_value, synod::message<synod::schema::Pvalue>, uint64_t)
 #undef SYNOD_SENT
 #undef SYNOD_VALUE
 
-// And what makes text of all that is logged.
+// The formatting function that all log calls use.
 SYNOD_INSTANTIATED void fmt::detail::vformat_to<char>(buffer<char>&, basic_string_view<char>,
                                                       basic_format_args<buffer_context<type_identity_t<char>>>, locale_ref);

@@ -4,7 +4,7 @@
 
 namespace synod {
 
-thread_local block_transfer* block_transfer::present = nullptr;
+thread_local block_transfer* block_transfer::current = nullptr;
 
 void recent_blocks::add(uint64_t number, block_ptr x) {
   bytes_ += x->size_bytes();
@@ -28,7 +28,7 @@ block_ptr recent_blocks::at(uint64_t number) const {
 block_transfer::block_transfer(recent_blocks& sent, block_ptr pvalue) : blocks_{sent} {
   if (pvalue && pvalue->size_bytes() <= recent_blocks::max_block_bytes)
     pvalue_ = std::move(pvalue);
-  present = this;
+  current = this;
 }
 
 } // namespace synod

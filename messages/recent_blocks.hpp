@@ -17,7 +17,7 @@ namespace synod {
 ///
 /// Both ends have an object for each direction, and keep the same blocks, because they add them in the order of the stream.
 ///
-/// Bounds: the last `max_blocks` of together `max_bytes`. A larger block than `max_block_bytes` is always sent as it is.
+/// Bounds: the last `max_blocks` blocks, with `max_bytes` in total. A block above `max_block_bytes` is always sent in full.
 class recent_blocks {
 public:
   static constexpr size_t max_blocks = 256;
@@ -25,23 +25,24 @@ public:
   static constexpr size_t max_block_bytes = 2u << 20;
 
   void add(uint64_t number, block_ptr x);
-  /// Returns the number of this very block, or `nullopt` if it is not kept.
+  /// Returns the number of the block, compared by address, or `nullopt` if it is not kept.
   std::optional<uint64_t> number_of(const block& x) const;
   /// Returns the block, or null if it is not kept.
   block_ptr at(uint64_t number) const;
   uint64_t next_number() const { return blocks_.empty() ? 1 : blocks_.front().first + 1; }
 
 private:
-  std::deque<std::pair<uint64_t, block_ptr>> blocks_; // the newest one is the first
+  std::deque<std::pair<uint64_t, block_ptr>> blocks_; // newest first
   size_t bytes_ = 0;
 };
 
-/// While it exists, this thread saves `pvalue`, which may be null, or loads pvalues, with these blocks.
+/// A scope guard that makes serialization on this thread use a connection's `recent_blocks`. When sending, only `pvalue` is
+/// deduplicated; it may be null.
 class block_transfer {
 public:
-  explicit block_transfer(recent_blocks& received) : blocks_{received} { present = this; }
+  explicit block_transfer(recent_blocks& received) : blocks_{received} { current = this; }
   block_transfer(recent_blocks& sent, block_ptr pvalue);
-  ~block_transfer() { present = nullptr; }
+  ~block_transfer() { current = nullptr; }
   block_transfer(const block_transfer&) = delete;
   block_transfer& operator=(const block_transfer&) = delete;
 
@@ -49,7 +50,7 @@ private:
   friend caf::error save_words(caf::serializer& sink, std::span<const uint64_t> words);
   friend caf::error load_words(caf::deserializer& source, const capnp::StructSchema& schema, block_ptr& content);
 
-  static thread_local block_transfer* present;
+  static thread_local block_transfer* current;
 
   recent_blocks& blocks_;
   block_ptr pvalue_; // to be saved

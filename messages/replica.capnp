@@ -1,4 +1,4 @@
-# The conversations of a replica with leaders, with other replicas and with acceptors.
+# Messages that a replica exchanges with leaders, acceptors and other replicas.
 @0xd2a6c1d09f6b4e13;
 
 using Configurations = import "configuration.capnp".Configurations;
@@ -8,41 +8,41 @@ using Paxos = import "paxos.capnp";
 $Cxx.namespace("synod::schema");
 
 struct Leading {
-  # Active leader to every replica, when adopted and with every ping interval.
+  # The heartbeat. Active leader to every replica, after the election and every ping interval.
   ballot @0 :Paxos.Ballot;
   decidedBelow @1 :UInt64;   # the leader knows that every slot below is decided
-  freeSlot @2 :UInt64;       # no slot from here on has a proposal at this leader
+  freeSlot @2 :UInt64;       # the first slot after all slots that the leader has proposed or knows to be decided
   clusterTime @3 :Leadership.ClusterTime;
-  full @4 :List(UInt32);     # acceptors without whose full disks there is no quorum: nothing new is taken until there is room
+  full @4 :List(UInt32);     # acceptors whose full disks prevent a quorum; replicas refuse new requests unless this is empty
 }
 
 struct Received {
-  # To whoever sent messages with marks: flow control.
-  node @0 :UInt32;           # of the receiver; 0: a client or a follower
-  ackOffset @1 :UInt64;           # the highest mark received from the addressee
+  # Flow control: acknowledges messages to their sender.
+  node @0 :UInt32;           # the acknowledging node; 0 for a client or a follower
+  ackOffset @1 :UInt64;      # the highest ack offset received
 }
 
 struct HigherBallot {
-  # Replica to a leader that calls itself the active one: slots were decided under this ballot.
+  # Replica to an outdated active leader: slots were decided under this higher ballot. Preempts the leader.
   ballot @0 :Paxos.Ballot;
 }
 
 struct DecideAgain {
-  # Replica to leader: these slots are decided or should be, and acceptors alone cannot tell me their values.
+  # Replica to leader: decide [firstSlot, endSlot) again, because the replica cannot learn the values from acceptors.
   firstSlot @0 :UInt64;
   endSlot @1 :UInt64;
 }
 
 struct Performed {
-  # Replica to leaders and to its node: how far it is, and so which configurations rule what may be proposed.
+  # Replica to leaders and to its node: its progress, and the configurations that it knows.
   node @0 :UInt32;           # of the replica
-  below @1 :UInt64;          # it has performed every slot below
-  configurations @2 :Configurations; # all that rule slots below `below` + WINDOW, from `below` on at least
-  missing @3 :UInt64;        # so many more slots are known to be decided
+  below @1 :UInt64;          # the replica has performed all lower slots
+  configurations @2 :Configurations; # covers at least the slots [below, below + WINDOW)
+  missing @3 :UInt64;        # number of further slots that are known to be decided
 }
 
 struct AskHighest {
-  # Replica to acceptor: one round for all reads that wait.
+  # Replica to acceptor: requests the highest accepted slot. One round serves all waiting reads.
   round @0 :UInt64;
 }
 
@@ -54,17 +54,18 @@ struct Highest {
 }
 
 struct Leased {
-  # Leader to the replica beside it: until then reads need not ask acceptors. Each goes for all that come before the next one.
-  until @0 :Int64;           # ns, by environment::boot_clock: so long it holds the lease; 0: it does not, acceptors are to be asked
-  freeSlot @1 :UInt64;       # no slot from here on has been proposed by this leader, or is known to be decided
-  configuration @2 :UInt64;  # the number of the latest one that it knows
+  # Leader to the local replica: reads need not ask acceptors before `until`. Replaces the previous Leased.
+  until @0 :Int64;           # expiry on environment::boot_clock, in nanoseconds; 0 if there is no lease
+  freeSlot @1 :UInt64;       # reads must wait until all lower slots are performed
+  configuration @2 :UInt64;  # number of the latest configuration that promised the leader's ballot
 }
 
 struct Learn {
-  # Replica to acceptor: what did you accept from firstSlot on? Promises nothing; a value is chosen when a majority names the same ballot.
+  # Replica to acceptor: report the accepted slots from `firstSlot` on, without making a promise. A value is chosen if a quorum
+  # reports the same ballot for its slot.
   firstSlot @0 :UInt64;
-  withValues @1 :Bool;       # false: ballots alone are enough
-  ackOffset @2 :UInt64;           # flow control: the highest mark of a Learned received from this acceptor; 0: none
+  withValues @1 :Bool;       # false requests only the ballots
+  ackOffset @2 :UInt64;      # flow control: the highest ack offset of a Learned from this acceptor, or 0
 }
 
 struct Accepted {
@@ -73,39 +74,39 @@ struct Accepted {
 }
 
 struct Learned {
-  # Acceptor to replica: one piece of bounded size.
+  # Acceptor to replica: the answer to Learn, as one piece of bounded size.
   acceptor @0 :UInt32;
   firstSlot @1 :UInt64;
   nextSlot @2 :UInt64;       # the piece covers [firstSlot, nextSlot)
   decidedBelow @3 :UInt64;
   accepted @4 :List(Accepted);
   pvalues @5 :List(Data);    # each an encoded Pvalue, in the order of `accepted`, when values were asked for
-  ackOffset @6 :UInt64;           # flow control: comes back in the next Learn
-  firstKept @7 :UInt64;      # slots below are decided, and nothing is told of them: they were collected
+  ackOffset @6 :UInt64;      # flow control; the replica returns it in the next Learn
+  firstKept @7 :UInt64;      # lower slots are decided and truncated, so they are not reported
 }
 
 struct Durable {
-  # Replica to every acceptor: how far it holds on its disk what decided slots led to (PMMC section 4.2).
+  # Replica to every acceptor: reports durable snapshots, which allow log truncation (PMMC section 4.2).
   node @0 :UInt32;           # of the replica
-  below @1 :UInt64;          # a snapshot of the state that every slot below led to is durable there
-  keepFrom @2 :UInt64;       # it is about to need slots from here on: better they are not collected yet; 0: none in particular
-  configurations @3 :Configurations; # the last ones that it knows: whose replicas count
-  latest @4 :UInt64;         # its latest snapshot's slot, which may be more than `below`; 0: it has none
-  record @5 :UInt64;         # node to node, alone with `node`: the last durable record of its acceptor's log
+  below @1 :UInt64;          # a durable snapshot covers all lower slots
+  keepFrom @2 :UInt64;       # asks to keep the slots from here on, because the replica will need them to catch up; or 0
+  configurations @3 :Configurations; # the latest known configurations, which determine whose reports count
+  latest @4 :UInt64;         # slot_out of the latest snapshot, which may exceed `below`; 0 without a snapshot
+  record @5 :UInt64;         # only between nodes, together with `node`: the last durable record of the sender's log
 }
 
 struct AskSnapshot {
-  # Replica to replica: a piece of a snapshot, of what acceptors have collected.
-  above @0 :UInt64;          # slot_out of the one that asks: an earlier snapshot is of no use
-  token @1 :UInt64;          # of the snapshot that it has a part of; 0: of none, any will do
-  offset @2 :UInt64;         # of the piece in that snapshot's file
+  # Lagging replica (or synod-ctl) to replica: requests a snapshot chunk.
+  above @0 :UInt64;          # the sender's slot_out; only a later snapshot is useful
+  token @1 :UInt64;          # the snapshot to continue; 0 accepts any snapshot
+  offset @2 :UInt64;         # of the chunk in the snapshot file, in bytes
 }
 
 struct SnapshotChunk {
-  # Replica to replica: the answer.
-  node @0 :UInt32;           # of the one that answers
-  token @1 :UInt64;          # of the snapshot; 0: nothing is given, ask another one or later
-  slotOut @2 :UInt64;        # the snapshot is of the state that every slot below led to
+  # The answer to AskSnapshot.
+  node @0 :UInt32;           # the sender
+  token @1 :UInt64;          # identifies the snapshot; 0 if none is available, so retry later or at another replica
+  slotOut @2 :UInt64;        # the snapshot covers all lower slots
   fileBytes @3 :UInt64;      # of the whole snapshot
   offset @4 :UInt64;
   bytes @5 :Data;

@@ -20,8 +20,8 @@
 
 namespace synod {
 
-/// From the node to each of its roles: the role `role` of node `node` is now
-/// reached at `handle`; null: not any more. Stays in the process.
+/// Node to its local roles: the role `role` of node `node` is reachable at `handle`. A null handle means that it has
+/// disconnected.
 struct peer {
   node_id node = 0;
   std::string role;
@@ -29,33 +29,32 @@ struct peer {
   uint16_t rules = rules_versions.newest; ///< the newest version of the rules that the node supports
 };
 
-/// Pvalues by slot, one each: those with the highest ballot (pmax).
+/// For each slot, the pvalue with the highest ballot (pmax).
 using pvalue_map = std::map<slot_number, message<schema::Pvalue>>;
 
-/// From a scout to its leader: a majority promised `promised`. Stays in the process.
+/// Scout to its leader: a quorum has promised the ballot. Never serialized.
 struct adopted {
   uint64_t scout = 0;
   ballot promised;
-  uint64_t configuration = 0;    ///< the number of the latest one that was asked
-  slot_number first_slot = 1;    ///< the pvalues tell of slots from here on
-  slot_number decided_below = 1; ///< the highest that an acceptor of the majority knows
-  slot_number first_kept = 1;    ///< slots below are decided, and were collected by an acceptor that would have told of them
+  uint64_t configuration = 0;    ///< number of the latest configuration that the scout knew
+  slot_number first_slot = 1;    ///< start of the requested range
+  slot_number decided_below = 1; ///< the highest value that an acceptor reported
+  slot_number first_kept = 1;    ///< lower slots are decided, but an acceptor has truncated their pvalues
   pvalue_map pvalues;
 };
 
-/// From a scout or commander to its leader: somebody promised a higher ballot. Stays in the process.
+/// Scout or commander to its leader: an acceptor has promised a higher ballot. Never serialized.
 struct preempted {
   ballot by;
 };
 
-/// From a commander to its leader: its slot is decided, the commander has ended. Stays in the process.
+/// Commander to its leader: the slot is decided, and the commander stops. Never serialized.
 struct decided {
   slot_number slot = 0;
   ballot under;
 };
 
-/// From a commander to its leader: so much is on the way to that acceptor that the p2a for the slot waits until some of it has
-/// arrived. Stays in the process.
+/// Commander to its leader: flow control blocks the slot's p2a to this acceptor. Never serialized.
 struct send_blocked {
   node_id acceptor = 0;
   slot_number slot = 0;
@@ -121,36 +120,37 @@ CAF_ADD_ATOM(synod, synod, forward_atom, "forward")   // replica to replica
 CAF_ADD_ATOM(synod, synod, follow_atom, "follow")     // follower to replica
 CAF_ADD_ATOM(synod, synod, status_atom, "status")
 CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
-CAF_ADD_ATOM(synod, synod, tick_atom, "tick")   // to itself, by the actor system's clock
-CAF_ADD_ATOM(synod, synod, sync_atom, "sync")   // acceptor to itself: what waits is to be made durable
-CAF_ADD_ATOM(synod, synod, lease_atom, "lease") // acceptor to itself: a lease that somebody waits for may be over
-CAF_ADD_ATOM(synod, synod, later_atom, "later") // leader to itself: acceptors that are asked later are to be asked
-CAF_ADD_ATOM(synod, synod, wake_atom, "wake")   // replica to itself: the time that something waits for has come
+CAF_ADD_ATOM(synod, synod, tick_atom, "tick")   // a role's periodic timer
+CAF_ADD_ATOM(synod, synod, sync_atom, "sync")   // acceptor to itself: sync the pending log records
+CAF_ADD_ATOM(synod, synod, lease_atom, "lease") // acceptor to itself: the lease that delays a ballot may have expired
+CAF_ADD_ATOM(synod, synod, later_atom, "later") // leader to itself: send the deferred p2a's
+CAF_ADD_ATOM(synod, synod, wake_atom, "wake")   // replica to itself: a deadline is due
 CAF_END_TYPE_ID_BLOCK(synod)
 
 namespace synod {
 
-/// What every role understands, one that a user brings too.
+/// The messages that every role handles, including user-defined roles.
 using role_actor =
   caf::typed_actor<caf::reacts_to<peer>,                                             // from its node
                    caf::replies_to<status_atom>::with<message<schema::RoleStatus>>>; // from its node, for synod-ctl
 
-/// A role that remembers what became of slots (`role_definition::explains`).
+/// A role that keeps a history of recent slots (`role_definition::explains`).
 using slot_actor =
-  role_actor::extend<caf::replies_to<explain_atom, uint64_t>::with<message<schema::RoleStatus>>>; // from its node: of a slot
+  role_actor::extend<caf::replies_to<explain_atom, uint64_t>::with<message<schema::RoleStatus>>>; // from its node, with a slot
 
-/// Accepts pvalues; never forgets what it promised. A mark is flow control: it comes back in the answer.
+/// Promises ballots and accepts pvalues, durably. In all interfaces, the number after a Pvalue or Request is the ack offset for
+/// flow control, which the receiver returns to the sender.
 using acceptor_actor =
   slot_actor::extend<caf::reacts_to<message<schema::P1a>>,                        // from a leader, for its scout
                      caf::reacts_to<p2a_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::AskLease>>,                   // from the active leader
                      caf::reacts_to<message<schema::AskHighest>>,                 // from a replica, for reads
-                     caf::reacts_to<message<schema::Learn>>,                      // from a replica that is behind
-                     caf::reacts_to<message<schema::Durable>>,                    // from a replica: garbage collection
+                     caf::reacts_to<message<schema::Learn>>,                      // from a lagging replica
+                     caf::reacts_to<message<schema::Durable>>,                    // from a replica, for log truncation
                      caf::reacts_to<sync_atom>,                                   // from itself
                      caf::reacts_to<lease_atom>,                                  // from itself
-                     caf::reacts_to<tick_atom>,                                   // from itself: it looks how full its disk is
-                     caf::reacts_to<io_completed>>;                               // from the disk: it is durable, or read
+                     caf::reacts_to<tick_atom>,                                   // from itself: check the disk space
+                     caf::reacts_to<io_completed>>;                               // from the disk
 
 /// Gets slots decided under its ballots.
 using leader_actor =
@@ -161,11 +161,11 @@ using leader_actor =
                      caf::reacts_to<adopted>, caf::reacts_to<preempted>,              // from its scout or a commander
                      caf::reacts_to<decided>, caf::reacts_to<send_blocked>,           // from a commander
                      caf::reacts_to<message<schema::DecideAgain>>,                    // from a replica that cannot learn slots
-                     caf::reacts_to<message<schema::Performed>>,                      // from the replica beside it, and others
-                     caf::reacts_to<message<schema::Received>>,     // from a replica that decisions went to; from another leader
+                     caf::reacts_to<message<schema::Performed>>,                      // from a replica
+                     caf::reacts_to<message<schema::Received>>,     // from a replica or leader, for flow control
                      caf::reacts_to<message<schema::HigherBallot>>, // from a replica that knows of another active leader
-                     caf::reacts_to<message<schema::Ping>>,         // from a passive leader
-                     caf::reacts_to<message<schema::Pong>>,         // from the leader it watches
+                     caf::reacts_to<message<schema::Ping>>,         // from another leader; from its node, for an operator
+                     caf::reacts_to<message<schema::Pong>>,         // from another leader
                      caf::reacts_to<later_atom>,                    // from itself
                      caf::reacts_to<tick_atom>>;
 
@@ -174,20 +174,20 @@ using replica_actor =
   slot_actor::extend<caf::reacts_to<message<schema::Request>>,                         // from a client
                      caf::reacts_to<forward_atom, message<schema::Request>, uint64_t>, // from another replica
                      caf::reacts_to<message<schema::Query>>,                           // from a client: read-only
-                     caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>, // from a leader, of a commander
+                     caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::Leading>>,                         // from the active leader
-                     caf::reacts_to<message<schema::Received>>,      // from a replica or leader that it sent to; from a client
+                     caf::reacts_to<message<schema::Received>>,      // from a replica, leader or client, for flow control
                      caf::reacts_to<message<schema::Highest>>,       // from an acceptor
-                     caf::reacts_to<message<schema::Leased>>,        // from the leader beside it
+                     caf::reacts_to<message<schema::Leased>>,        // from the local leader
                      caf::reacts_to<message<schema::Learned>>,       // from an acceptor
-                     caf::reacts_to<message<schema::AskSnapshot>>,   // from a replica that is far behind
+                     caf::reacts_to<message<schema::AskSnapshot>>,   // from a lagging replica
                      caf::reacts_to<message<schema::SnapshotChunk>>, // from the replica that it asked
-                     caf::reacts_to<io_completed>,                   // from the disk: of a snapshot
+                     caf::reacts_to<io_completed>,                   // from the disk, for snapshots
                      caf::reacts_to<wake_atom>,                      // from itself
-                     caf::reacts_to<follow_atom, uint64_t>,          // from a follower: so many bytes may be on the way to it
+                     caf::reacts_to<follow_atom, uint64_t>,          // from a follower, with its limit of unacknowledged bytes
                      caf::reacts_to<tick_atom>>;
 
-/// Whoever sends requests and queries to replicas.
+/// An actor that sends requests and queries to replicas.
 using client_actor = caf::typed_actor<caf::reacts_to<message<schema::Opened>>, caf::reacts_to<message<schema::Responses>>,
                                       caf::reacts_to<message<schema::Answers>>>;
 
@@ -206,13 +206,13 @@ using gateway_actor = role_actor::extend<caf::reacts_to<message<schema::Opened>>
                                          caf::reacts_to<message<schema::Answers>>,   // from its replica
                                          caf::reacts_to<tick_atom>>;
 
-/// Whoever follows a replica's decisions, in the order in which it performs them (follow_atom). It returns the marks (peers.hpp).
+/// Receives a replica's decisions in slot order after sending `follow_atom`. Must return the ack offsets in `Received`.
 using follower_actor = caf::typed_actor<caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>>;
 
 /// Name of the entry in an acceptor's status with the last durable record of its log.
 constexpr const char* durable_record_entry = "durable record";
 
-/// The roles of one node: places them, connects them with those of other nodes.
+/// Manages the roles of one node, and connects them with the roles of other nodes.
 using node_actor =
   caf::typed_actor<caf::replies_to<message<schema::Hello>, std::vector<caf::strong_actor_ptr>>::with<
                      message<schema::Hello>, std::vector<caf::strong_actor_ptr>>, // from the node at the other end
@@ -222,12 +222,12 @@ using node_actor =
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
                    caf::reacts_to<message<schema::AskSnapshot>>,                    // from synod-ctl, to its replica: a backup
                    caf::reacts_to<tick_atom, uint32_t>,                             // to itself: connect to that node
-                   caf::reacts_to<io_completed>,                                    // what it wanted to remember is durable
+                   caf::reacts_to<io_completed>,                                    // from the disk
                    caf::replies_to<status_atom>::with<message<schema::NodeStatus>>, // from synod-ctl
-                   caf::replies_to<explain_atom, uint64_t>::with<message<schema::NodeStatus>>, // from synod-ctl: of a slot
+                   caf::replies_to<explain_atom, uint64_t>::with<message<schema::NodeStatus>>, // from synod-ctl, with a slot
                    caf::replies_to<caf::get_atom>::with<message<schema::Hello>>>; // from a node that joins, from synod-ctl
 
-/// Tells an actor system that is about to be made what its actors send to each other.
+/// Registers all message types. Call before creating the actor system.
 void register_message_types(caf::actor_system_config& config);
 
 } // namespace synod

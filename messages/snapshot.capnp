@@ -1,4 +1,4 @@
-# Snapshots on disk: records, one message each. A head, sessions, pieces, an end.
+# The records of a snapshot file, in this order: head, sessions, pieces of the state, end.
 @0xe3b1f0a97c5d2486;
 
 using Client = import "client.capnp";
@@ -7,26 +7,26 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("synod::schema");
 
 struct SnapshotHead {
-  # Whose state, and of which moment.
+  # Identifies the snapshot, its cluster and its slot.
   formatVersion @0 :UInt32;
   cluster @1 :Text;
-  stateMachine @2 :Text;     # its name
-  token @3 :UInt64;          # random, of this snapshot: names it, seeds the checksums of all its records but this one
+  stateMachine @2 :Text;     # name of the state machine
+  token @3 :UInt64;          # random id of the snapshot; seeds the checksums of all other records
   slotOut @4 :UInt64;        # every slot below was performed
   logTime @5 :Int64;
-  sessionsExpiredAt @6 :Int64; # the log time at which sessions were last looked at
-  configurations @7 :Configurations; # the last ones
-  commandsFailed @8 :UInt64; # by an exception of the state machine
+  sessionsExpiredAt @6 :Int64; # log time of the last check for expired sessions
+  configurations @7 :Configurations; # the latest configurations
+  commandsFailed @8 :UInt64; # number of commands for which the state machine threw an exception
 }
 
 struct SnapshotSessions {
-  # Some of the sessions, in no order.
+  # A part of the session table, in any order.
   sessions @0 :List(Session);
   struct Session {
     id @0 :UInt64;
-    number @1 :UInt64;       # that opened it
+    number @1 :UInt64;       # from the Open request
     nextCid @2 :UInt64;
-    used @3 :Int64;          # log time
+    used @3 :Int64;          # log time of the last use
     keepResults @4 :Bool;
     results @5 :List(Result);
   }
@@ -37,12 +37,12 @@ struct SnapshotSessions {
 }
 
 struct SnapshotPiece {
-  # What the state machine told, a piece of it, or a part of one.
+  # A piece of the state machine's serialized state. A large piece spans several records.
   bytes @0 :Data;
-  continues @1 :Bool;        # the piece goes on in the next record
+  continues @1 :Bool;        # the piece continues in the next record
 }
 
 struct SnapshotEnd {
-  # Behind it there is nothing; without it a snapshot is not whole.
-  sessions @0 :UInt64;       # how many there were
+  # The last record. A snapshot without it is incomplete.
+  sessions @0 :UInt64;       # total number of sessions
 }

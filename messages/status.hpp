@@ -1,4 +1,4 @@
-// What a role tells of itself to synod-ctl status, and of a slot to synod-ctl explain.
+// A role's answers to `synod-ctl status` and `synod-ctl explain`.
 #pragma once
 
 #include "synod/messages/message.hpp"

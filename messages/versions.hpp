@@ -15,8 +15,10 @@ struct version_range {
 constexpr version_range protocol_versions{9, 9};
 
 /// Versions of the rules by which a replica performs commands. Each batch carries its version, so that every replica gets the
-/// same result. A new batch has a version in this range (actors/replica/common_rules.hpp); stored batches may be older. 1: names
-/// and numbers of arguments are checked; a command that throws has failed; only their size limits a session's results.
+/// same result. A new batch has a version in this range (actors/replica/common_rules.hpp); stored batches may be older.
+///
+/// Version 1 checks command names and argument counts, treats an exception as a failed command, and limits the stored results of
+/// a session by size only.
 constexpr version_range rules_versions{1, 1};
 
 } // namespace synod

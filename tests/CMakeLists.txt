@@ -45,10 +45,10 @@ add_executable(unit-tests
   leader/full_acceptors_test.cpp
   leader/leader_lease_test.cpp
   leader/leader_members_test.cpp
-  leader/leader_prompt_test.cpp
-  leader/leader_room_test.cpp
+  leader/leader_thrifty_test.cpp
+  leader/leader_full_disk_test.cpp
   leader/leader_test.cpp
-  leader/leader_watching_test.cpp
+  leader/leader_elections_test.cpp
   leader/leadership_test.cpp
   leader/lease_test.cpp
   leader/pvalues_test.cpp

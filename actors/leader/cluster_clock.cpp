@@ -19,47 +19,47 @@ cluster_clock::interval shifted(cluster_clock::interval x, int64_t by) {
 
 } // namespace
 
-void cluster_clock::note(node_id node, int64_t shown, time_point now) {
-  if (shown <= 0 || node == self_ || !members_.acceptors().contains(node))
+void cluster_clock::note(node_id node, int64_t wall_clock_ms, time_point now) {
+  if (wall_clock_ms <= 0 || node == self_ || !members_.acceptors().contains(node))
     return;
   auto [known, fresh] = readings_.try_emplace(node);
   auto& x = known->second;
-  auto offset = bounded_time(shown) - ms(now);
-  x.heard = now;
-  if (fresh || offset > x.offset || now - x.since > gathering_time) {
+  auto offset = bounded_time(wall_clock_ms) - ms(now);
+  x.received = now;
+  if (fresh || offset > x.offset || now - x.since > sample_window) {
     x.offset = offset;
     x.since = now;
   }
 }
 
-std::optional<cluster_clock::interval> cluster_clock::find(int64_t own, time_point now) {
-  node_set heard;
+std::optional<cluster_clock::interval> cluster_clock::median(int64_t local_ms, time_point now) {
+  node_set sources;
   std::vector<int64_t> offsets;
   if (members_.acceptors().contains(self_)) {
-    heard.insert(self_);
-    offsets.push_back(own - ms(now));
+    sources.insert(self_);
+    offsets.push_back(local_ms - ms(now));
   }
   for (auto& [node, x] : readings_)
-    if (now - x.heard <= max_age || !agreed_) { // An old one is better than no time at all.
-      heard.insert(node);
+    if (now - x.received <= max_age || !estimate_) { // Old readings are better than no cluster time.
+      sources.insert(node);
       offsets.push_back(x.offset);
     }
-  if (members_.quorum(phase::promise).satisfied_by(heard)) {
+  if (members_.quorum(phase::promise).satisfied_by(sources)) {
     std::sort(offsets.begin(), offsets.end());
-    agreed_ = agreed{{offsets[(offsets.size() - 1) / 2], offsets[offsets.size() / 2]}, now};
+    estimate_ = estimate{{offsets[(offsets.size() - 1) / 2], offsets[offsets.size() / 2]}, now};
   }
-  return agreed_ ? std::optional{shifted(agreed_->offsets, ms(now))} : std::nullopt;
+  return estimate_ ? std::optional{shifted(estimate_->offsets, ms(now))} : std::nullopt;
 }
 
-void cluster_clock::told(interval x, time_point now) {
-  agreed_ = agreed{shifted(x, -ms(now)), now};
+void cluster_clock::set_from_leader(interval reported, time_point now) {
+  estimate_ = estimate{shifted(reported, -ms(now)), now};
 }
 
-std::optional<bool> cluster_clock::is_wrong_now(int64_t own, time_point now) {
-  if (!agreed_ || now - agreed_->when > max_age)
+std::optional<bool> cluster_clock::check_local_clock(int64_t local_ms, time_point now) {
+  if (!estimate_ || now - estimate_->when > max_age)
     return std::nullopt;
-  auto offset = own - ms(now);
-  auto wrong = offset < agreed_->offsets.at_least - limit_.count() || offset > agreed_->offsets.at_most + limit_.count();
+  auto offset = local_ms - ms(now);
+  auto wrong = offset < estimate_->offsets.at_least - limit_.count() || offset > estimate_->offsets.at_most + limit_.count();
   if (wrong == wrong_)
     return std::nullopt;
   wrong_ = wrong;

@@ -1,4 +1,4 @@
-// What a leader knows of the wall clocks of its cluster.
+// The cluster time: the median of the acceptors' wall clocks.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
@@ -12,56 +12,55 @@
 
 namespace synod {
 
-/// The time of day that the nodes with acceptors agree on: the median of what their wall clocks show, so that one that steps or
-/// drifts moves nothing. What a node's clock showed is carried on by this node's steady clock, which does not step; so is the
-/// median, where too few are heard. The active leader finds it, and tells the others.
+/// Computes the median of the acceptors' wall clocks, so that a single wrong clock cannot move log time. Readings are stored as
+/// offsets from the local steady clock, which never jumps. The active leader computes the median and sends it to the others.
 ///
-/// Times of day are milliseconds since 1970.
+/// Wall clock times are milliseconds since 1970. Bound: one reading for each acceptor.
 class cluster_clock {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// Hears only of the members' acceptors: one number for each.
+  /// `limit` is the tolerance of `check_local_clock`.
   cluster_clock(node_id self, configuration members, std::chrono::milliseconds limit)
     : self_{self}, members_{std::move(members)}, limit_{limit} {}
 
-  /// What is older than this does not count: the clock may have been set right meanwhile.
+  /// Older readings are ignored, because the clock may have been corrected since.
   static constexpr std::chrono::seconds max_age{10};
-  /// Of what a node showed in this time the latest counts that was not late on its way: the highest.
-  static constexpr std::chrono::seconds gathering_time{5};
+  /// Within this time, the highest offset of a node counts, because its message had the shortest delay.
+  static constexpr std::chrono::seconds sample_window{5};
 
-  /// The two in the middle; the same where the number is odd.
+  /// The two middle readings. They are equal if the number of readings is odd.
   struct interval {
     int64_t at_least = 0;
     int64_t at_most = 0;
     bool operator==(const interval&) const = default;
   };
 
-  /// Others are members from now on.
+  /// Replaces the configuration, and drops the readings of removed acceptors.
   void reconfigure(configuration members) {
     members_ = std::move(members);
     std::erase_if(readings_, [this](auto& x) { return !members_.acceptors().contains(x.first); });
   }
 
-  /// What another node's wall clock showed when its message was sent.
-  void note(node_id node, int64_t shown, time_point now);
+  /// Records the wall clock time at which another node sent a message.
+  void note(node_id node, int64_t wall_clock_ms, time_point now);
 
-  /// The median, with this node's own clock as it is now. Where fewer are heard than promise a ballot, the last one is carried
-  /// on, and where there was none, of what was heard ever; none: that is too few.
-  std::optional<interval> find(int64_t own, time_point now);
-  /// The active leader has found it.
-  void told(interval x, time_point now);
+  /// Returns the cluster time, or `nullopt` if there never were readings from a promise quorum. Without a quorum of recent
+  /// readings, extrapolates the previous result. `local_ms` is the local wall clock.
+  std::optional<interval> median(int64_t local_ms, time_point now);
+  /// Stores the cluster time that the active leader reported.
+  void set_from_leader(interval reported, time_point now);
 
-  /// This node's own clock is further from the median than the limit; none: as it was when this was asked last, or not known.
-  std::optional<bool> is_wrong_now(int64_t own, time_point now);
+  /// Returns true if the local wall clock has left the tolerance, false if it is back, or `nullopt` if no change is known.
+  std::optional<bool> check_local_clock(int64_t local_ms, time_point now);
 
 private:
   struct reading {
-    int64_t offset = 0; // against this node's steady clock
+    int64_t offset = 0; // from the local steady clock, in milliseconds
     time_point since{};
-    time_point heard{};
+    time_point received{};
   };
-  struct agreed {
+  struct estimate {
     interval offsets;
     time_point when{};
   };
@@ -70,12 +69,12 @@ private:
   configuration members_;
   std::chrono::milliseconds limit_;
   std::map<node_id, reading> readings_; // of other nodes
-  std::optional<agreed> agreed_;
+  std::optional<estimate> estimate_;
   bool wrong_ = false;
 };
 
 void write(const std::optional<cluster_clock::interval>& from, schema::ClusterTime::Builder to);
-/// None: it is not known there.
+/// Returns the interval, or `nullopt` if it is unset or invalid.
 std::optional<cluster_clock::interval> interval_of(schema::ClusterTime::Reader x);
 
 } // namespace synod

@@ -4,35 +4,43 @@
 
 namespace synod {
 
-commander::commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr reached,
+// -- setup --------------------------------------------------------------------
+
+commander::commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr view,
                      message<schema::Pvalue> pvalue)
-  : commander_actor::base{config}, leader_{std::move(leader)}, reached_{std::move(reached)}, pvalue_{std::move(pvalue)} {
+  : commander_actor::base{config},
+    events_{*environment, "commander"},
+    leader_{std::move(leader)},
+    peers_{std::move(view)},
+    pvalue_{std::move(pvalue)} {
   install_child_error_handlers(*this, std::move(environment));
-  send_p2a_but(reached_->later); // Here, in its leader's turn: its own one would be the loop's next.
+  send_p2a_except(peers_->deferred); // Sending here instead of in `make_behavior` saves one cycle of the event loop.
 }
 
 commander::behavior_type commander::make_behavior() {
   return {
     [this](const vote& x) { on_p2b(x); },
     [this](const credit& x) { on_credit(x); },
-    [this](const peer_view_ptr& reached) { reached_ = reached; },
-    [this](tick_atom) { send_p2a_but({}); },
+    [this](const peer_view_ptr& view) { peers_ = view; },
+    [this](tick_atom) { send_p2a_except({}); },
   };
 }
 
 void commander::on_exit() {
   leader_ = nullptr;
-  reached_ = nullptr;
+  peers_ = nullptr;
 }
 
-void commander::send_p2a_but(const node_set& later) {
-  for (auto& to : reached_->acceptors)
-    if (!later.contains(to.node))
+// -- the paper's handlers (figure 6a) -----------------------------------------
+
+void commander::send_p2a_except(const node_set& deferred) {
+  for (auto& to : peers_->acceptors)
+    if (!deferred.contains(to.node))
       send_p2a(to);
 }
 
 void commander::send_p2a(const peers<acceptor_actor>::entry& to) {
-  if (answered_.contains(to.node) || !reached_->asks(to.node, pvalue_->getSlot()))
+  if (answered_.contains(to.node) || !peers_->asks(to.node, pvalue_->getSlot()))
     return;
   uint64_t ack_offset = 0;
   if (to.flow->admit(pvalue_.size_bytes(), clock().now(), ack_offset))
@@ -41,14 +49,15 @@ void commander::send_p2a(const peers<acceptor_actor>::entry& to) {
     send(leader_, send_blocked{to.node, pvalue_->getSlot()});
 }
 
-// p2b for its own ballot: one more of the quorum. For another: somebody promised more.
+// p2b: count the vote, and decide with a quorum. A different ballot preempts the leader.
 void commander::on_p2b(const vote& x) {
   if (x.under != ballot_of(pvalue_->getBallot())) {
+    events_.changed("preempted", "an acceptor has another ballot", {{"acceptor", node_ref{x.acceptor}}, {"ballot", x.under}});
     send(leader_, preempted{x.under});
     return quit();
   }
-  if (pvalue_->getSlot() < reached_->members.first_slot())
-    return; // It is long decided, and nobody here knows any more by whom.
+  if (pvalue_->getSlot() < peers_->members.first_slot())
+    return events_.ignored("p2b", "the slot is decided and precedes all known configurations", {{"slot", pvalue_->getSlot()}});
   answered_.insert(x.acceptor);
   if (!members().quorum(phase::accept).satisfied_by(answered_))
     return;
@@ -57,17 +66,25 @@ void commander::on_p2b(const vote& x) {
   quit();
 }
 
-void commander::on_credit(const credit& x) {
-  if (auto* to = reached_->acceptors.find(x.acceptor))
-    send_p2a(*to);
+void commander::send_decision() {
+  for (auto& to : peers_->replicas) {
+    uint64_t ack_offset = 0;
+    if (!to.flow->admit(pvalue_.size_bytes(), clock().now(), ack_offset)) {
+      events_.delayed("decision", "the replica has too many unacknowledged bytes and must catch up from acceptors",
+                      {{"replica", node_ref{to.node}}, {"slot", pvalue_->getSlot()}});
+      continue;
+    }
+    caf::send_as(leader_, to.handle, decision_atom_v, pvalue_, ack_offset);
+  }
 }
 
-void commander::send_decision() {
-  for (auto& to : reached_->replicas) {
-    uint64_t ack_offset = 0;
-    if (to.flow->admit(pvalue_.size_bytes(), clock().now(), ack_offset))
-      caf::send_as(leader_, to.handle, decision_atom_v, pvalue_, ack_offset);
-  }
+// -- flow control -------------------------------------------------------------
+
+void commander::on_credit(const credit& x) {
+  auto* to = peers_->acceptors.find(x.acceptor);
+  if (!to)
+    return events_.ignored("credit", "the acceptor is disconnected", {{"acceptor", node_ref{x.acceptor}}});
+  send_p2a(*to);
 }
 
 } // namespace synod

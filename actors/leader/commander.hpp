@@ -6,17 +6,17 @@
 
 namespace synod {
 
-/// Sends p2a to the acceptors of the configuration that rules its slot; with a quorum of p2b's for its ballot sends the decision
-/// to every replica and ends (PMMC section 2.3, figure 6a). Lives for one slot. Answers go through its leader, which has the one
-/// timer for all commanders and tells each when to send again to those that have not answered.
+/// Runs phase 2 for one slot (PMMC section 2.3, figure 6a). Sends p2a to the acceptors of the slot's configuration. After a
+/// quorum of votes, sends the decision to every replica and stops.
 ///
-/// Those that may be asked later (prompt_acceptors.hpp) it asks only when it has to send again.
+/// A commander is spawned for each slot, so it must be cheap. Its leader passes on the votes and triggers retransmissions.
+/// The first p2a goes only to the thrifty quorum (thrifty_quorum.hpp). Retransmissions also go to the other acceptors.
 ///
-/// What an acceptor's flow control does not admit it tells its leader, and sends when it is told that there is credit. A
-/// replica whose flow control does not admit the decision learns it later, from acceptors.
+/// If flow control blocks a p2a, the commander notifies its leader and waits for `credit`. A blocked decision is dropped, and
+/// the replica learns the value from the acceptors.
 class commander : public commander_actor::base {
 public:
-  commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr reached,
+  commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr view,
             message<schema::Pvalue> pvalue);
 
   behavior_type make_behavior() override;
@@ -24,17 +24,23 @@ public:
   const char* name() const override { return "commander"; }
 
 private:
-  void on_p2b(const vote& x);
-  void on_credit(const credit& x);
-  void send_p2a_but(const node_set& later);
-  void send_p2a(const peers<acceptor_actor>::entry& to);
-  void send_decision();
-  const configuration& members() const { return reached_->members.for_slot(pvalue_->getSlot()); }
+  // -- the paper's handlers (figure 6a) ---------------------------------------
 
+  void send_p2a_except(const node_set& deferred);
+  void send_p2a(const peers<acceptor_actor>::entry& to);
+  void on_p2b(const vote& x);
+  void send_decision();
+  const configuration& members() const { return peers_->members.for_slot(pvalue_->getSlot()); }
+
+  // -- flow control -----------------------------------------------------------
+
+  void on_credit(const credit& x);
+
+  event_reporter events_; // the error handlers keep its environment alive
   leader_actor leader_;
-  peer_view_ptr reached_;
+  peer_view_ptr peers_;
   message<schema::Pvalue> pvalue_;
-  node_set answered_; // the paper's waitfor, turned around
+  node_set answered_; // the complement of the paper's `waitfor`
 };
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// Which slots a leader knows to be decided.
+// The slots that a leader knows to be decided.
 #pragma once
 
 #include "synod/messages/ballot.hpp"
@@ -7,37 +7,37 @@
 
 namespace synod {
 
-/// All slots below one, and some behind a hole. Holds as many of the latter as its leader has proposals at most.
+/// A set of slots: a prefix without holes, and single slots after it. The leader's limit on proposals bounds the single slots.
 class decided_slots {
 public:
   explicit decided_slots(slot_number below = 1) : below_{below} {}
 
-  /// Every slot below this one is decided.
+  /// Returns the first slot that is not known to be decided.
   slot_number below() const { return below_; }
   bool contains(slot_number slot) const { return slot < below_ || above_.contains(slot); }
-  /// No slot from here on is known to be decided.
+  /// Returns the slot after the highest decided slot.
   slot_number end() const { return above_.empty() ? below_ : *above_.rbegin() + 1; }
 
-  /// False: it was known already.
+  /// Returns false if the slot was already in the set.
   bool insert(slot_number slot) {
     if (slot != below_)
       return slot > below_ && above_.insert(slot).second;
     ++below_;
-    close_up();
+    advance();
     return true;
   }
 
-  /// Somebody has told that every slot below this one is decided.
+  /// Adds all slots below `slot`.
   void insert_below(slot_number slot) {
     if (slot <= below_)
       return;
     below_ = slot;
     above_.erase(above_.begin(), above_.lower_bound(slot));
-    close_up();
+    advance();
   }
 
 private:
-  void close_up() {
+  void advance() {
     for (; !above_.empty() && *above_.begin() == below_; ++below_)
       above_.erase(above_.begin());
   }

@@ -1,4 +1,4 @@
-// Which acceptors have no room, and what a leader makes of it.
+// How a leader treats acceptors whose disks are full.
 #pragma once
 
 #include "synod/actors/role/backoff.hpp"
@@ -8,59 +8,58 @@
 
 namespace synod {
 
-/// Acceptors that have said that their disk is full. Each is believed for a while only, and says it again as long as it is so: a
-/// message that is lost, or a host that goes, leaves nothing behind.
+/// Tracks the acceptors that report a full disk. Acceptors repeat the report, and each report expires after `report_lifetime`.
+/// A lost message or a failed host therefore leaves no stale entry.
 ///
-/// Where there is a quorum without them, they get nothing new: the cluster goes on without what room they have left. Where there
-/// is none, but would be with them, nothing new is begun at all. What was begun is still decided, with them: reads wait for what
-/// one acceptor has accepted, and its reserve has room for that.
+/// If the other acceptors form a quorum, the leader skips the full ones. If a quorum needs full acceptors, the leader starts no
+/// new slots. Slots in flight are still decided, using the acceptors' disk reserve, because reads wait for every accepted slot.
 class full_acceptors {
 public:
   using time_point = backoff::time_point;
 
-  static constexpr std::chrono::seconds believed_for{5};
+  static constexpr std::chrono::seconds report_lifetime{5};
 
-  /// True: that is new.
-  bool told(node_id acceptor, bool full, time_point now) {
+  /// Records a report. Returns whether the acceptor's state has changed.
+  bool record(node_id acceptor, bool full, time_point now) {
     if (!full)
-      return believed_until_.erase(acceptor) > 0;
-    return believed_until_.insert_or_assign(acceptor, now + believed_for).second;
+      return full_until_.erase(acceptor) > 0;
+    return full_until_.insert_or_assign(acceptor, now + report_lifetime).second;
   }
 
-  struct outlook {
-    node_set spared;   ///< better they get nothing
-    node_set blocking; ///< for want of room there nothing new can be accepted
+  struct assessment {
+    node_set skipped;  ///< full acceptors that a quorum does not need; they get no p2a's
+    node_set blocking; ///< full acceptors without which there is no quorum
 
-    bool operator==(const outlook&) const = default;
+    bool operator==(const assessment&) const = default;
   };
 
-  /// Of those that are reached. `stalled`: the others do not answer as they should, so nobody is spared.
-  outlook look(const node_set& reached, const quorum& accept, bool stalled, time_point now) {
-    std::erase_if(believed_until_, [&](auto& x) { return x.second <= now; });
-    outlook found;
-    if (believed_until_.empty())
-      return found;
+  /// Classifies the connected acceptors. Skips none if the leader is `stalled`, because then the others do not answer.
+  assessment assess(const node_set& connected, const quorum& accept, bool stalled, time_point now) {
+    std::erase_if(full_until_, [&](auto& x) { return x.second <= now; });
+    assessment result;
+    if (full_until_.empty())
+      return result;
     node_set full, others;
-    for (auto each : reached)
-      (believed_until_.contains(each) ? full : others).insert(each);
+    for (auto each : connected)
+      (full_until_.contains(each) ? full : others).insert(each);
     if (!accept.satisfied_by(others))
-      found.blocking = accept.satisfied_by(reached) ? full : node_set{};
+      result.blocking = accept.satisfied_by(connected) ? full : node_set{};
     else if (!stalled)
-      found.spared = full;
-    return found;
+      result.skipped = full;
+    return result;
   }
 
-  /// Another leader may reach a quorum with room.
-  bool others_may_have_room(const node_set& all, const quorum& accept) const {
+  /// Returns whether the acceptors without a report form a quorum. Another leader may be connected to them.
+  bool quorum_may_have_space(const node_set& all, const quorum& accept) const {
     node_set rest;
     for (auto each : all)
-      if (!believed_until_.contains(each))
+      if (!full_until_.contains(each))
         rest.insert(each);
     return accept.satisfied_by(rest);
   }
 
 private:
-  std::map<node_id, time_point> believed_until_;
+  std::map<node_id, time_point> full_until_;
 };
 
 } // namespace synod

@@ -13,31 +13,34 @@ namespace synod {
 
 namespace {
 
-peer_view_ptr nobody(const leader::options& x) {
+peer_view_ptr empty_peer_view(const leader::options& x) {
   return std::make_shared<peer_view>(
     peer_view{peers<acceptor_actor>{x.peer_limit_bytes}, peers<replica_actor>{x.peer_limit_bytes}, x.members});
 }
 
 } // namespace
 
-leader::leader(caf::actor_config& config, environment_ptr environment, options x)
+// -- setup --------------------------------------------------------------------
+
+leader::leader(caf::actor_config& config, environment_ptr environment, options settings)
   : leader_actor::base{config},
     environment_{std::move(environment)},
-    options_{std::move(x)},
+    events_{*environment_, "leader"},
+    options_{std::move(settings)},
     ballot_{0, options_.node, options_.incarnation},
-    peers_{nobody(options_)},
+    peers_{empty_peer_view(options_)},
     leaders_{options_.peer_limit_bytes},
     leadership_{options_.node, options_.leading, environment_->random()},
     transfer_{options_.window, options_.leading.ping_interval},
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
-  // The next one is decided when the latest one rules.
+  // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
   configured_below_ = options_.members.latest_from() + options_.window;
   decided_below_ = options_.members.first_slot();
 }
 
 leader::behavior_type leader::make_behavior() {
   install_error_handlers(*this, environment_);
-  leadership_.begin(options_.first, clock().now());
+  leadership_.start(options_.first, clock().now());
   delayed_send(this, tick_interval, tick_atom_v);
   return {
     [this](const peer& x) { on_peer(x); },
@@ -52,357 +55,336 @@ leader::behavior_type leader::make_behavior() {
     [this](const send_blocked& x) { on_send_blocked(x); },
     [this](const message<schema::Lease>& answer) { on_lease(answer); },
     [this](const message<schema::DecideAgain>& asked) { on_decide_again(asked); },
-    [this](const message<schema::Performed>& told) { on_performed(told); },
+    [this](const message<schema::Performed>& report) { on_performed(report); },
     [this](const message<schema::Received>& received) { on_received(received); },
-    [this](const message<schema::HigherBallot>& told) { on_higher_ballot(told); },
+    [this](const message<schema::HigherBallot>& report) { on_higher_ballot(report); },
     [this](const message<schema::Ping>& ping) { on_ping(ping); },
     [this](const message<schema::Pong>& pong) { on_pong(pong); },
     [this](later_atom) {
-      later_is_due_ = false;
-      send_later();
+      deferred_timer_set_ = false;
+      send_deferred();
     },
     [this](tick_atom) { on_tick(); },
   };
 }
 
-// Handles that roles hold of each other would keep all of them alive.
+// Roles hold handles of each other. Release them, or the reference cycles keep all roles alive.
 void leader::on_exit() {
   step_down();
-  peers_ = nobody(options_);
+  peers_ = empty_peer_view(options_);
   leaders_.clear();
   acks_.take();
 }
 
-// -- the paper's handlers -----------------------------------------------------
+// -- the paper's handlers (figure 7) ------------------------------------------
 
-// propose: get it decided, unless the slot has a proposal (C1: one commander for a slot and ballot). A leader that is not active
-// keeps none: replicas propose again, to the one that is.
+// propose: start a commander, unless the slot already has a proposal (C1).
 void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
   note_ack_offset(ack_offset);
-  auto* now = std::get_if<active>(&state_);
-  if (!now) {
-    uint64_t own_ack_offset = 0;
-    if (auto* to = to_hand_on(); to && to->flow->admit(proposal.size_bytes(), clock().now(), own_ack_offset))
-      send(to->handle, propose_atom_v, proposal, own_ack_offset);
-    return;
-  }
-  if (proposal->getValue().getRequests().size() > max_requests || proposal.size_bytes() > pvalue_limit_bytes)
-    return; // No replica could perform it, or no acceptor tell it.
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading)
+    return forward_proposal(proposal);
   auto slot = proposal->getSlot();
-  if (!now->blocking.empty() && slot >= now->free_slot()) // Holes are filled: reads wait for what lies behind them.
-    return;
-  now->decided.insert_below(proposal->getDecidedBelow()); // R2: its replica has performed everything below.
-  if (now->decided.contains(slot) || now->proposals.contains(slot))
-    return;
-  if (!may_propose(*now, slot) || proposal->getConfiguration() != configuration_of(slot))
-    return; // The replica knows of another one: it tells, and proposes again.
-  if (slot >= now->decided.below() + options_.window
-      || now->proposals.size() + slot_recovery::max_slots >= options_.max_proposals())
-    return;
-  transfer_.proposes(clock().now());
-  start_commander(*now, slot, proposal);
+  if (proposal->getValue().getRequests().size() > max_requests || proposal.size_bytes() > pvalue_limit_bytes)
+    return events_.ignored("propose", "the batch is too large", {{"slot", slot}, {"bytes", proposal.size_bytes()}});
+  if (!leading->disks_block(slot))
+    leading->decided.insert_below(proposal->getDecidedBelow()); // R2: the proposer has performed all lower slots.
+  if (leading->decided.contains(slot) || leading->proposals.contains(slot))
+    return events_.ignored("propose", "the slot is already decided or in flight", {{"slot", slot}});
+  if (auto* reason = cannot_propose_now(*leading, proposal))
+    return events_.ignored("propose", reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
+  transfer_.on_proposal(clock().now());
+  start_commander(*leading, slot, proposal);
 }
 
-// adopted: a quorum promised this ballot, and told what may have been decided below it.
+// adopted: a quorum has promised the ballot. Become active, and propose every value that may have been chosen (pmax; A5, C2).
 void leader::on_adopted(adopted& result) {
-  if (auto* now = std::get_if<active>(&state_))
-    return on_recovered(*now, result);
-  auto* mine = std::get_if<candidate>(&state_);
-  if (!mine || mine->adoption.number != result.scout)
-    return; // It was preempted meanwhile.
-  check_invariant(result.promised == ballot_, "C1", "leader {} is told that {} is adopted, and asked for {}", options_.node,
-                  to_string(result.promised), to_string(ballot_));
-  check_invariant(led_ < ballot_, "C1", "leader {} would be active under {} for a second time", options_.node,
+  if (auto* leading = std::get_if<active>(&state_))
+    return on_recovered(*leading, result);
+  auto* election = std::get_if<candidate>(&state_);
+  if (!election || election->adoption.number != result.scout)
+    return events_.ignored("adopted", "the scout belongs to an earlier election", {{"ballot", result.promised}});
+  check_invariant(result.promised == ballot_, "C1", "the scout of leader {} reports ballot {} as adopted, expected {}",
+                  options_.node, to_string(result.promised), to_string(ballot_));
+  check_invariant(last_active_ballot_ < ballot_, "C1", "leader {} would be active under {} for a second time", options_.node,
                   to_string(ballot_));
   if (result.configuration != peers_->members.latest().number())
-    return stand_again(*mine); // Another one was decided meanwhile.
-  // Whose votes count under a later configuration is not known here. A replica tells, when it has performed the slot that decided
-  // it; and that slot may have to be decided again first, by this leader, since nobody else would.
+    return restart_election(*election);
+  // Skip pvalues of unknown configurations, because their votes cannot be counted. Waiting for such a configuration could
+  // deadlock: a replica reports it only after performing its slot, which this leader may have to decide again first.
   std::erase_if(result.pvalues, [&](auto& each) { return each.second->getConfiguration() > result.configuration; });
-  led_ = ballot_;
-  ++adoptions_;
-  if (!peers_->later.empty()) { // Of an earlier time.
-    auto renewed = std::make_shared<peer_view>(*peers_);
-    renewed->later.clear();
-    peers_ = std::move(renewed);
+  auto& leading = become_active(result);
+  // Holes get no-ops, because replicas cannot perform the slots after a hole.
+  auto end = result.pvalues.empty() ? leading.first_slot : result.pvalues.rbegin()->first + 1;
+  for (auto slot = leading.first_slot; slot < end; ++slot) {
+    auto pmax = result.pvalues.find(slot);
+    start_commander(leading, slot,
+                    pmax != result.pvalues.end() ? pmax->second
+                                                 : no_op(ballot_, slot, leading.first_slot, configuration_of(slot)));
   }
-  auto& now =
-    state_.emplace<active>(std::max(decided_below_, result.decided_below), result.configuration, options_.leasing, clock().now());
-  // pmax: what may be decided has to be proposed again (A5, C2); holes would keep replicas from performing what lies behind.
-  auto end = result.pvalues.empty() ? now.first_slot : result.pvalues.rbegin()->first + 1;
-  for (auto slot = now.first_slot; slot < end; ++slot) {
-    auto told = result.pvalues.find(slot);
-    start_commander(now, slot,
-                    told != result.pvalues.end() ? told->second : no_op(ballot_, slot, now.first_slot, configuration_of(slot)));
-  }
-  environment_->log().info("leader is active under ballot {} from slot {}", to_string(ballot_), now.first_slot);
-  transfer_.proposes(clock().now());
-  lead(now);
-  ask_for_lease(now);
-  look_at_room(now);
+  environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}", to_string(ballot_),
+                           node_name(options_.node), leading.first_slot);
+  transfer_.on_proposal(clock().now());
+  send_heartbeat(leading);
+  ask_for_lease(leading);
+  update_full_acceptors(leading);
 }
 
-// preempted: somebody else has a quorum's promise; come back with a higher ballot when that one falls silent.
+// preempted: a higher ballot exists. Become passive. The next election starts when that ballot's leader times out (section 3).
 void leader::on_preempted(ballot by) {
-  if (by <= ballot_ || by.round > max_round)
-    return;
+  if (by <= ballot_)
+    return events_.ignored("preempted", "the ballot is not higher", {{"by", by}, {"ballot", ballot_}});
+  if (by.round > max_round)
+    return events_.ignored("preempted", "the round is out of range", {{"by", by}});
   if (std::holds_alternative<passive>(state_))
-    return leadership_.on_higher_ballot(by, clock().now()); // Known already, but for a further one.
+    return leadership_.on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
   ++preemptions_;
   leadership_.preempted(by, clock().now());
-  if (leads())
-    environment_->log().info("leader is passive: ballot {} is higher", to_string(*leadership_.watched()));
+  environment_->log().info("leader is passive: {} a higher ballot of node {}; ballot={} higher_ballot={} timeout_ms={}",
+                           leads() ? "preempted by" : "lost the election to", node_name(by.leader), to_string(ballot_),
+                           to_string(by), leadership_.timeout().count());
+  events_.changed("passive", "preempted by a higher ballot", {{"by", by}, {"leader", node_ref{by.leader}}});
   step_down();
 }
 
-// -- beside the paper: scouts and commanders ----------------------------------
-
-void leader::become_candidate(bool asked, bool planned) {
-  // The paper's first ballot is <0, leader>.
-  step_down();
-  auto fresh = scouts_ == 0 && !leadership_.watched();
-  ballot next{fresh ? 0 : leadership_.stand(ballot_.round), options_.node, options_.incarnation};
-  check_invariant(fresh || next > ballot_, "C1", "leader {} would go from ballot {} to {}", options_.node, to_string(ballot_),
-                  to_string(next));
-  ballot_ = next;
-  planned_ = planned ? ballot_ : planned_;
-  state_ = candidate{start_scout(ballot_, decided_below_, 0), asked};
+// All these conditions are temporary, and the replica retransmits its proposal.
+const char* leader::cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const {
+  auto slot = proposal->getSlot();
+  if (leading.disks_block(slot))
+    return "no quorum of acceptors has disk space";
+  if (!may_propose(leading, slot) || proposal->getConfiguration() != configuration_of(slot))
+    return "the proposal's configuration has not promised the ballot for this slot";
+  if (slot >= leading.decided.below() + options_.window)
+    return "the slot is beyond the window (R5)";
+  if (leading.proposals.size() + slot_recovery::max_slots >= options_.max_proposals())
+    return "too many proposals are in flight";
+  return nullptr;
 }
 
-leader::scouting leader::start_scout(ballot under, slot_number first, slot_number end) {
-  scouting x;
-  x.number = ++scouts_;
-  x.scout = spawn<scout>(environment_, leader_actor{this}, peers_, scout::task{x.number, under, first, end});
-  x.again.tried(clock().now());
-  return x;
+leader::active& leader::become_active(const adopted& result) {
+  last_active_ballot_ = ballot_;
+  ++adoptions_;
+  if (!peers_->deferred.empty()) { // Discard the thrifty quorum of an earlier ballot.
+    auto view = std::make_shared<peer_view>(*peers_);
+    view->deferred.clear();
+    peers_ = std::move(view);
+  }
+  events_.changed("active", "a quorum promised the ballot", {{"ballot", ballot_}, {"pvalues", result.pvalues.size()}});
+  return state_.emplace<active>(std::max(decided_below_, result.decided_below), result.configuration, options_.leasing,
+                                clock().now());
 }
 
-/// Under its own ballot: a pvalue with another one is copied, the replica's guess was right otherwise.
-void leader::start_commander(active& now, slot_number slot, const message<schema::Pvalue>& proposal) {
-  auto pvalue = under_ballot(ballot_, proposal, now.decided.below());
+void leader::step_down() {
+  stop_scouts_and_commanders();
+  if (auto* leading = std::get_if<active>(&state_)) {
+    decided_below_ = leading->decided.below();
+    give_up_lease(*leading);
+  }
+  state_ = passive{};
+}
+
+// -- scouts and commanders ----------------------------------------------------
+
+leader::running_scout leader::start_scout(ballot under, slot_number first, slot_number end) {
+  running_scout running;
+  running.number = ++scouts_;
+  running.scout = spawn<scout>(environment_, leader_actor{this}, peers_, scout::task{running.number, under, first, end});
+  running.retry.tried(clock().now());
+  return running;
+}
+
+void leader::start_commander(active& leading, slot_number slot, const message<schema::Pvalue>& proposal) {
+  auto pvalue = under_ballot(ballot_, proposal, leading.decided.below());
   history_.proposed(slot, ballot_, pvalue->getProposer(), environment_->wall_clock_ms());
-  lend_below(now, slot + 1);
+  publish_lease_limit(leading, slot + 1);
   auto commander = spawn<synod::commander>(environment_, leader_actor{this}, peers_, pvalue);
-  ask_later(now, pvalue);
-  auto fresh = now.proposals.insert(slot, std::move(pvalue), std::move(commander), clock().now());
+  defer_p2a(leading, pvalue);
+  auto fresh = leading.proposals.insert(slot, std::move(pvalue), std::move(commander), clock().now());
   check_invariant(fresh, "C1", "slot {} has a commander under ballot {} of leader {} already", slot, ballot_.round,
                   ballot_.leader);
 }
 
 void leader::on_p1b(const message<schema::P1b>& answer) {
-  note_clock(answer->getAcceptor(), answer->getWallClock());
-  note_room(answer->getAcceptor(), answer->getFull());
-  auto* mine = std::get_if<candidate>(&state_);
-  auto* now = std::get_if<active>(&state_);
-  auto* x = mine ? &mine->adoption : now ? &now->recovery_scout : nullptr;
-  if (!x || !x->scout || x->number != answer->getScout())
-    return;
-  x->answered = true;
-  if (now)
-    now->recovering.answered(clock().now());
-  send(x->scout, answer);
+  note_wall_clock(answer->getAcceptor(), answer->getWallClock());
+  note_disk_state(answer->getAcceptor(), answer->getFull());
+  auto* election = std::get_if<candidate>(&state_);
+  auto* leading = std::get_if<active>(&state_);
+  auto* running = election ? &election->adoption : leading ? &leading->recovery_scout : nullptr;
+  if (!running || !running->scout || running->number != answer->getScout())
+    return events_.ignored("p1b", "its scout has stopped",
+                           {{"acceptor", node_ref{answer->getAcceptor()}}, {"scout", answer->getScout()}});
+  running->answered = true;
+  if (leading)
+    leading->recovery.answered(clock().now());
+  send(running->scout, answer);
 }
 
 void leader::on_p2b(const message<schema::P2b>& answer) {
-  note_clock(answer->getAcceptor(), answer->getWallClock());
-  note_room(answer->getAcceptor(), answer->getFull());
+  note_wall_clock(answer->getAcceptor(), answer->getWallClock());
+  note_disk_state(answer->getAcceptor(), answer->getFull());
   peers_->acceptors.received(answer->getAcceptor(), answer->getAckOffset());
   auto under = ballot_of(answer->getBallot());
   if (under > ballot_)
     return on_preempted(under);
-  auto* now = std::get_if<active>(&state_);
-  if (!now)
-    return;
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading)
+    return events_.ignored("p2b", "this leader is not active",
+                           {{"acceptor", node_ref{answer->getAcceptor()}}, {"ballot", under}});
+  if (under < ballot_ && answer->getSlots().size() > 0)
+    events_.ignored("p2b", "the votes are for an earlier ballot",
+                    {{"acceptor", node_ref{answer->getAcceptor()}}, {"ballot", under}});
   if (under == ballot_)
     for (auto slot : answer->getSlots())
-      if (auto* voted = now->proposals.find(slot)) {
-        if (peers_->acceptors.find(answer->getAcceptor())) // Whom it cannot ask it need not know.
-          now->prompt.voted(answer->getAcceptor());
+      if (auto* voted = leading->proposals.find(slot)) {
+        if (peers_->acceptors.find(answer->getAcceptor())) // Measure only acceptors that are connected.
+          leading->thrifty.voted(answer->getAcceptor());
         send(voted->commander, vote{answer->getAcceptor(), under});
       }
-  send_waiting(*now, answer->getAcceptor());
+  send_waiting(*leading, answer->getAcceptor());
 }
 
-void leader::on_decided(const decided& x) {
-  auto* now = std::get_if<active>(&state_);
-  if (!now || x.under != ballot_)
-    return; // By a commander of an earlier ballot.
-  auto* proposed = now->proposals.find(x.slot);
-  check_invariant(proposed, "C1", "slot {} is decided under ballot {} of leader {}, and has no proposal", x.slot, x.under.round,
-                  x.under.leader);
-  now->decided_at = clock().now();
-  auto took = std::chrono::duration_cast<thrifty_quorum::duration>(now->decided_at - proposed->since);
-  now->proposals.erase(x.slot);
-  if (!now->waiting.empty())
-    now->waiting.erase(x.slot);
+void leader::on_decided(const decided& decision) {
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading || decision.under != ballot_)
+    return events_.ignored("decided", "the commander's ballot is not active",
+                           {{"slot", decision.slot}, {"ballot", decision.under}});
+  auto* proposed = leading->proposals.find(decision.slot);
+  check_invariant(proposed, "C1", "slot {} is decided under ballot {} of leader {}, and has no proposal", decision.slot,
+                  decision.under.round, decision.under.leader);
+  leading->decided_at = clock().now();
+  auto took = std::chrono::duration_cast<thrifty_quorum::duration>(leading->decided_at - proposed->since);
+  leading->proposals.erase(decision.slot);
+  if (!leading->waiting.empty())
+    leading->waiting.erase(decision.slot);
   ++decisions_;
-  history_.decided(x.slot, environment_->wall_clock_ms());
-  if (now->decided.insert(x.slot)) { // Once more, for a replica that is behind, is no sign that this leader gets on.
+  history_.decided(decision.slot, environment_->wall_clock_ms());
+  if (leading->decided.insert(decision.slot)) { // A repeated decision does not count as progress.
     leadership_.on_decisions(1);
-    now->prompt.decided(took);
+    leading->thrifty.decided(took);
   }
 }
 
-void leader::on_send_blocked(const send_blocked& x) {
-  if (auto* now = std::get_if<active>(&state_); now && now->proposals.contains(x.slot))
-    now->waiting.insert(x.acceptor, x.slot);
-}
-
-/// As much as there is credit for goes on its way at once, the oldest slot first.
-void leader::send_waiting(active& now, node_id acceptor) {
-  auto* to = now.waiting.empty() ? nullptr : peers_->acceptors.find(acceptor);
-  if (!to)
-    return;
-  auto credit_bytes = options_.peer_limit_bytes - std::min(options_.peer_limit_bytes, to->flow->unacknowledged_bytes());
-  auto bytes_of = [&](slot_number slot) {
-    auto* x = now.proposals.find(slot);
-    return x ? x->pvalue.size_bytes() : 0;
-  };
-  for (auto slot : now.waiting.take(acceptor, credit_bytes, to->flow->unacknowledged_bytes() == 0, bytes_of))
-    if (auto* x = now.proposals.find(slot))
-      send(x->commander, credit{acceptor});
-}
-
-void leader::step_down() {
-  end_scouts_and_commanders();
-  if (auto* now = std::get_if<active>(&state_)) {
-    decided_below_ = now->decided.below();
-    give_up_lease(*now);
-  }
-  state_ = passive{};
-}
-
-void leader::end_scouts_and_commanders() {
+void leader::stop_scouts_and_commanders() {
   auto end = [this](auto& actor) {
     if (actor)
       send_exit(actor, caf::exit_reason::user_shutdown);
   };
-  if (auto* mine = std::get_if<candidate>(&state_))
-    end(mine->adoption.scout);
-  auto* now = std::get_if<active>(&state_);
-  if (!now)
+  if (auto* election = std::get_if<candidate>(&state_))
+    end(election->adoption.scout);
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading)
     return;
-  end(now->recovery_scout.scout);
-  for (auto& [slot, each] : now->proposals)
+  end(leading->recovery_scout.scout);
+  for (auto& [slot, each] : leading->proposals)
     end(each.commander);
 }
 
-// -- beside the paper: replicas -----------------------------------------------
+// -- slot recovery ------------------------------------------------------------
 
 // DecideAgain: a replica cannot learn these slots from the acceptors it reaches.
 void leader::on_decide_again(const message<schema::DecideAgain>& asked) {
-  auto* now = std::get_if<active>(&state_);
-  if (!now) {
-    if (auto* to = to_hand_on())
-      send(to->handle, asked);
-  } else if (asked->getFirstSlot() >= peers_->members.first_slot()) { // Otherwise a snapshot tells.
-    auto limit = std::min(now->decided.below() + options_.window, configured_below_);
-    auto range = now->recovering.begin(asked->getFirstSlot(), asked->getEndSlot(), limit, peers_->members,
-                                       peers_->acceptors.nodes(), clock().now());
-    if (!range)
-      return;
-    if (now->recovery_scout.scout) // Abandons the one before.
-      send_exit(now->recovery_scout.scout, caf::exit_reason::user_shutdown);
-    now->recovery_scout = start_scout(ballot_, range->first, range->second);
+  auto first = asked->getFirstSlot();
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading) {
+    auto* to = forwarding_target();
+    if (!to)
+      return events_.ignored("DecideAgain", "this leader is not active and cannot forward", {{"first_slot", first}});
+    return send(to->handle, asked);
   }
+  if (first < peers_->members.first_slot())
+    return events_.ignored("DecideAgain", "the slot precedes all known configurations, so the replica needs a snapshot",
+                           {{"first_slot", first}});
+  auto limit = std::min(leading->decided.below() + options_.window, configured_below_);
+  auto range =
+    leading->recovery.start(first, asked->getEndSlot(), limit, peers_->members, peers_->acceptors.nodes(), clock().now());
+  if (!range)
+    return events_.ignored("DecideAgain", leading->recovery.refusal(), {{"first_slot", first}, {"limit", limit}});
+  if (leading->recovery_scout.scout) // The previous recovery has timed out.
+    send_exit(leading->recovery_scout.scout, caf::exit_reason::user_shutdown);
+  events_.changed("recovering slots", "a replica cannot learn them", {{"first_slot", range->first}, {"end_slot", range->second}});
+  leading->recovery_scout = start_scout(ballot_, range->first, range->second);
 }
 
-void leader::on_recovered(active& now, adopted& result) {
-  if (!now.recovering.under_way() || now.recovery_scout.number != result.scout)
-    return;
-  now.recovery_scout = {};
-  for (auto& [slot, pvalue] : now.recovering.end(std::move(result), now.first_slot, now.decided))
-    if (!now.proposals.contains(slot) && may_propose(now, slot))
-      start_commander(now, slot, pvalue ? pvalue : no_op(ballot_, slot, now.decided.below(), configuration_of(slot)));
+void leader::on_recovered(active& leading, adopted& result) {
+  if (!leading.recovery.in_progress() || leading.recovery_scout.number != result.scout)
+    return events_.ignored("adopted", "the scout was abandoned", {{"scout", result.scout}});
+  events_.changed("deciding slots again", "a quorum reported its pvalues", {{"first_slot", result.first_slot}});
+  leading.recovery_scout = {};
+  for (auto& [slot, pvalue] : leading.recovery.finish(std::move(result), leading.first_slot, leading.decided))
+    if (!leading.proposals.contains(slot) && may_propose(leading, slot))
+      start_commander(leading, slot, pvalue ? pvalue : no_op(ballot_, slot, leading.decided.below(), configuration_of(slot)));
 }
 
-// -- beside the paper: configurations -----------------------------------------
+// -- configurations -----------------------------------------------------------
 
-/// The acceptors that choose there have promised this ballot.
-bool leader::may_propose(const active& now, slot_number slot) const {
-  return configuration_of(slot) <= now.configuration;
-}
-
-// A replica has performed slots, and so knows which configurations rule those up to WINDOW ahead.
-void leader::on_performed(const message<schema::Performed>& told) {
-  auto below = told->getBelow();
-  if (told->getNode() == options_.node)
-    transfer_.told(below);
-  auto list = told->getConfigurations().getList();
+// Performed: a replica reports its progress, and the configurations that apply to the next WINDOW slots.
+void leader::on_performed(const message<schema::Performed>& report) {
+  auto below = report->getBelow();
+  if (report->getNode() == options_.node)
+    transfer_.set_local_progress(below);
+  auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return;
   configured_below_ = std::max(configured_below_, below + options_.window);
-  if (auto* now = std::get_if<active>(&state_))
-    now->decided.insert_below(below); // R2
+  if (auto* leading = std::get_if<active>(&state_))
+    leading->decided.insert_below(below); // R2
   else
     skip_decided(below);
   if (list[list.size() - 1].getConfiguration().getNumber() > peers_->members.latest().number())
-    if (auto members = configurations_of(told->getConfigurations()); !members.empty())
+    if (auto members = configurations_of(report->getConfigurations()); !members.empty())
       reconfigure(members);
 }
 
-/// What was decided nobody needs to be asked about: a candidate asks only those that rule the rest.
+// A candidate needs no promises from a configuration whose slots are all decided. Those acceptors may have left the cluster.
 void leader::skip_decided(slot_number below) {
   auto before = std::exchange(decided_below_, std::max(decided_below_, below));
-  auto* mine = std::get_if<candidate>(&state_);
-  if (mine && configuration_of(before) != configuration_of(decided_below_))
-    stand_again(*mine);
+  auto* election = std::get_if<candidate>(&state_);
+  if (election && configuration_of(before) != configuration_of(decided_below_))
+    restart_election(*election);
 }
 
 void leader::reconfigure(const configurations& members) {
-  environment_->log().info("leader: configuration {} rules from slot {}", members.latest().number(), members.latest_from());
-  auto renewed = std::make_shared<peer_view>(*peers_);
-  renewed->members = members;
+  environment_->log().info("leader: configuration {} applies from slot {}", members.latest().number(), members.latest_from());
+  auto view = std::make_shared<peer_view>(*peers_);
+  view->members = members;
   decided_below_ = std::max(decided_below_, members.first_slot());
   clock_.reconfigure(members.latest());
-  address(std::move(renewed), true);
-  auto* mine = std::get_if<candidate>(&state_);
-  auto* now = std::get_if<active>(&state_);
-  if (now && may_lead())
-    become_candidate(true, true); // Its acceptors have not promised this ballot.
-  else if (now)
-    lend(*now); // No more.
-  else if (mine && may_lead())
-    stand_again(*mine);
-  else if (mine)
+  update_peers(std::move(view), true);
+  auto* election = std::get_if<candidate>(&state_);
+  auto* leading = std::get_if<active>(&state_);
+  if (leading && may_lead()) {
+    start_election("the acceptors of the new configuration must promise a ballot", true, true);
+  } else if (leading) {
+    publish_lease(*leading); // Revokes the lease, because the new configuration has not promised the ballot.
+  } else if (election && may_lead()) {
+    restart_election(*election);
+  } else if (election) {
+    environment_->log().info("leader cancels its election: it was removed from the configuration; ballot={}", to_string(ballot_));
+    events_.changed("passive", "removed from the configuration");
     step_down();
-}
-
-/// To one that should lead instead: a leader of the latest configuration, where this one is none; or one whose replica is level.
-void leader::hand_over(slot_number decided_below, time_point now) {
-  auto reached = leaders_.nodes();
-  if (may_lead()) {
-    if (auto better = transfer_.better(decided_below, reached, now))
-      send_ping(leaders_.handle_of(*better), true);
-    return;
   }
-  std::vector<node_id> able;
-  for (auto each : peers_->members.latest().leaders())
-    if (reached.contains(each))
-      able.push_back(each);
-  if (!able.empty()) // One after the other: what keeps one from leading may not keep the next.
-    send_ping(leaders_.handle_of(able[handed_over_++ % able.size()]), true);
 }
 
-void leader::lead(active& now) {
-  now.announced = clock().now();
-  builder<schema::Leading> leading;
-  write(ballot_, leading->initBallot());
-  leading->setDecidedBelow(now.decided.below());
-  leading->setFreeSlot(now.free_slot());
-  write(cluster_time(), leading->initClusterTime());
-  auto full = leading->initFull(static_cast<unsigned>(now.blocking.size()));
-  unsigned i = 0;
-  for (auto each : now.blocking)
-    full.set(i++, each);
-  auto told = leading.finish();
-  for (auto& to : peers_->replicas)
-    send(to.handle, told);
+bool leader::may_propose(const active& leading, slot_number slot) const {
+  return configuration_of(slot) <= leading.configuration;
 }
 
-/// Who gets what a replica sent here while this leader does not lead. What another leader handed on goes no further: two that
-/// take each other for the active one would send it to and fro for ever.
-const peers<leader_actor>::entry* leader::to_hand_on() {
+// -- forwarding and flow control ----------------------------------------------
+
+// Replicas retransmit, so a leader that is not active may drop proposals. The paper's leader stores them.
+void leader::forward_proposal(const message<schema::Pvalue>& proposal) {
+  auto* to = forwarding_target();
+  if (!to)
+    return events_.ignored("propose", "this leader is not active and cannot forward", {{"slot", proposal->getSlot()}});
+  uint64_t own_ack_offset = 0;
+  if (!to->flow->admit(proposal.size_bytes(), clock().now(), own_ack_offset))
+    return events_.ignored("propose", "flow control blocks forwarding",
+                           {{"slot", proposal->getSlot()}, {"leader", node_ref{to->node}}});
+  send(to->handle, propose_atom_v, proposal, own_ack_offset);
+}
+
+// A message is forwarded only once. Otherwise two leaders that consider each other active would pass it back and forth forever.
+const peers<leader_actor>::entry* leader::forwarding_target() {
   auto& watched = leadership_.watched();
   return watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
 }
@@ -415,7 +397,7 @@ void leader::note_ack_offset(uint64_t ack_offset) {
     send_acks(*this, acks_, options_.node);
 }
 
-/// For decisions, from a replica; for proposals that were handed on, from a leader.
+// Received: a replica acknowledges decisions, or a leader acknowledges forwarded proposals.
 void leader::on_received(const message<schema::Received>& received) {
   if (leaders_.has(current_sender()))
     leaders_.received(received->getNode(), received->getAckOffset());
@@ -423,10 +405,26 @@ void leader::on_received(const message<schema::Received>& received) {
     peers_->replicas.received(received->getNode(), received->getAckOffset());
 }
 
-/// An idle leader asks no acceptor, which would preempt it.
-void leader::on_higher_ballot(const message<schema::HigherBallot>& told) {
-  if (leads())
-    on_preempted(ballot_of(told->getBallot()));
+void leader::on_send_blocked(const send_blocked& blocked) {
+  events_.delayed("p2a", "the acceptor has too many unacknowledged bytes",
+                  {{"acceptor", node_ref{blocked.acceptor}}, {"slot", blocked.slot}});
+  if (auto* leading = std::get_if<active>(&state_); leading && leading->proposals.contains(blocked.slot))
+    leading->waiting.insert(blocked.acceptor, blocked.slot);
+}
+
+// Resumes as many blocked p2a's as the acceptor's credit allows, the lowest slot first.
+void leader::send_waiting(active& leading, node_id acceptor) {
+  auto* to = leading.waiting.empty() ? nullptr : peers_->acceptors.find(acceptor);
+  if (!to)
+    return;
+  auto credit_bytes = options_.peer_limit_bytes - std::min(options_.peer_limit_bytes, to->flow->unacknowledged_bytes());
+  auto bytes_of = [&](slot_number slot) {
+    auto* x = leading.proposals.find(slot);
+    return x ? x->pvalue.size_bytes() : 0;
+  };
+  for (auto slot : leading.waiting.take(acceptor, credit_bytes, to->flow->unacknowledged_bytes() == 0, bytes_of))
+    if (auto* x = leading.proposals.find(slot))
+      send(x->commander, credit{acceptor});
 }
 
 } // namespace synod

@@ -19,48 +19,52 @@
 
 namespace synod {
 
-/// Spawns scouts and commanders and keeps the proposals (PMMC section 2.4, figure 7).
+/// Gets the replicas' proposals decided, by spawning scouts and commanders (PMMC section 2.4, figure 7).
 ///
-/// Replicas tell it of configurations that are decided. One that is active under a ballot which the acceptors of a new one have
-/// not promised stands again, before any slot that this one rules is proposed; one that is not a leader of the latest one asks
-/// one that is to lead, and does not stand (section 2.1: leaders serve a configuration).
+///     passive --timeout or request--> candidate --adopted--> active
+///        ^------------preempted-----------+---------------------+
 ///
-/// Beside the paper: a passive leader becomes a candidate only when the one it watches is silent (`leadership`); it hands on what
-/// replicas send it. One whose replica cannot propose hands over (`leader_transfer`). A candidate proposes no slot below the
-/// first that the acceptors do not know to be decided, and fills holes with no-ops when adopted. One timer serves all scouts and
-/// commanders. What a replica cannot learn is decided again
-/// (`slot_recovery`). While too many acceptors have no room it begins nothing new, and tells replicas (`full_acceptors`). While
-/// it holds a `lease` it tells the replica beside it up to where reads have to wait, before it proposes anything behind, and
-/// acceptors need not be asked.
+/// A passive leader or candidate stores no proposals, but forwards them to the leader with the highest ballot. A newly active
+/// leader skips the slots that acceptors know to be decided, proposes the adopted pvalues, and fills holes with no-ops.
 ///
-/// Bounds: `max_proposals` at a time, none for a slot that is `window` or more behind the decided ones (R5): what comes beyond
-/// is dropped, and its replica proposes it again; none of more than `pvalue_limit_bytes`. `peer_limit_bytes` on the way to each
-/// acceptor, replica and other leader: a p2a above waits with its commander, a decision is learned, a proposal to be handed on is
-/// dropped.
+/// Additions to the paper:
+/// - `leadership` detects the failure of the active leader. `leader_transfer` finds a successor if the local replica lags.
+/// - `slot_recovery` decides slots again whose values a replica cannot learn from acceptors.
+/// - Replicas report new configurations (section 2.1). The active leader then starts another election, because it needs promises
+///   from the new acceptors. A leader that was removed asks another leader to take over.
+/// - `full_acceptors` stops new slots while no quorum has disk space. `thrifty_quorum` defers the p2a's to slow acceptors.
+/// - A `lease` lets the local replica answer reads without asking acceptors.
+/// - `cluster_clock` computes the cluster time, which heartbeats carry to the replicas.
+///
+/// Bounds: `max_proposals()` in flight, each at most `pvalue_limit_bytes`, and less than `window` slots after the first undecided
+/// slot (R5). Other proposals are dropped; replicas retransmit. Each peer may have `peer_limit_bytes` unacknowledged. Above that,
+/// p2a's wait, and decisions and forwarded proposals are dropped.
 class leader : public leader_actor::base {
 public:
   struct options {
     node_id node;
-    bool first;             ///< becomes a candidate at once; the others wait to hear of it
-    uint32_t incarnation;   ///< higher than in any earlier start of this leader, durable (C1)
-    configurations members; ///< whose quorums decide, as far as is known when it starts
-    uint64_t window;        ///< WINDOW of the replicas (R5)
-    uint64_t peer_limit_bytes;
+    bool first;                ///< starts an election immediately; the other leaders wait for a timeout
+    uint32_t incarnation;      ///< durable, and higher than at any earlier start of this leader (C1)
+    configurations members;    ///< the configurations known at startup
+    uint64_t window;           ///< WINDOW of the replicas (R5)
+    uint64_t peer_limit_bytes; ///< maximum of unacknowledged bytes for each peer
     leadership::limits leading;
-    std::chrono::milliseconds clock_limit;
+    std::chrono::milliseconds clock_limit; ///< a larger difference between wall clock and cluster time is logged
     synod::lease::terms leasing{};
 
-    /// What is adopted and what replicas propose, a window each; beside it as much as is decided again at a time.
+    /// One window of adopted pvalues, one window of new proposals, and a reserve for slot recovery.
     size_t max_proposals() const { return 2 * window + 2 * slot_recovery::max_slots; }
   };
 
-  leader(caf::actor_config& config, environment_ptr environment, options x);
+  // -- setup ------------------------------------------------------------------
+
+  leader(caf::actor_config& config, environment_ptr environment, options settings);
 
   behavior_type make_behavior() override;
   void on_exit() override;
   const char* name() const override { return "leader"; }
 
-  // For checks from outside.
+  // For the simulator's invariant checks.
   ballot own_ballot() const { return ballot_; }
   bool leads() const { return std::holds_alternative<active>(state_); }
   size_t proposals() const { return leads() ? std::get<active>(state_).proposals.size() : 0; }
@@ -71,133 +75,185 @@ private:
   using time_point = caf::actor_clock::time_point;
 
   static constexpr std::chrono::milliseconds tick_interval{50};
-  static constexpr std::chrono::seconds first_room_pause{2};
-  static constexpr std::chrono::seconds last_room_pause{60};
+  static constexpr std::chrono::seconds min_transfer_pause{2};
+  static constexpr std::chrono::seconds max_transfer_pause{60};
 
-  struct scouting {
+  struct running_scout {
     scout_actor scout;
     uint64_t number = 0;
-    backoff again{first_retry_pause, last_retry_pause};
-    bool answered = false; // by an acceptor: it has promised the ballot, or a higher one
+    backoff retry{first_retry_pause, last_retry_pause};
+    bool answered = false; // an acceptor has promised this ballot or a higher one
   };
 
-  // The paper's `active` is false in the first two.
+  // The three states. The paper's `active` flag is false in `passive` and `candidate`.
   struct passive {};
   struct candidate {
-    scouting adoption;
-    bool asked = false; // by another leader, or by an operator, to lead
+    running_scout adoption;
+    bool requested = false; // by an operator, another leader or a reconfiguration, as opposed to a timeout
   };
   struct active {
     active(slot_number first, uint64_t latest, synod::lease::terms leasing, time_point now)
-      : first_slot{first}, configuration{latest}, decided{first}, lease{leasing}, prompt{now} {}
+      : first_slot{first}, configuration{latest}, decided{first}, lease{leasing}, thrifty{now} {}
 
-    slot_number first_slot; // adopted from here on; everything below was decided then
-    uint64_t configuration; // the number of the latest one whose acceptors have promised: slots that later ones rule are not its
+    slot_number first_slot; // all lower slots were already decided when the ballot was adopted
+    uint64_t configuration; // number of the latest configuration whose acceptors promised the ballot
     in_flight_proposals<commander_actor> proposals;
     decided_slots decided;
-    waiting_for_credit waiting; // of the proposals' p2a's
-    slot_recovery recovering;
-    scouting recovery_scout;
+    waiting_for_credit waiting;
+    slot_recovery recovery;
+    running_scout recovery_scout;
     synod::lease lease;
-    bool told_of_lease = false;   // in the log
-    message<schema::Leased> lent; // what the replica beside it was told; null: nothing
-    time_point announced{};       // to replicas, that it leads
-    time_point decided_at{};      // when a slot was last decided
-    bool had_majority = true;     // as the log was told
-    thrifty_quorum prompt;
-    std::vector<message<schema::Pvalue>> later; // that acceptors which are asked later have not been sent
-    size_t later_bytes = 0;
-    node_set blocking; // acceptors without whose full disks nothing new can be accepted
-    backoff hand_over{first_room_pause, last_room_pause};
+    bool lease_logged = false;
+    message<schema::Leased> published_lease; // last sent to the local replica, or null
+    time_point last_heartbeat{};
+    time_point decided_at{};  // time of the latest decision
+    bool had_majority = true; // as last logged
+    thrifty_quorum thrifty;
+    std::vector<message<schema::Pvalue>> deferred; // still to be sent to the acceptors outside the thrifty quorum
+    size_t deferred_bytes = 0;
+    node_set blocking; // acceptors whose full disks prevent a quorum
+    backoff transfer_backoff{min_transfer_pause, max_transfer_pause};
 
-    /// No slot from here on has a proposal, or is known to be decided.
+    /// Returns the first slot after all slots that are in flight or known to be decided.
     slot_number free_slot() const { return std::max(decided.end(), proposals.end_slot()); }
+    /// Returns whether full disks forbid proposing `slot`. Holes are still filled, because reads wait for the slots after them.
+    bool disks_block(slot_number slot) const { return !blocking.empty() && slot >= free_slot(); }
   };
 
-  // the paper's
+  // -- the paper's handlers (figure 7) ----------------------------------------
+
   void on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset);
   void on_adopted(adopted& result);
   void on_preempted(ballot by);
-  // of scouts and commanders
+  /// Returns why no commander can start for the proposal now, or null if one can.
+  const char* cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const;
+  active& become_active(const adopted& result);
+  void step_down();
+
+  // -- scouts and commanders --------------------------------------------------
+
+  running_scout start_scout(ballot under, slot_number first, slot_number end);
+  void start_commander(active& leading, slot_number slot, const message<schema::Pvalue>& proposal);
   void on_p1b(const message<schema::P1b>& answer);
   void on_p2b(const message<schema::P2b>& answer);
-  void on_decided(const decided& x);
-  void on_send_blocked(const send_blocked& x);
-  void on_lease(const message<schema::Lease>& answer);
-  // of replicas
-  void on_decide_again(const message<schema::DecideAgain>& asked);
-  void on_performed(const message<schema::Performed>& told);
-  void on_received(const message<schema::Received>& received);
-  void on_higher_ballot(const message<schema::HigherBallot>& told);
-  // of other leaders
-  void on_ping(const message<schema::Ping>& ping);
-  void on_pong(const message<schema::Pong>& pong);
-  void look_who_leads(schema::Pong::Reader pong);
-  void on_tick();
-  void on_peer(const peer& x);
-  message<schema::RoleStatus> status() const;
-  message<schema::RoleStatus> explain(slot_number slot) const;
+  void on_decided(const decided& decision);
+  void stop_scouts_and_commanders();
 
-  void become_candidate(bool asked = false, bool planned = false);
-  void stand_again(const candidate& before) { become_candidate(before.asked, ballot_ == planned_); }
-  scouting start_scout(ballot under, slot_number first, slot_number end);
-  void start_commander(active& now, slot_number slot, const message<schema::Pvalue>& proposal);
-  void on_recovered(active& now, adopted& result);
-  void send_again(scouting& x, time_point now);
-  void send_waiting(active& now, node_id acceptor);
-  bool may_propose(const active& now, slot_number slot) const;
+  // -- slot recovery ----------------------------------------------------------
+
+  void on_decide_again(const message<schema::DecideAgain>& asked);
+  void on_recovered(active& leading, adopted& result);
+
+  // -- configurations ---------------------------------------------------------
+
+  void on_performed(const message<schema::Performed>& report);
+  void skip_decided(slot_number below);
+  void reconfigure(const configurations& members);
+  /// Returns whether the configuration that applies to `slot` has promised the ballot.
+  bool may_propose(const active& leading, slot_number slot) const;
   uint64_t configuration_of(slot_number slot) const { return peers_->members.for_slot(slot).number(); }
   bool may_lead() const { return peers_->members.latest().leaders().contains(options_.node); }
-  void reconfigure(const configurations& members);
-  void address(std::shared_ptr<const peer_view> renewed, bool ask_again);
-  void skip_decided(slot_number below);
-  void hand_over(slot_number decided_below, time_point now);
-  void step_down();
-  void end_scouts_and_commanders();
-  void lead(active& now);
-  void ask_for_lease(active& now);
-  void give_up_lease(active& now);
-  void send_ask_lease(int64_t asked, bool gives_up);
-  synod::lease::time holds_lease_until(const active& now) const;
-  bool holds_lease(const active& now) const { return environment_->boot_clock() < holds_lease_until(now); }
-  void lend(active& now);
-  void lend_below(active& now, slot_number slot);
-  void tell_leased(active& now, synod::lease::time until, slot_number free_slot);
-  bool stalled(const active& now) const;
-  bool has_majority(const active& now) const;
-  void tell_of_majority(active& now);
-  const peers<leader_actor>::entry* to_hand_on();
-  void send_ping(const leader_actor& to, bool asks_to_lead);
-  void ping(bool everybody);
-  void note_clock(node_id node, int64_t shown);
-  void note_room(node_id acceptor, bool full);
-  void look_at_room(active& now);
-  void look_who_is_prompt(active& now);
-  void ask_later(active& now, const message<schema::Pvalue>& pvalue);
-  void send_later();
-  void ask_for_room(active& now);
-  void note_time(schema::ClusterTime::Reader found);
-  std::optional<cluster_clock::interval> cluster_time();
+
+  // -- forwarding and flow control --------------------------------------------
+
+  void forward_proposal(const message<schema::Pvalue>& proposal);
+  /// Returns the leader to which the current message should be forwarded, or null if the message must be dropped.
+  const peers<leader_actor>::entry* forwarding_target();
   void note_ack_offset(uint64_t ack_offset);
+  void on_received(const message<schema::Received>& received);
+  void on_send_blocked(const send_blocked& blocked);
+  void send_waiting(active& leading, node_id acceptor);
+
+  // -- elections (leader_elections.cpp) ---------------------------------------
+
+  /// Becomes a candidate with a new ballot, and logs `cause`. A `requested` election continues even if the active leader is
+  /// alive. A `planned` election does not count as a conflict, so the timeout of the preempted leader does not grow.
+  void start_election(std::string_view cause, bool requested = false, bool planned = false);
+  void restart_election(const candidate& before);
+  void on_leader_timeout();
+  void on_higher_ballot(const message<schema::HigherBallot>& report);
+  /// Asks another leader to take over if this leader was removed or its replica lags.
+  void transfer_if_needed(slot_number decided_below, time_point now);
+  void ask_to_lead(node_id successor, const char* reason);
+  void on_asked_to_lead(schema::Ping::Reader ping, bool leader_alive);
+  void ping(bool all_leaders);
+  void send_ping(const leader_actor& to, bool asks_to_lead);
+  void on_ping(const message<schema::Ping>& ping);
+  void on_pong(const message<schema::Pong>& pong);
+  void update_watched_leader(schema::Pong::Reader pong);
+
+  // -- unresponsive, full and slow acceptors (leader_acceptors.cpp) -----------
+
+  /// Returns whether a proposal has waited for a whole timeout in which no slot was decided.
+  bool stalled(const active& leading) const;
+  /// Returns whether a quorum of acceptors is connected and the leader is not stalled.
+  bool has_majority(const active& leading) const;
+  void log_majority_change(active& leading);
+  void note_disk_state(node_id acceptor, bool full);
+  void update_full_acceptors(active& leading);
+  void transfer_if_disks_full(active& leading);
+  void update_thrifty_quorum(active& leading);
+  void defer_p2a(active& leading, const message<schema::Pvalue>& pvalue);
+  void send_deferred();
+
+  // -- lease (leader_lease.cpp) -----------------------------------------------
+
+  void ask_for_lease(active& leading);
+  void give_up_lease(active& leading);
+  void send_ask_lease(int64_t asked, bool gives_up);
+  void on_lease(const message<schema::Lease>& answer);
+  /// Returns when the lease expires without renewal, or 0 if there is no lease.
+  synod::lease::time holds_lease_until(const active& leading) const;
+  bool holds_lease(const active& leading) const { return environment_->boot_clock() < holds_lease_until(leading); }
+  /// Sends the local replica the expiry of the lease and its limit: reads must wait for all slots below the limit.
+  void publish_lease(active& leading);
+  /// Raises the limit of the published lease to `slot`.
+  void publish_lease_limit(active& leading, slot_number slot);
+  void send_leased(active& leading, synod::lease::time until, slot_number free_slot);
+
+  // -- cluster time (leader_peers.cpp) ----------------------------------------
+
+  void note_wall_clock(node_id node, int64_t wall_clock_ms);
+  void note_cluster_time(schema::ClusterTime::Reader reported);
+  std::optional<cluster_clock::interval> cluster_time();
+
+  // -- peers and timer (leader_peers.cpp) -------------------------------------
+
+  void on_tick();
+  void retransmit(running_scout& running, time_point now);
+  /// Sends `Leading` to all replicas.
+  void send_heartbeat(active& leading);
+  void on_peer(const peer& change);
+  /// Passes a new view to all scouts and commanders. With `resend`, they also repeat their unanswered requests.
+  void update_peers(std::shared_ptr<const peer_view> view, bool resend);
+
+  // -- status (leader_peers.cpp) ----------------------------------------------
+
+  message<schema::RoleStatus> status() const;
+  message<schema::RoleStatus> explain(slot_number slot) const;
+  /// Returns the name of a node for the log, or its id if the name is unknown.
+  std::string node_name(node_id id) const;
 
   environment_ptr environment_;
+  event_reporter events_;
   options options_;
   ballot ballot_;
   std::variant<passive, candidate, active> state_;
-  slot_number decided_below_ = 1; // while it does not lead: every slot below is decided
-  ballot led_;                    // it was last active under
-  ballot planned_;                // the last one with which an operator, or the active leader, had it stand
+  slot_number decided_below_ = 1; // all lower slots are decided; an active leader uses `active::decided` instead
+  ballot last_active_ballot_;
+  ballot planned_ballot_; // of this leader's latest planned election
+  ballot logged_winner_;  // the latest ballot of another leader that was logged as active
   peer_view_ptr peers_;
-  slot_number configured_below_ = 1; // the configurations that rule slots below are known
-  peers<leader_actor> leaders_;      // the others
+  slot_number configured_below_ = 1; // the configurations of all lower slots are known
+  peers<leader_actor> leaders_;      // without this leader
   leadership leadership_;
   leader_transfer transfer_;
-  cluster_clock clock_; // wall clocks
+  cluster_clock clock_;
   full_acceptors full_;
   time_point last_tick_{};
-  bool later_is_due_ = false; // a later_atom is on its way
-  pending_acks acks_;         // of proposals, to be returned
-  size_t handed_over_ = 0;
+  bool deferred_timer_set_ = false; // a `later_atom` is scheduled
+  pending_acks acks_;               // for received proposals
+  size_t transfer_requests_ = 0;
   uint64_t scouts_ = 0;
   uint64_t adoptions_ = 0;
   uint64_t preemptions_ = 0;

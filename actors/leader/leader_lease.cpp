@@ -1,26 +1,26 @@
-// The lease of an active leader, and the replica beside it that reads by it.
+// Part of class leader: acquiring the lease, and publishing it to the local replica.
 #include "synod/actors/leader/leader.hpp"
 
 #include <spdlog/spdlog.h>
 
 namespace synod {
 
-/// Not for a configuration that its ballot was not promised by: it is about to stand again, or to hand over.
-void leader::ask_for_lease(active& now) {
-  if (!now.lease.on())
+// A leader without promises from the latest configuration does not renew, because it is about to lose its ballot.
+void leader::ask_for_lease(active& leading) {
+  if (!leading.lease.enabled())
     return;
-  auto time = environment_->boot_clock();
-  if (!now.lease.due(time) || now.configuration != peers_->members.latest().number())
+  auto now = environment_->boot_clock();
+  if (!leading.lease.due(now) || leading.configuration != peers_->members.latest().number())
     return;
-  now.lease.asked(time);
-  send_ask_lease(time.count(), false);
+  leading.lease.asked(now);
+  send_ask_lease(now.count(), false);
 }
 
-/// Others need not wait until it is over. The replica beside it is told first.
-void leader::give_up_lease(active& now) {
-  if (!now.lease.on())
+// Saves other leaders the wait for the expiry. The local replica must be notified before the acceptors release the lease.
+void leader::give_up_lease(active& leading) {
+  if (!leading.lease.enabled())
     return;
-  tell_leased(now, lease::time{0}, 0);
+  send_leased(leading, lease::time{0}, 0);
   send_ask_lease(0, true);
 }
 
@@ -34,60 +34,64 @@ void leader::send_ask_lease(int64_t asked, bool gives_up) {
     send(to.handle, built);
 }
 
-// Lease: an acceptor promises no other leader anything for a while; or another one asks it to.
+// Lease: an acceptor grants the lease, or reports that a higher ballot waits for its expiry.
 void leader::on_lease(const message<schema::Lease>& answer) {
-  auto* now = std::get_if<active>(&state_);
-  if (!now || ballot_of(answer->getBallot()) != ballot_)
-    return;
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading || ballot_of(answer->getBallot()) != ballot_)
+    return events_.ignored("Lease", "its ballot is not active", {{"acceptor", node_ref{answer->getAcceptor()}}});
   if (auto waits = ballot_of(answer->getWaits()); waits != ballot{})
     return on_preempted(waits);
-  now->lease.granted(answer->getAcceptor(), lease::time{answer->getAsked()}, environment_->boot_clock());
-  lend(*now);
-  if (!now->told_of_lease && holds_lease(*now)) {
-    now->told_of_lease = true;
+  leading->lease.granted(answer->getAcceptor(), lease::time{answer->getAsked()}, environment_->boot_clock());
+  publish_lease(*leading);
+  if (!leading->lease_logged && holds_lease(*leading)) {
+    leading->lease_logged = true;
     environment_->log().info("leader holds the lease under ballot {}", to_string(ballot_));
   }
 }
 
-/// Up to then no other leader's ballot is adopted for a slot that is not decided. (For later configurations, which this leader
-/// has not heard of, one may be as soon as all before is decided; what decides them this leader has proposed then, and a replica
-/// that has performed it asks again.)
-lease::time leader::holds_lease_until(const active& now) const {
+// Before the expiry, no other leader's ballot is adopted for an undecided slot. The exception is a later configuration that this
+// leader does not know. That is safe: the slot that decided it is below the lease limit, and a replica that performs this slot
+// repeats its reads.
+lease::time leader::holds_lease_until(const active& leading) const {
   auto& members = peers_->members;
-  if (!now.lease.on() || now.configuration != members.latest().number())
+  if (!leading.lease.enabled() || leading.configuration != members.latest().number())
     return lease::time{0};
-  return now.lease.held_until(
-    [&](const node_set& granting) { return members.promises_need_one_of(granting, now.decided.below()); });
+  return leading.lease.held_until(
+    [&](const node_set& granting) { return members.promises_need_one_of(granting, leading.decided.below()); });
 }
 
-/// What may be decided, whoever has learned of it, is below the free slot. What waits for acceptors without room or out of reach
-/// better no read waits for.
-void leader::lend(active& now) {
-  auto until = now.blocking.empty() && !stalled(now) ? holds_lease_until(now) : lease::time{0};
-  tell_leased(now, until > environment_->boot_clock() ? until : lease::time{0}, now.free_slot());
+// Every slot that may be decided is below the free slot. While the leader cannot decide its proposals, reads would wait for them
+// indefinitely. The lease is then withheld, so that the replica asks the acceptors.
+void leader::publish_lease(active& leading) {
+  auto until = leading.blocking.empty() && !stalled(leading) ? holds_lease_until(leading) : lease::time{0};
+  send_leased(leading, until > environment_->boot_clock() ? until : lease::time{0}, leading.free_slot());
 }
 
-/// Before an acceptor, and so anybody, can get to know a slot behind the one that was told: whoever reads then has it told.
-void leader::lend_below(active& now, slot_number slot) {
-  if (!now.lent || slot <= now.lent->getFreeSlot())
+// Must run before the p2a is sent, so that local reads see every slot that may be decided.
+void leader::publish_lease_limit(active& leading, slot_number slot) {
+  if (!leading.published_lease || slot <= leading.published_lease->getFreeSlot())
     return;
-  lease::time until{now.lent->getUntil()};
+  lease::time until{leading.published_lease->getUntil()};
   if (until.count() > 0 && environment_->boot_clock() < until)
-    tell_leased(now, until, slot);
+    send_leased(leading, until, slot);
 }
 
-/// If that is news. `until`: 0 for a lease that is not held, and then the free slot does not matter.
-void leader::tell_leased(active& now, lease::time until, slot_number free_slot) {
+// Sends only changes. If `until` is 0, the lease is not held and `free_slot` is irrelevant.
+void leader::send_leased(active& leading, lease::time until, slot_number free_slot) {
   auto* to = peers_->replicas.find(options_.node);
-  auto told_until = now.lent ? now.lent->getUntil() : 0;
-  if (!to || (until.count() == told_until && (told_until == 0 || free_slot == now.lent->getFreeSlot())))
+  auto published_until = leading.published_lease ? leading.published_lease->getUntil() : 0;
+  if (!to || (until.count() == published_until && (published_until == 0 || free_slot == leading.published_lease->getFreeSlot())))
     return;
-  builder<schema::Leased> told;
-  told->setUntil(until.count());
-  told->setFreeSlot(free_slot);
-  told->setConfiguration(now.configuration);
-  now.lent = told.finish();
-  send(to->handle, now.lent);
+  if (published_until == 0)
+    events_.changed("allowing local reads", "the lease is held", {{"ballot", ballot_}});
+  else if (until.count() == 0)
+    events_.changed("forbidding local reads", "the lease has ended, or the leader cannot decide slots", {{"ballot", ballot_}});
+  builder<schema::Leased> leased;
+  leased->setUntil(until.count());
+  leased->setFreeSlot(free_slot);
+  leased->setConfiguration(leading.configuration);
+  leading.published_lease = leased.finish();
+  send(to->handle, leading.published_lease);
 }
 
 } // namespace synod

@@ -6,22 +6,22 @@ namespace synod {
 
 namespace {
 
-constexpr std::chrono::milliseconds min_lease{90}; // of which a leader counts on so much: it asks at ticks
+constexpr std::chrono::milliseconds min_lease{90}; // after subtracting drift; the leader renews only every tick
 
-std::optional<std::string> contradiction(const cluster& config) {
+std::optional<std::string> check_leader_options(const cluster& config) {
   auto& own = config.options_of("leader");
   auto ping = own.duration("ping-interval"), smallest = own.duration("min-timeout"), largest = own.duration("max-timeout");
   if (smallest < 2 * ping)
-    return fmt::format("min-timeout is {} ms, and ping-interval {} ms: leaders would depose each other between two pings; "
-                       "expected at least twice as long a timeout",
+    return fmt::format("min-timeout is {} ms, and ping-interval {} ms: leaders would time out between two pings; "
+                       "set min-timeout to at least twice the ping-interval",
                        smallest.count(), ping.count());
   if (largest < smallest)
     return fmt::format("max-timeout is {} ms, shorter than min-timeout, which is {} ms", largest.count(), smallest.count());
   lease leased{{own.duration("lease"), own.number("lease-clock-drift")}};
-  if (leased.on() && leased.held_for() < min_lease)
+  if (leased.enabled() && leased.held_for() < min_lease)
     return fmt::format(
-      "lease is {} ms, on {} ms of which a leader can count with that lease-clock-drift; expected {} ms at least, or "
-      "a lease of 0ms for none",
+      "lease is {} ms, of which only {} ms are usable with this lease-clock-drift; at least {} ms must be usable; "
+      "increase lease, or set it to 0ms to disable leases",
       own.duration("lease").count(), std::chrono::duration_cast<std::chrono::milliseconds>(leased.held_for()).count(),
       min_lease.count());
   return std::nullopt;
@@ -52,20 +52,22 @@ role_definition leader_role() {
   return {
     "leader",
     "gets proposals decided",
-    {{"ping-interval", kind::duration, "100ms", "how often leaders look after each other", 5, 10'000},
-     {"min-timeout", kind::duration, "500ms", "silence of the active leader before another one takes over", 20, 60'000},
-     {"max-timeout", kind::duration, "5s", "up to which the timeout grows while leaders preempt each other", 100, 600'000},
-     {"clock-limit", kind::duration, "10s", "how far a node's wall clock may be from the others' before that is reported", 100},
-     {"lease", kind::duration, "0ms", "for so long acceptors promise no other leader anything: local reads; 0ms: no leases", 0,
+    {{"ping-interval", kind::duration, "100ms", "interval of pings between leaders, and of heartbeats to replicas", 5, 10'000},
+     {"min-timeout", kind::duration, "500ms", "time without an answer from the active leader before an election starts", 20,
       60'000},
-     {"lease-clock-drift", kind::number, "10000", "millionths by which any node's clock may be too fast or too slow, for leases",
-      0, 500'000},
-     {"peer-limit", kind::bytes, "16MiB", "what may be on the way to one acceptor, replica or other leader", 64 << 10}},
+     {"max-timeout", kind::duration, "5s", "maximum of that timeout, which grows while leaders preempt each other", 100, 600'000},
+     {"clock-limit", kind::duration, "10s", "warn if a node's wall clock differs from the cluster time by more than this", 100},
+     {"lease", kind::duration, "0ms", "duration of the leader's lease, which allows local reads but delays failover; 0ms: off", 0,
+      60'000},
+     {"lease-clock-drift", kind::number, "10000",
+      "maximum error of any node's clock rate that leases tolerate, in parts per million", 0, 500'000},
+     {"peer-limit", kind::bytes, "16MiB", "maximum of unacknowledged bytes sent to one acceptor, replica or other leader",
+      64 << 10}},
     [](const role_context& context) -> caf::expected<caf::actor> {
       return caf::actor_cast<caf::actor>(
         context.environment->system().spawn<leader>(context.environment, leader_options(context)));
     },
-    contradiction,
+    check_leader_options,
     {},
     true};
 }

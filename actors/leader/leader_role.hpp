@@ -1,4 +1,4 @@
-// The leader, as it is registered.
+// The leader's entry in the role registry.
 #pragma once
 
 #include "synod/actors/leader/leader.hpp"
@@ -8,7 +8,7 @@ namespace synod {
 
 role_definition leader_role();
 
-/// What the built-in role makes of its context, for a role that is a variant of it.
+/// Returns the options of the built-in leader. Useful for roles that are variants of it.
 leader::options leader_options(const role_context& context);
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// Whether the replica beside a leader is far enough to propose.
+// Leadership transfer away from a node whose replica lags.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
@@ -11,37 +11,39 @@
 
 namespace synod {
 
-/// Who leads can propose: a replica proposes no slot that is WINDOW or more ahead of its slot_out (R5), so beside one that is as
-/// far behind the decided slots nothing is proposed until it has caught up. Its leader then hands over to one that is level.
-/// Slots are counted as "performed below".
+/// Chooses a successor for an active leader whose local replica lags. That replica proposes for the whole cluster, but only
+/// within WINDOW slots of its `slot_out` (R5). If it lags further, all writes would wait until it has caught up.
+///
+/// The progress of a replica is its `slot_out`, or 0 if the node has no replica or the replica has not reported.
 class leader_transfer {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// For so long a replica may be behind, and propose nothing: it may be about to catch up.
-  static constexpr std::chrono::milliseconds patience{500};
+  /// Time for a lagging replica to catch up before leadership is transferred.
+  static constexpr std::chrono::milliseconds grace_period{500};
 
-  leader_transfer(uint64_t window, std::chrono::milliseconds ping_interval) : window_{window}, fresh_{5 * ping_interval} {}
+  leader_transfer(uint64_t window, std::chrono::milliseconds ping_interval)
+    : window_{window}, max_report_age_{5 * ping_interval} {}
 
-  /// The replica beside this leader tells.
-  void told(slot_number below) { own_ = below; }
-  slot_number own() const { return own_; } ///< 0: there is none, or it has not told
-  /// So does that one; 0: there is none.
-  void told_by(node_id other, slot_number below, time_point now) { others_[other] = {below, now}; }
-  void lost(node_id other) { others_.erase(other); }
+  void set_local_progress(slot_number below) { local_below_ = below; }
+  slot_number local_progress() const { return local_below_; }
+  /// Records the progress of the replica on the node of another leader.
+  void set_remote_progress(node_id other, slot_number below, time_point now) { others_[other] = {below, now}; }
+  void forget(node_id other) { others_.erase(other); }
 
-  /// This leader begins to lead, or something was proposed to it.
-  void proposes(time_point now) { since_ = now; }
-  /// Who should lead instead, of those that are reached; none: this one is well, or nobody is better.
-  std::optional<node_id> better(slot_number decided_below, const node_set& reached, time_point now) {
-    if (own_ == 0 || is_level(own_, decided_below))
-      since_ = now;
-    if (now - since_ < patience)
+  /// Restarts the grace period. Call for each proposal, and when the leader becomes active.
+  void on_proposal(time_point now) { last_healthy_ = now; }
+  /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
+  std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now) {
+    if (local_below_ == 0 || is_within_window(local_below_, decided_below))
+      last_healthy_ = now;
+    if (now - last_healthy_ < grace_period)
       return std::nullopt;
     std::optional<node_id> best;
-    slot_number performed_below = own_;
+    slot_number performed_below = local_below_;
     for (auto& [node, x] : others_)
-      if (reached.contains(node) && now - x.when <= fresh_ && is_level(x.below, decided_below) && x.below > performed_below) {
+      if (connected.contains(node) && now - x.when <= max_report_age_ && is_within_window(x.below, decided_below)
+          && x.below > performed_below) {
         best = node;
         performed_below = x.below;
       }
@@ -49,20 +51,20 @@ public:
   }
 
 private:
-  struct told_slot {
+  struct progress_report {
     slot_number below;
     time_point when;
   };
 
-  bool is_level(slot_number performed_below, slot_number decided_below) const {
+  bool is_within_window(slot_number performed_below, slot_number decided_below) const {
     return decided_below < performed_below + window_;
   }
 
   uint64_t window_;
-  std::chrono::milliseconds fresh_; // what was told is taken for true so long
-  slot_number own_ = 0;
-  std::map<node_id, told_slot> others_;
-  time_point since_{}; // this leader was last seen to be able to lead
+  std::chrono::milliseconds max_report_age_;
+  slot_number local_below_ = 0;
+  std::map<node_id, progress_report> others_;
+  time_point last_healthy_{}; // start of the grace period
 };
 
 } // namespace synod

@@ -10,144 +10,143 @@ namespace {
 constexpr double timeout_growth = 1.5;                 // when preempted
 constexpr std::chrono::milliseconds timeout_shrink{1}; // per decision
 
-// In which a timeout without conflicts falls to about a third of what it was above the smallest one.
-constexpr std::chrono::milliseconds time_to_forget{60'000};
+// In this time without conflicts, the excess over the smallest timeout falls to about a third.
+constexpr std::chrono::milliseconds timeout_decay_time{60'000};
 
-// Nodes try again after a second and a half at the latest.
+// Nodes retry a connection after at most 1.5 s.
 constexpr std::chrono::milliseconds time_to_connect{2000};
 
 } // namespace
 
-leadership::leadership(node_id self, limits x, uint64_t seed)
-  : self_{self}, limits_{x}, random_{static_cast<std::minstd_rand::result_type>(seed)}, timeout_{x.smallest_timeout} {}
+leadership::leadership(node_id self, limits timing, uint64_t seed)
+  : self_{self}, limits_{timing}, random_{static_cast<std::minstd_rand::result_type>(seed)}, timeout_{timing.smallest_timeout} {}
 
-void leadership::begin(bool first, time_point now) {
+void leadership::start(bool first, time_point now) {
   first_ = first;
-  begun_ = heard_ = now;
-  patience_ = first ? milliseconds{0} : timeout_ + jitter();
+  started_ = last_alive_ = now;
+  jittered_timeout_ = first ? milliseconds{0} : timeout_ + jitter();
 }
 
-bool leadership::hears(time_point now) const {
-  return watched_ && !connection_lost_ && now - heard_ < 3 * limits_.ping_interval;
+bool leadership::watched_is_alive(time_point now) const {
+  return watched_ && !connection_lost_ && now - last_alive_ < 3 * limits_.ping_interval;
 }
 
-void leadership::stood_still(milliseconds so_long, time_point now) {
-  heard_ = std::min(heard_ + so_long, now);
-  if (all_deaf_until_)
-    *all_deaf_until_ += so_long;
+void leadership::on_local_pause(milliseconds length, time_point now) {
+  last_alive_ = std::min(last_alive_ + length, now);
+  if (early_deadline_)
+    *early_deadline_ += length;
 }
 
-bool leadership::silent(time_point now) const {
-  auto to_be_met = watched_ && watched_->leader != self_ && !met_.contains(watched_->leader);
-  if (to_be_met && now - begun_ < time_to_connect)
+bool leadership::timed_out(time_point now) const {
+  auto never_connected = watched_ && watched_->leader != self_ && !ever_connected_.contains(watched_->leader);
+  if (never_connected && now - started_ < time_to_connect)
     return false;
-  if (now < answer_until_ && (watched_ || !first_))
+  if (now < first_pong_deadline_ && (watched_ || !first_))
     return false;
-  return now - heard_ >= patience_ || (all_deaf_until_ && now >= *all_deaf_until_);
+  return now - last_alive_ >= jittered_timeout_ || (early_deadline_ && now >= *early_deadline_);
 }
 
 void leadership::preempted(ballot by, time_point now) {
-  grown_ = {by, timeout_};
+  last_growth_ = {by, timeout_};
   auto grown = static_cast<int64_t>(static_cast<double>(timeout_.count()) * timeout_growth);
   timeout_ = std::min(limits_.max_timeout, milliseconds{grown});
   watch(by, now);
   if (by.leader == self_)
-    patience_ = milliseconds{0}; // Its own ballot of an earlier start: there is nobody to wait for.
+    jittered_timeout_ = milliseconds{0}; // The ballot is from an earlier incarnation of this leader, so waiting is pointless.
 }
 
-/// Acceptors tell of one when this leader does not lead any more: somebody else does, and does something.
-void leadership::on_higher_ballot(ballot told, time_point now) {
-  if (!watched_ || told > *watched_)
-    watch(told, now);
+void leadership::on_higher_ballot(ballot reported, time_point now) {
+  if (!watched_ || reported > *watched_)
+    watch(reported, now);
 }
 
 void leadership::watch(ballot active, time_point now) {
   if (!watched_ || active > *watched_)
     watched_ = active;
-  heard_ = now;
-  patience_ = timeout_ + jitter();
-  connection_stands();
+  last_alive_ = now;
+  jittered_timeout_ = timeout_ + jitter();
+  clear_suspicion();
   relay_.reset();
   relay_asked_ = false;
 }
 
-void leadership::on_pong(schema::Pong::Reader pong, const node_set& reached, time_point now) {
-  auto told = ballot_of(pong.getBallot());
-  if (watched_ && told == *watched_ && pong.getNode() != watched_->leader)
-    pong.getHears() ? note_hearing(pong.getNode()) : note_deaf(pong.getNode(), reached, now);
-  auto higher = told != ballot{} && (!watched_ || told > *watched_);
-  if (pong.getActive() && told.leader == pong.getNode() && (higher || told == watched_)) {
-    met_.insert(told.leader);
-    watch(told, now);
-  } else if (higher && told.leader != self_) {
-    watched_ = told; // Known, not heard: its silence counts from the last sign of life of any leader.
-    connection_stands();
+void leadership::on_pong(schema::Pong::Reader pong, const node_set& connected, time_point now) {
+  auto reported = ballot_of(pong.getBallot());
+  if (watched_ && reported == *watched_ && pong.getNode() != watched_->leader)
+    pong.getHears() ? note_relay(pong.getNode()) : note_suspicion(pong.getNode(), connected, now);
+  auto higher = reported != ballot{} && (!watched_ || reported > *watched_);
+  if (pong.getActive() && reported.leader == pong.getNode() && (higher || reported == watched_)) {
+    ever_connected_.insert(reported.leader);
+    watch(reported, now);
+  } else if (higher && reported.leader != self_) {
+    watched_ = reported; // An indirect report does not restart the timeout.
+    clear_suspicion();
   }
 }
 
-void leadership::note_hearing(node_id node) {
+void leadership::note_relay(node_id node) {
   relay_ = node;
-  deaf_.clear();
-  all_deaf_until_.reset();
+  suspecting_.clear();
+  early_deadline_.reset();
 }
 
-void leadership::note_deaf(node_id node, const node_set& reached, time_point now) {
+void leadership::note_suspicion(node_id node, const node_set& connected, time_point now) {
   if (relay_ == node)
     relay_.reset();
   if (!connection_lost_)
     return;
-  deaf_.insert(node);
-  auto all = std::all_of(reached.begin(), reached.end(), [this](auto each) { return deaf_.contains(each); });
-  if (all && !all_deaf_until_)
-    all_deaf_until_ = now + jitter();
+  suspecting_.insert(node);
+  auto all = std::all_of(connected.begin(), connected.end(), [this](auto each) { return suspecting_.contains(each); });
+  if (all && !early_deadline_)
+    early_deadline_ = now + jitter();
 }
 
 void leadership::on_decisions(uint64_t count) {
-  auto most = static_cast<uint64_t>((timeout_ - limits_.smallest_timeout).count());
-  timeout_ -= timeout_shrink * static_cast<int64_t>(std::min(count, most));
+  auto max_steps = static_cast<uint64_t>((timeout_ - limits_.smallest_timeout).count());
+  timeout_ -= timeout_shrink * static_cast<int64_t>(std::min(count, max_steps));
 }
 
 void leadership::on_planned(ballot by) {
-  if (grown_.first == by && by != ballot{})
-    timeout_ = std::min(timeout_, std::exchange(grown_, {}).second);
+  if (last_growth_.first == by && by != ballot{})
+    timeout_ = std::min(timeout_, std::exchange(last_growth_, {}).second);
 }
 
-void leadership::quiet(milliseconds elapsed) {
+void leadership::on_quiet_time(milliseconds elapsed) {
   auto surplus = timeout_ - limits_.smallest_timeout;
-  timeout_ -= std::min(surplus, std::max(milliseconds{1}, surplus * elapsed.count() / time_to_forget.count()));
+  timeout_ -= std::min(surplus, std::max(milliseconds{1}, surplus * elapsed.count() / timeout_decay_time.count()));
 }
 
-bool leadership::on_lost(node_id node) {
+bool leadership::on_disconnected(node_id node) {
   if (!watched_ || node != watched_->leader)
     return false;
   connection_lost_ = true;
   return true;
 }
 
-void leadership::on_found(node_id node, time_point now) {
-  if (met_.insert(node))
-    answer_until_ = now + limits_.smallest_timeout;
+void leadership::on_connected(node_id node, time_point now) {
+  if (ever_connected_.insert(node))
+    first_pong_deadline_ = now + limits_.smallest_timeout;
   if (watched_ && node == watched_->leader)
-    connection_stands();
+    clear_suspicion();
 }
 
-void leadership::connection_stands() {
+void leadership::clear_suspicion() {
   connection_lost_ = false;
-  deaf_.clear();
-  all_deaf_until_.reset();
+  suspecting_.clear();
+  early_deadline_.reset();
 }
 
-std::optional<node_id> leadership::take_relay(const node_set& reached) {
+std::optional<node_id> leadership::take_relay(const node_set& connected) {
   auto relay = std::exchange(relay_, std::nullopt);
-  if (!relay || relay_asked_ || !reached.contains(*relay))
+  if (!relay || relay_asked_ || !connected.contains(*relay))
     return std::nullopt;
   relay_asked_ = true;
-  patience_ += timeout_ + jitter();
-  all_deaf_until_.reset();
+  jittered_timeout_ += timeout_ + jitter();
+  early_deadline_.reset();
   return relay;
 }
 
-uint64_t leadership::stand(uint64_t last_round) {
+uint64_t leadership::next_round(uint64_t last_round) {
   relay_asked_ = false;
   return std::max(last_round, watched_ ? watched_->round : 0) + 1;
 }

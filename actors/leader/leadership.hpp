@@ -1,4 +1,4 @@
-// Who leads, as a leader that does not lead sees it.
+// The failure detector of a passive leader.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
@@ -12,17 +12,16 @@
 
 namespace synod {
 
-/// Watches the leader with the highest ballot, and says when this one should become a candidate (PMMC section 3).
+/// Watches the leader with the highest known ballot, and decides when to start an election (PMMC section 3).
 ///
-/// - Silence counts, for a timeout with jitter since the last sign of life of an active leader. A timeout grows by a factor when
-///   a higher ballot preempts this leader, except if the new leader was asked to lead. It shrinks by a step with each decision,
-///   and slowly while a leader is active without a conflict.
-/// - A broken connection is no silence: it may come back. Only when all other leaders that are reached say that they do not
-///   hear the watched one any more, either, the jitter alone is waited for.
-/// - A leader that has just started gives the watched one the time that it takes to connect; and one that it meets for the first
-///   time, which may lead or know who does, a timeout to say so.
-/// - Where the network is cut in part, the best connected one leads: one that hears the watched leader, when this one does not,
-///   is asked to lead (it is the relay) before this one becomes a candidate.
+/// - Each pong of the active leader restarts a timeout with jitter. The timeout grows by half when this leader is preempted,
+///   unless that election was planned. It shrinks with each decision, and slowly during time without conflicts.
+/// - A lost connection alone starts no election, because it may come back. If all other connected leaders have lost contact,
+///   too, the wait is shortened to the jitter.
+/// - After startup, the watched leader gets time to connect. A leader that connects for the first time gets time to answer a
+///   ping, because it may be active or know the active leader.
+/// - In a partial partition, the best connected leader should lead. A relay is a leader that still has contact with the watched
+///   leader. This leader asks a relay to lead before starting its own election.
 class leadership {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -34,70 +33,71 @@ public:
     milliseconds max_timeout;
   };
 
-  leadership(node_id self, limits x, uint64_t seed);
+  leadership(node_id self, limits timing, uint64_t seed);
 
-  /// The leader starts; the first one becomes a candidate at once, the others wait to hear of it.
-  void begin(bool first, time_point now);
+  /// Starts the timeout. The `first` leader of a cluster times out immediately.
+  void start(bool first, time_point now);
 
-  /// The highest ballot that is known; none: of no leader.
+  /// Returns the highest known ballot, or `nullopt` if none is known.
   const std::optional<ballot>& watched() const { return watched_; }
-  /// Its leader gave a sign of life not long ago, on a connection that stands.
-  bool hears(time_point now) const;
+  /// Returns whether the watched leader showed activity in the last three ping intervals, and its connection is not lost.
+  bool watched_is_alive(time_point now) const;
   milliseconds timeout() const { return timeout_; }
 
-  /// This leader itself was stopped, or had no processor, for so long before now: of that it cannot say that nobody was heard.
-  void stood_still(milliseconds so_long, time_point now);
+  /// Extends the deadlines after this process was paused, because it could not receive pongs during the pause.
+  void on_local_pause(milliseconds length, time_point now);
 
   bool ping_due(time_point now) const { return now - pinged_ >= limits_.ping_interval; }
   void pinged(time_point now) { pinged_ = now; }
 
-  // What happened.
+  /// This leader has lost its ballot. Increases the timeout.
   void preempted(ballot by, time_point now);
-  void on_higher_ballot(ballot told, time_point now);
-  void on_pong(schema::Pong::Reader pong, const node_set& reached, time_point now);
+  /// This leader is already passive. Watches the ballot if it is the highest, and does not increase the timeout.
+  void on_higher_ballot(ballot reported, time_point now);
+  void on_pong(schema::Pong::Reader pong, const node_set& connected, time_point now);
   void on_decisions(uint64_t count);
-  /// The leader of this ballot was asked to lead. Its ballot is therefore no sign of a conflict.
+  /// Undoes the increase of the timeout that this ballot caused, because its election was planned.
   void on_planned(ballot by);
-  /// A leader was active during this time.
-  void quiet(milliseconds elapsed);
-  /// The connection with that node's leader broke; true: it is the watched one, so the others are to be asked about it.
-  bool on_lost(node_id node);
-  void on_found(node_id node, time_point now);
+  /// Shrinks the timeout for time in which a leader was active.
+  void on_quiet_time(milliseconds elapsed);
+  /// Returns true if `node` has the watched leader. The caller should then ping all other leaders.
+  bool on_disconnected(node_id node);
+  void on_connected(node_id node, time_point now);
 
-  /// It is time to do something about it: to ask the relay, if there is one, or to become a candidate.
-  bool silent(time_point now) const;
-  /// Takes the relay: asked once, then it is time to become a candidate. None: there is none among those reached.
-  std::optional<node_id> take_relay(const node_set& reached);
-  /// This leader becomes a candidate; gives the round of its ballot, above its own last one and every other that is known.
-  uint64_t stand(uint64_t last_round);
+  /// Returns whether it is time to ask a relay to lead, or to start an election.
+  bool timed_out(time_point now) const;
+  /// Returns a connected relay and extends the deadline, or returns `nullopt` if there is no relay or one was already asked.
+  std::optional<node_id> take_relay(const node_set& connected);
+  /// Returns the round for a new election, which is higher than `last_round` and all known rounds.
+  uint64_t next_round(uint64_t last_round);
 
 private:
   void watch(ballot active, time_point now);
-  void note_hearing(node_id node);
-  void note_deaf(node_id node, const node_set& reached, time_point now);
-  void connection_stands();
+  void note_relay(node_id node);
+  void note_suspicion(node_id node, const node_set& connected, time_point now);
+  void clear_suspicion();
   milliseconds jitter();
 
   node_id self_;
   limits limits_;
   std::minstd_rand random_;
 
-  time_point begun_{};
-  bool first_ = false;        // its first ballot is below any other's: it deposes nobody
-  node_set met_;              // leaders that were connected since then
-  time_point answer_until_{}; // one that was met has to say what it knows
+  time_point started_{};
+  bool first_ = false; // this leader's first ballot is the lowest, so it cannot preempt another leader
+  node_set ever_connected_;
+  time_point first_pong_deadline_{}; // for the latest leader that connected for the first time
   std::optional<ballot> watched_;
-  time_point heard_{};      // the last sign of life
-  milliseconds patience_{}; // the timeout with this round's jitter
+  time_point last_alive_{}; // start of the running timeout
+  milliseconds jittered_timeout_{};
   milliseconds timeout_;
-  std::pair<ballot, milliseconds> grown_{}; // by which ballot the timeout grew last, and what it was before
+  std::pair<ballot, milliseconds> last_growth_{}; // the ballot that last increased the timeout, and the previous timeout
   time_point pinged_{};
 
   bool connection_lost_ = false;             // with the watched leader
-  node_set deaf_;                            // that said since then that they do not hear it
-  std::optional<time_point> all_deaf_until_; // all said so: that long it has to come back
+  node_set suspecting_;                      // leaders that have since reported losing contact, too
+  std::optional<time_point> early_deadline_; // set when all connected leaders have reported that
 
-  std::optional<node_id> relay_; // hears the watched leader
+  std::optional<node_id> relay_;
   bool relay_asked_ = false;
 };
 

@@ -1,4 +1,4 @@
-// The active leader's lease: reads without a question to acceptors.
+// The active leader's lease, which allows reads without a round trip to the acceptors.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
@@ -9,52 +9,52 @@
 
 namespace synod {
 
-/// The active leader asks acceptors for it again and again, under its ballot (PMMC section 4.5). While each quorum of promises
-/// has one that has granted it no other leader's ballot is adopted, so nothing is decided that this leader has not proposed or
-/// adopted: it alone can say which slots may be decided.
+/// Tracks the lease grants of the acceptors (PMMC section 4.5). During a grant, an acceptor promises no other leader's ballot.
+/// While every promise quorum contains such an acceptor, no other leader can be elected. The active leader then knows every
+/// slot that may be decided.
 ///
-/// An acceptor counts the time by its own clock from when it gets the question, the leader by its own from when it sent it, which
-/// is earlier. `drift`: by so much the rate of either may be wrong. What the acceptor takes for `length` is at least
-/// length / (1 + drift) long, and what the leader takes for `held_for` at most held_for / (1 - drift).
+/// An acceptor measures `length` from receiving the request. The leader measures `held_for` from sending it, which is earlier.
+/// Each clock's rate may be wrong by `drift`. In real time, the grant lasts at least length / (1 + drift), and the leader relies
+/// on it for at most held_for / (1 - drift). `held_for` is chosen to make both equal.
 class lease {
 public:
   using time = std::chrono::nanoseconds; ///< of environment::boot_clock
 
   struct terms {
-    std::chrono::milliseconds length{0}; ///< that an acceptor grants it for; 0: there are no leases
+    std::chrono::milliseconds length{0}; ///< of a grant; 0 disables leases
     int64_t drift_per_million = 0;
   };
 
   explicit lease(terms x)
     : length_{x.length}, held_for_{length_ * (million - x.drift_per_million) / (million + x.drift_per_million)} {}
 
-  bool on() const { return length_.count() > 0; }
+  bool enabled() const { return length_.count() > 0; }
 
-  /// It is time to ask all acceptors: four times while the leader counts on a grant.
-  bool due(time now) const { return on() && (!asked_ || now - *asked_ >= held_for_ / 4); }
+  /// Returns whether a renewal is due. The leader renews four times per `held_for`.
+  bool due(time now) const { return enabled() && (!asked_ || now - *asked_ >= held_for_ / 4); }
   void asked(time now) { asked_ = now; }
 
-  /// In answer to what was asked then.
+  /// Records a grant for the request that was sent at time `asked`.
   void granted(node_id acceptor, time asked, time now) {
     if (asked > now)
-      return; // Not of this leader.
+      return; // This leader cannot have sent the request.
     auto& known = granted_.try_emplace(acceptor, asked).first->second;
     known = std::max(known, asked);
   }
 
-  /// So long the leader counts on a grant.
+  /// Returns how long the leader relies on a grant.
   time held_for() const { return held_for_; }
 
-  /// The acceptors whose grants have not run out, whatever is wrong with their clocks and this one.
+  /// Returns the acceptors whose grants are still valid, even with the maximum drift.
   node_set granting(time now) const {
-    node_set found;
+    node_set result;
     for (auto& [acceptor, asked] : granted_)
       if (now - asked < held_for_)
-        found.insert(acceptor);
-    return found;
+        result.insert(acceptor);
+    return result;
   }
 
-  /// Up to then, if no more grants come, those that last are `enough`; 0: they never were.
+  /// Returns when the lease expires without renewal, or 0 if the granting acceptors never satisfied `enough`.
   template <class Enough>
   time held_until(const Enough& enough) const {
     time latest{0};
@@ -70,7 +70,7 @@ private:
   time length_;
   time held_for_;
   std::optional<time> asked_;
-  std::map<node_id, time> granted_; // when that was asked for
+  std::map<node_id, time> granted_; // time of the latest request that each acceptor granted
 };
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// Whom a leader, its scouts and its commanders talk to, and their typed interfaces.
+// The peers that a leader shares with its scouts and commanders, and the typed interfaces of both.
 #pragma once
 
 #include "synod/actors/role/peers.hpp"
@@ -7,46 +7,48 @@
 
 namespace synod {
 
-/// The acceptors and replicas as they are reached now, and whose votes count. Never changed: when a host comes or goes, or a
-/// configuration is decided, the leader makes a new one and gives it to its scout and commanders.
+/// The connected acceptors and replicas, and the known configurations. A view is immutable: after each change, the leader sends
+/// a new view to its scouts and commanders.
 struct peer_view {
   peers<acceptor_actor> acceptors;
   peers<replica_actor> replicas;
-  configurations members; ///< reached or not; for all slots that are proposed for
-  node_set spared{};      ///< of the acceptors: their disks are full, and the others are enough
-  node_set later{};       ///< of the acceptors: their leader sends them p2a's a little later, unless they have to be sent again
+  configurations members; ///< includes disconnected nodes
+  node_set skipped{};     ///< acceptors that get no p2a's because their disks are full
+  node_set deferred{};    ///< acceptors outside the thrifty quorum; the leader sends their p2a's after a delay
 
-  /// For that slot: it is one of those that rule it, and not full.
+  /// Returns whether the acceptor should get the p2a for `slot`.
   bool asks(node_id acceptor, slot_number slot) const {
-    return members.for_slot(slot).acceptors().contains(acceptor) && !spared.contains(acceptor);
+    return members.for_slot(slot).acceptors().contains(acceptor) && !skipped.contains(acceptor);
   }
-  /// Those that are reached can give enough promises for all slots from this one on.
-  bool reaches_promises(slot_number first) const { return members.promised(first, configurations::no_end, acceptors.nodes()); }
+  /// Returns whether the connected acceptors can adopt a ballot for all slots from `first` on.
+  bool can_reach_promise_quorum(slot_number first) const {
+    return members.promised(first, configurations::no_end, acceptors.nodes());
+  }
 };
 
 using peer_view_ptr = std::shared_ptr<const peer_view>;
 
-/// An acceptor's p2b, as far as it concerns one slot. Stays in the process.
+/// Leader to commander: the part of a p2b that concerns the commander's slot.
 struct vote {
   node_id acceptor = 0;
   ballot under;
 };
 
-/// There is room on the way to an acceptor again for what was held back. Stays in the process.
+/// Leader to commander: flow control admits the blocked p2a to this acceptor now.
 struct credit {
   node_id acceptor = 0;
 };
 
-/// Gets one ballot adopted; ends with it.
-using scout_actor = caf::typed_actor<caf::reacts_to<message<schema::P1b>>, // from its leader
-                                     caf::reacts_to<peer_view_ptr>,        // from its leader: hosts came or went
-                                     caf::reacts_to<tick_atom>>;           // from its leader: it is time to ask again
+/// Gets one ballot adopted. All messages come from its leader.
+using scout_actor = caf::typed_actor<caf::reacts_to<message<schema::P1b>>, // an acceptor's answer
+                                     caf::reacts_to<peer_view_ptr>,        // the peers have changed
+                                     caf::reacts_to<tick_atom>>;           // retransmit
 
-/// Gets one pvalue decided; ends with it.
-using commander_actor = caf::typed_actor<caf::reacts_to<vote>,          // a p2b for its slot, from its leader
-                                         caf::reacts_to<credit>,        // from its leader
-                                         caf::reacts_to<peer_view_ptr>, // from its leader: hosts came or went
-                                         caf::reacts_to<tick_atom>>;    // from its leader: it is time to send again
+/// Gets one pvalue decided. All messages come from its leader.
+using commander_actor = caf::typed_actor<caf::reacts_to<vote>,          // an acceptor's answer
+                                         caf::reacts_to<credit>,        // send a blocked p2a
+                                         caf::reacts_to<peer_view_ptr>, // the peers have changed
+                                         caf::reacts_to<tick_atom>>;    // retransmit
 
 } // namespace synod
 

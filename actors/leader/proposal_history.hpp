@@ -1,4 +1,4 @@
-// When a leader proposed what.
+// The leader's data for `synod-ctl explain`.
 #pragma once
 
 #include "synod/actors/role/internal/explained.hpp"
@@ -8,11 +8,11 @@
 
 namespace synod {
 
-/// By the wall clock of the leader's host, in milliseconds since 1970: of the last slots, since it was started
-/// (recent_slots.hpp).
+/// Remembers when recent slots were proposed and decided, by the local wall clock in milliseconds since 1970. The history is in
+/// memory only, and recent_slots.hpp bounds it.
 class proposal_history {
 public:
-  /// A commander begins: of a slot that it had under an earlier ballot, too.
+  /// Records the start of a commander. Replaces the slot's entry from an earlier ballot.
   void proposed(slot_number slot, ballot under, node_id proposer, int64_t now_ms) {
     if (auto* x = slots_.at(slot))
       *x = {under, proposer, now_ms, 0};
@@ -40,7 +40,7 @@ private:
     ballot under;
     node_id proposer = 0;
     int64_t proposed_ms = 0;
-    int64_t decided_ms = 0; // 0: not by this leader
+    int64_t decided_ms = 0; // 0 unless this leader decided the slot
   };
   recent_slots<entry> slots_;
 };

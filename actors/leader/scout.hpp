@@ -8,27 +8,31 @@
 
 namespace synod {
 
-/// Sends p1a to the acceptors of all configurations that rule a slot which is asked about, and gathers, piece by piece, what they
-/// accepted; with a quorum of each sends `adopted` to its leader and ends (PMMC section 2.3, figure 6b). What an acceptor says
-/// counts only where its configuration rules: that a new one has accepted nothing says nothing about earlier slots. An acceptor's
-/// pieces are pulled one after the other, so that one piece per acceptor is under way at most. A leader also uses it under its
-/// own ballot, for slots that nobody can learn any more. Its leader tells it when to ask again those that have not told all.
+/// Runs phase 1 for one ballot and a range of slots (PMMC section 2.3, figure 6b). Sends p1a to the acceptors, gathers their
+/// pvalues, sends `adopted` or `preempted` to its leader, and stops. Leaders use scouts for elections and for `slot_recovery`.
+///
+/// A scout needs a quorum of every configuration that applies to the range, because new acceptors know nothing about earlier
+/// slots. Its leader passes on the p1b's and triggers retransmissions.
+///
+/// Bound: an acceptor's answer comes in pieces, and the scout requests one piece at a time from each acceptor.
 class scout : public scout_actor::base {
 public:
   struct task {
-    uint64_t number = 0; ///< names the scout in p1a and p1b
+    uint64_t number = 0; ///< identifies the scout in p1a and p1b
     ballot candidate;
     slot_number first_slot = 1;
-    slot_number end_slot = 0; ///< 0: no end
+    slot_number end_slot = 0; ///< exclusive; 0 means unlimited
   };
 
-  scout(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr reached, task what);
+  scout(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr view, task work);
 
   behavior_type make_behavior() override;
   void on_exit() override;
   const char* name() const override { return "scout"; }
 
 private:
+  // -- the paper's handlers (figure 6b) ---------------------------------------
+
   void on_p1b(const message<schema::P1b>& answer);
   void gather(const message<schema::P1b>& answer);
   void send_p1a();
@@ -36,10 +40,11 @@ private:
   node_set complete() const;
   slot_number end() const { return task_.end_slot != 0 ? task_.end_slot : configurations::no_end; }
 
+  event_reporter events_; // the error handlers keep its environment alive
   leader_actor leader_;
-  peer_view_ptr reached_;
+  peer_view_ptr peers_;
   task task_;
-  std::map<node_id, slot_number> next_slot_; // per acceptor: how far it has told; 0: all
+  std::map<node_id, slot_number> next_slot_; // first slot of each acceptor's next piece, or 0 after its last piece
   adopted result_;
 };
 

@@ -4,38 +4,41 @@
 
 namespace synod {
 
-std::optional<slot_recovery::range> slot_recovery::begin(slot_number first, slot_number end, slot_number limit,
-                                                         const configurations& members, const node_set& reached, time_point now) {
+std::optional<slot_recovery::range> slot_recovery::start(slot_number first, slot_number end, slot_number limit,
+                                                         const configurations& members, const node_set& connected,
+                                                         time_point now) {
   end = std::min(end, limit);
-  if ((under_way_ && now < answered_ + patience) || end <= first || first == 0)
-    return std::nullopt;
+  if (in_progress_ && now < answered_ + timeout)
+    return refuse("another recovery is in progress");
+  if (end <= first || first == 0)
+    return refuse("the range is invalid or beyond the limit");
   end = end - first > max_slots ? first + max_slots : end;
-  if (!members.promised(first, end, reached))
-    return std::nullopt;
-  under_way_ = true;
+  if (!members.promised(first, end, connected))
+    return refuse("no quorum of acceptors for these slots is connected");
+  in_progress_ = true;
   answered_ = now;
   end_ = end;
   return range{first, end_};
 }
 
-std::vector<std::pair<slot_number, message<schema::Pvalue>>> slot_recovery::end(adopted told, slot_number adopted_from,
-                                                                                const decided_slots& decided) {
-  under_way_ = false;
-  std::vector<std::pair<slot_number, message<schema::Pvalue>>> again;
-  // What was collected is decided: that nobody tells of it does not mean that nothing was accepted (section 4.2).
-  for (auto slot = std::max(told.first_slot, told.first_kept); slot < end_; ++slot) {
-    auto found = told.pvalues.find(slot);
-    auto accepted = found != told.pvalues.end();
-    // Decided under this very ballot while the scout asked: only the pvalue of this ballot is the decided one (A4).
+std::vector<std::pair<slot_number, message<schema::Pvalue>>> slot_recovery::finish(adopted result, slot_number adopted_from,
+                                                                                   const decided_slots& decided) {
+  in_progress_ = false;
+  std::vector<std::pair<slot_number, message<schema::Pvalue>>> proposals;
+  // Skip truncated slots. They are decided, although no acceptor may report a pvalue (section 4.2).
+  for (auto slot = std::max(result.first_slot, result.first_kept); slot < end_; ++slot) {
+    auto found = result.pvalues.find(slot);
+    auto accepted = found != result.pvalues.end();
+    // The p1b's may be older than a decision under the current ballot. Only a pvalue of that ballot is then safe (A4).
     auto decided_here = slot >= adopted_from && decided.contains(slot);
-    if (decided_here && !(accepted && ballot_of(found->second->getBallot()) == told.promised))
+    if (decided_here && !(accepted && ballot_of(found->second->getBallot()) == result.promised))
       continue;
-    // It is decided, and those that the scout has asked do not tell its value: nothing else may be proposed (C2).
+    // The slot is decided, but its value is unknown. A no-op would violate C2.
     if (!accepted && slot < adopted_from)
       continue;
-    again.emplace_back(slot, accepted ? std::move(found->second) : message<schema::Pvalue>{});
+    proposals.emplace_back(slot, accepted ? std::move(found->second) : message<schema::Pvalue>{});
   }
-  return again;
+  return proposals;
 }
 
 } // namespace synod

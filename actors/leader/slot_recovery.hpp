@@ -1,4 +1,4 @@
-// Deciding again what a replica cannot learn.
+// Deciding slots again for a replica that cannot learn them.
 #pragma once
 
 #include "synod/actors/leader/decided_slots.hpp"
@@ -11,39 +11,46 @@
 
 namespace synod {
 
-/// Slots of which a replica says that they are decided, or should be, and that the acceptors it reaches cannot tell it their
-/// values. A scout asks a majority about them under the ballot that its leader is active under; what it tells is decided again.
+/// Recovers slots that a replica needs but cannot learn, because it finds no quorum that accepted the same ballot. The leader
+/// runs a scout for these slots under its active ballot. This class limits the range, and selects the values to propose again.
 ///
-/// One recovery at a time, of `max_slots`: requests that arrive meanwhile are dropped, because replicas repeat them. A recovery
-/// that no acceptor answers for `patience` gives way to the next request. Its partial result is dropped: only a
-/// quorum shows that nothing was accepted (C2). No recovery begins without a reachable quorum: the replica then needs a snapshot.
+/// Bounds: one recovery at a time, of at most `max_slots`. Other requests are dropped, because replicas repeat them. After
+/// `timeout` without an answer, the next request replaces the recovery. Its partial result is dropped, because only a quorum
+/// proves that nothing was chosen (C2). Without a connected quorum no recovery starts, and the replica needs a snapshot.
 class slot_recovery {
 public:
   static constexpr slot_number max_slots = 256;
-  static constexpr std::chrono::milliseconds patience{1000};
+  static constexpr std::chrono::milliseconds timeout{1000};
 
   using time_point = std::chrono::steady_clock::time_point;
 
   /// [first, second)
   using range = std::pair<slot_number, slot_number>;
 
-  bool under_way() const { return under_way_; }
+  bool in_progress() const { return in_progress_; }
 
-  /// The slots below `limit` for a new scout, or none if no recovery begins. `reached`: acceptors.
-  std::optional<range> begin(slot_number first, slot_number end, slot_number limit, const configurations& members,
-                             const node_set& reached, time_point now);
-  /// An acceptor has answered the scout.
+  /// Returns the part of [first, end) below `limit` that a new scout should request, or `nullopt` if no recovery can start.
+  std::optional<range> start(slot_number first, slot_number end, slot_number limit, const configurations& members,
+                             const node_set& connected, time_point now);
+  /// Returns why `start` last returned `nullopt`.
+  const char* refusal() const { return refusal_; }
+  /// Restarts the timeout. Call when an acceptor answers the scout.
   void answered(time_point now) { answered_ = now; }
 
-  /// What has to be proposed again, by slot, in ascending order; null: a no-op, also where nothing was accepted: the replica has
-  /// heard of an acceptor that accepted something there, and waits. `adopted_from` is the first slot that the leader
-  /// was adopted for; everything below was decided then.
-  std::vector<std::pair<slot_number, message<schema::Pvalue>>> end(adopted told, slot_number adopted_from,
-                                                                   const decided_slots& decided);
+  /// Returns the slots to propose again with their pvalues, in ascending order. A null pvalue means a no-op: a read may be
+  /// waiting for a slot that only a minority accepted. Slots below `adopted_from` were decided before the leader became active.
+  std::vector<std::pair<slot_number, message<schema::Pvalue>>> finish(adopted result, slot_number adopted_from,
+                                                                      const decided_slots& decided);
 
 private:
-  bool under_way_ = false;
-  slot_number end_ = 0; // of the range that is asked about
+  std::nullopt_t refuse(const char* reason) {
+    refusal_ = reason;
+    return std::nullopt;
+  }
+
+  const char* refusal_ = "";
+  bool in_progress_ = false;
+  slot_number end_ = 0; // of the range being recovered
   time_point answered_{};
 };
 

@@ -1,4 +1,4 @@
-// Which acceptors are asked at once, and which a little later.
+// The thrifty quorum: the acceptors that get each p2a without delay.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
@@ -13,76 +13,73 @@
 
 namespace synod {
 
-/// As few acceptors as make a quorum decide a slot; what the others do meanwhile only takes processors and disks from them, where
-/// these are shared, and room on the network. So those whose p2b's are the first get p2a's at once, the others get them up to
-/// `later_by` later, many at a time, and sync once for all of them.
+/// Chooses the fastest acceptors that form a quorum. They get each p2a immediately. The other acceptors are deferred: they get
+/// many p2a's together, at most `max_delay` later, and sync once for all of them. This saves processor time and disk operations.
 ///
-/// Measured off and on, on one machine: with it, SETs take 19 % less processor time with one client, 10 % with 50, and 3 % with
-/// 256.
+/// Measured on one machine: SETs take 19 % less processor time with one client, 10 % less with 50, and 3 % less with 256.
 ///
-/// Who is quick is counted for a while with everybody asked at once, and again every `trusted_for`. When a slot waits for `late`,
-/// or slots take much longer than while it was counted, look after look, one of the quick ones may be so no more: everybody is
-/// asked at once again, and counted for twice as long as before, a minute at most.
+/// During a measurement, no acceptor is deferred, and the class counts the votes that arrive before the decision. The resulting
+/// choice lasts for `choice_lifetime`. It is dropped early if a slot waits longer than `max_wait`, if latency stays well above
+/// the measured baseline, or if an acceptor disconnects. The next measurement then takes twice as long, up to `max_measurement`.
 class thrifty_quorum {
 public:
   using time_point = caf::actor_clock::time_point;
   using duration = std::chrono::microseconds;
 
-  static constexpr std::chrono::milliseconds later_by{20};
-  static constexpr size_t later_bytes = 256u << 10; // that wait; more is sent before
-  static constexpr std::chrono::milliseconds late{100};
-  static constexpr std::chrono::milliseconds first_count{1000};
-  static constexpr std::chrono::milliseconds last_count{60'000};
-  static constexpr std::chrono::seconds trusted_for{30};
-  static constexpr uint64_t min_votes = 64; // that say who is quick
-  // Slower than usual, in the mean; what others must help with takes `later_by` more.
-  static constexpr duration min_slower{5'000};
-  static constexpr duration max_slower = later_by / 2;
-  static constexpr int slow_looks = 5; // one after the other: what waits for a disk for a moment says nothing
+  static constexpr std::chrono::milliseconds max_delay{20};
+  static constexpr size_t max_deferred_bytes = 256u << 10; // the leader sends early at this size
+  static constexpr std::chrono::milliseconds max_wait{100};
+  static constexpr std::chrono::milliseconds min_measurement{1000};
+  static constexpr std::chrono::milliseconds max_measurement{60'000};
+  static constexpr std::chrono::seconds choice_lifetime{30};
+  static constexpr uint64_t min_votes = 64; // for a valid measurement
+  // The mean latency may exceed the baseline by 100 %, clamped to this range. Needing a deferred vote adds up to `max_delay`.
+  static constexpr duration min_slowdown{5'000};
+  static constexpr duration max_slowdown = max_delay / 2;
+  static constexpr int max_slow_updates = 5; // consecutive; tolerates a short disk stall
 
-  /// `now`: everybody is asked at once, and counted.
+  /// Starts with a measurement.
   explicit thrifty_quorum(time_point now) : since_{now} {}
 
-  /// Its p2b came before the slot was decided.
+  /// Counts a vote that arrived before its slot was decided.
   void voted(node_id acceptor) {
-    ++early_[acceptor];
+    ++early_votes_[acceptor];
     ++votes_;
   }
 
-  /// A slot was, so long after it was proposed.
-  void decided(duration took) {
-    present_.add(took);
-    if (later_.empty())
-      counted_.add(took);
+  /// Records the time from a proposal to its decision.
+  void decided(duration latency) {
+    recent_.add(latency);
+    if (deferred_.empty())
+      baseline_.add(latency);
   }
 
-  /// Those that may be asked later; to be looked at about 20 times a second. `waits`: how long the oldest slot has waited for its
-  /// decision.
-  const node_set& look(const node_set& acceptors, const node_set& reached, const quorum& accept, time_point::duration waits,
-                       time_point now) {
-    auto all_are_reached = std::all_of(acceptors.begin(), acceptors.end(), [&](auto x) { return reached.contains(x); });
-    compare(std::exchange(present_, {}));
-    if (waits > late || slow_looks_ >= slow_looks || !all_are_reached) {
-      if (!later_.empty())
-        count_for_ = std::min(2 * count_for_, last_count);
-      forget(now);
-    } else if (later_.empty()) {
-      if (now - since_ >= count_for_ && votes_ >= min_votes)
+  /// Returns the acceptors to defer. Call about 20 times a second. `oldest_wait` is the age of the oldest proposal in flight.
+  const node_set& update(const node_set& acceptors, const node_set& connected, const quorum& accept,
+                         time_point::duration oldest_wait, time_point now) {
+    auto all_connected = std::all_of(acceptors.begin(), acceptors.end(), [&](auto x) { return connected.contains(x); });
+    compare(std::exchange(recent_, {}));
+    if (oldest_wait > max_wait || slow_updates_ >= max_slow_updates || !all_connected) {
+      if (!deferred_.empty())
+        measure_for_ = std::min(2 * measure_for_, max_measurement);
+      reset(now);
+    } else if (deferred_.empty()) {
+      if (now - since_ >= measure_for_ && votes_ >= min_votes)
         choose(acceptors, accept, now);
-    } else if (now - since_ >= trusted_for) {
-      count_for_ = first_count;
-      forget(now);
+    } else if (now - since_ >= choice_lifetime) {
+      measure_for_ = min_measurement;
+      reset(now);
     }
-    return later_;
+    return deferred_;
   }
 
-  /// Nothing is known, of another configuration or other hosts: everybody is asked at once, and counted.
-  void forget(time_point now) {
-    later_.clear();
-    early_.clear();
+  /// Drops the choice and starts a new measurement.
+  void reset(time_point now) {
+    deferred_.clear();
+    early_votes_.clear();
     votes_ = 0;
-    counted_ = {};
-    slow_looks_ = 0;
+    baseline_ = {};
+    slow_updates_ = 0;
     since_ = now;
   }
 
@@ -91,38 +88,38 @@ private:
     duration sum{0};
     int64_t slots = 0;
 
-    void add(duration took) {
-      sum += took;
+    void add(duration latency) {
+      sum += latency;
       ++slots;
     }
     duration value() const { return slots == 0 ? duration{0} : sum / slots; }
   };
 
-  /// `present`: of the slots that were decided since the last look.
-  void compare(const mean& present) {
-    if (later_.empty() || present.slots == 0)
+  /// Counts consecutive updates whose latency is well above the baseline.
+  void compare(const mean& recent) {
+    if (deferred_.empty() || recent.slots == 0)
       return;
-    auto usual = counted_.value();
-    slow_looks_ = present.value() > usual + std::clamp(usual, min_slower, max_slower) ? slow_looks_ + 1 : 0;
+    auto usual = baseline_.value();
+    slow_updates_ = recent.value() > usual + std::clamp(usual, min_slowdown, max_slowdown) ? slow_updates_ + 1 : 0;
   }
 
   void choose(const node_set& acceptors, const quorum& accept, time_point now) {
     std::vector<node_id> order{acceptors.begin(), acceptors.end()};
-    std::stable_sort(order.begin(), order.end(), [this](auto a, auto b) { return early_[a] > early_[b]; });
-    node_set prompt;
+    std::stable_sort(order.begin(), order.end(), [this](auto a, auto b) { return early_votes_[a] > early_votes_[b]; });
+    node_set fastest;
     for (auto each : order)
-      (accept.satisfied_by(prompt) ? later_ : prompt).insert(each);
+      (accept.satisfied_by(fastest) ? deferred_ : fastest).insert(each);
     since_ = now;
   }
 
-  node_set later_;
-  std::map<node_id, uint64_t> early_;
+  node_set deferred_;
+  std::map<node_id, uint64_t> early_votes_;
   uint64_t votes_ = 0;
-  time_point since_; // it counts, or those that are chosen were
-  mean counted_;     // of what slots took then
-  mean present_;     // and since the last look
-  int slow_looks_ = 0;
-  std::chrono::milliseconds count_for_ = first_count;
+  time_point since_; // start of the current measurement or choice
+  mean baseline_;    // latency during the measurement
+  mean recent_;      // latency since the last update
+  int slow_updates_ = 0;
+  std::chrono::milliseconds measure_for_ = min_measurement;
 };
 
 } // namespace synod

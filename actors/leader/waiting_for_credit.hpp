@@ -1,4 +1,4 @@
-// Which p2a's wait for credit of an acceptor.
+// The p2a's that flow control has blocked.
 #pragma once
 
 #include "synod/messages/ballot.hpp"
@@ -10,15 +10,15 @@
 
 namespace synod {
 
-/// Slots whose p2a an acceptor's flow control did not admit, by acceptor, until there is credit again or the slot is decided
-/// without it. Holds a slot for each proposal and acceptor at most.
+/// For each acceptor, the slots whose p2a flow control has blocked. A slot waits until the acceptor has acknowledged enough bytes
+/// (credit), or until the slot is decided. Bound: one entry for each proposal and acceptor.
 class waiting_for_credit {
 public:
   bool empty() const { return slots_.empty(); }
 
   void insert(node_id acceptor, slot_number slot) { slots_[acceptor].insert(slot); }
 
-  /// The slot's commander has ended.
+  /// Removes a decided slot for all acceptors.
   void erase(slot_number slot) {
     for (auto i = slots_.begin(); i != slots_.end();) {
       i->second.erase(slot);
@@ -26,8 +26,8 @@ public:
     }
   }
 
-  /// Takes out those that fit into so much credit of that acceptor, the lowest slots first. `idle`: nothing is on its way there,
-  /// so one passes whatever its size.
+  /// Removes and returns the lowest slots that fit into `credit_bytes`. If the acceptor is `idle` (has no unacknowledged bytes),
+  /// the first slot is returned regardless of its size.
   template <class SizeOf>
   std::vector<slot_number> take(node_id acceptor, uint64_t credit_bytes, bool idle, SizeOf bytes_of) {
     std::vector<slot_number> fit;

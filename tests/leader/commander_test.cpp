@@ -6,7 +6,7 @@ namespace synod::commander_test {
 
 using namespace synod::test;
 
-TEST_CASE_FIXTURE(leader_fixture, "a commander needs a majority, and tells every replica") {
+TEST_CASE_FIXTURE(leader_fixture, "a commander needs a majority, and sends the decision to every replica") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
@@ -18,7 +18,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander needs a majority, and tells every
     CHECK(decision(i)->getSlot() == 1);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a commander sends p2a again to those that have not answered") {
+TEST_CASE_FIXTURE(leader_fixture, "a commander retransmits only to acceptors that have not voted") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
@@ -30,13 +30,14 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander sends p2a again to those that hav
   CHECK(has_p2a(2));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a vote under an earlier ballot does not count, and keeps nobody from counting the others") {
+TEST_CASE_FIXTURE(leader_fixture, "a vote under an earlier ballot does not count and does not stop the commander") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
   vote(0, mine, {1});
   vote(1, {0, 0, 0}, {1});
   CHECK_FALSE(has_decision());
+  CHECK(outside->reported("leader ignored p2b: the votes are for an earlier ballot"));
   vote(1, mine, {1});
   CHECK(has_decision());
 }
@@ -50,7 +51,7 @@ TEST_CASE_FIXTURE(leader_fixture, "A4: all acceptors are sent the same pvalue fo
   CHECK(ballot_of(first->getBallot()) == mine);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "what is owed to a silent acceptor stays within the limit") {
+TEST_CASE_FIXTURE(leader_fixture, "the unacknowledged bytes of a silent acceptor stay within the limit") {
   auto small = initial();
   small.peer_limit_bytes = 2000;
   start(small);
@@ -63,6 +64,7 @@ TEST_CASE_FIXTURE(leader_fixture, "what is owed to a silent acceptor stays withi
     bytes += each.content.get_as<message<schema::Pvalue>>(1).size_bytes();
   CHECK(bytes > 1500);
   CHECK(bytes < 2300); // the limit, and a probe
+  CHECK(outside->reported("leader delayed p2a"));
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a commander counts votes as the configuration says") {
@@ -77,13 +79,13 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander counts votes as the configuration
   propose(value_of(mine, 1, 10));
   vote(0, mine, {1});
   vote(1, mine, {1});
-  vote(7, mine, {1}); // Is no acceptor.
+  vote(7, mine, {1}); // Node 7 is not an acceptor.
   CHECK_FALSE(has_decision());
   vote(2, mine, {1});
   CHECK(has_decision());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a commander sends with growing pauses of its own, whatever others do") {
+TEST_CASE_FIXTURE(leader_fixture, "each commander has its own retransmission backoff") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
@@ -101,7 +103,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander sends with growing pauses of its 
   CHECK(others == 41);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "what an acceptor's credit held back is sent as soon as that returns, the oldest slot first") {
+TEST_CASE_FIXTURE(leader_fixture, "blocked p2a's are sent as soon as there is credit, the lowest slot first") {
   auto small = initial();
   small.peer_limit_bytes = 3 * value_of({0, 0, 1}, 1, 1).size_bytes();
   start(small);
@@ -123,24 +125,25 @@ TEST_CASE_FIXTURE(leader_fixture, "what an acceptor's credit held back is sent a
   CHECK(next == std::vector<slot_number>{sent + 1, sent + 2, sent + 3});
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "what is owed to a silent replica stays within the limit, until it tells what arrived") {
+TEST_CASE_FIXTURE(leader_fixture, "flow control limits the decisions for a replica until it acknowledges them") {
   auto small = initial();
   small.peer_limit_bytes = 3 * value_of({0, 0, 1}, 1, 1).size_bytes();
   start(small);
   become_active();
   uint64_t ack_offset = 0;
   auto decide = [&](slot_number from, slot_number to) {
-    size_t told = 0;
+    size_t reported = 0;
     for (auto slot = from; slot <= to; ++slot) {
       propose(value_of(mine, slot, 1));
       for (uint32_t i = 0; i < 2; ++i)
         vote(i, mine, {slot}, std::get<2>(acceptors[i]->take<p2a_atom, message<schema::Pvalue>, uint64_t>()));
-      for (; has_decision(); ++told)
+      for (; has_decision(); ++reported)
         ack_offset = std::get<2>(replicas[0]->take<decision_atom, message<schema::Pvalue>, uint64_t>());
     }
-    return told;
+    return reported;
   };
   CHECK(decide(1, 10) == 3);
+  CHECK(outside->reported("commander delayed decision"));
   builder<schema::Received> received;
   received->setNode(0);
   received->setAckOffset(ack_offset);
@@ -149,7 +152,7 @@ TEST_CASE_FIXTURE(leader_fixture, "what is owed to a silent replica stays within
   CHECK(decide(11, 20) == 3);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a commander turns to an acceptor and a replica that come back where they are reached now") {
+TEST_CASE_FIXTURE(leader_fixture, "a commander uses the new handles of an acceptor and a replica that reconnect") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));

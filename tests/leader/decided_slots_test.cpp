@@ -4,7 +4,7 @@
 
 namespace synod::decided_slots_test {
 
-TEST_CASE("slots behind a hole are known to be decided, and count when it is closed") {
+TEST_CASE("decided slots after a hole join the prefix when the hole is decided") {
   decided_slots subject{3};
   CHECK(subject.contains(2));
   CHECK_FALSE(subject.contains(3));
@@ -24,7 +24,7 @@ TEST_CASE("slots behind a hole are known to be decided, and count when it is clo
   CHECK(subject.end() == 8);
 }
 
-TEST_CASE("what others know to be decided below a slot is added") {
+TEST_CASE("a prefix of decided slots merges with the known slots") {
   decided_slots subject;
   subject.insert(4);
   subject.insert(6);

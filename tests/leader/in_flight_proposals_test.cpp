@@ -18,9 +18,9 @@ struct fixture {
   bool add(slot_number slot, int commander, milliseconds at) {
     return subject.insert(slot, value_of({}, slot, 1), commander, begin + at);
   }
-  std::vector<int> told(milliseconds at) {
+  std::vector<int> due_at(milliseconds at) {
     std::vector<int> all;
-    subject.send_again(begin + at, [&](auto& each) { all.push_back(each.commander); });
+    subject.retransmit(begin + at, [&](auto& each) { all.push_back(each.commander); });
     return all;
   }
 };
@@ -40,25 +40,25 @@ TEST_CASE_FIXTURE(fixture, "C1: a slot has one commander") {
   CHECK(subject.end_slot() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "commanders send again with growing pauses, each by its own clock, the lowest slot first") {
+TEST_CASE_FIXTURE(fixture, "proposals are retransmitted with separate backoffs, the lowest slot first") {
   add(2, 20, milliseconds{0});
   add(1, 10, milliseconds{0});
   add(3, 30, milliseconds{150});
-  CHECK(told(milliseconds{199}).empty());
-  CHECK(told(milliseconds{200}) == std::vector{10, 20});
-  CHECK(told(milliseconds{350}) == std::vector{30});
-  CHECK(told(milliseconds{599}).empty());
+  CHECK(due_at(milliseconds{199}).empty());
+  CHECK(due_at(milliseconds{200}) == std::vector{10, 20});
+  CHECK(due_at(milliseconds{350}) == std::vector{30});
+  CHECK(due_at(milliseconds{599}).empty());
   subject.erase(1);
-  CHECK(told(milliseconds{600}) == std::vector{20});
-  CHECK(told(milliseconds{750}) == std::vector{30});
+  CHECK(due_at(milliseconds{600}) == std::vector{20});
+  CHECK(due_at(milliseconds{750}) == std::vector{30});
 }
 
-TEST_CASE_FIXTURE(fixture, "pauses grow up to the last one") {
+TEST_CASE_FIXTURE(fixture, "retransmission pauses double up to the maximum") {
   add(1, 10, milliseconds{0});
   milliseconds at{0};
   std::vector<milliseconds> pauses;
   for (auto last = at; pauses.size() < 6; at += milliseconds{10})
-    if (!told(at).empty()) {
+    if (!due_at(at).empty()) {
       pauses.push_back(at - last);
       last = at;
     }

@@ -11,7 +11,7 @@
 namespace synod::test {
 
 struct leader_fixture : actor_world {
-  /// As a cluster file without any options makes it, for the first of three nodes that have every role each.
+  /// Returns the default options for the first of three nodes that each have all roles.
   static leader::options initial(uint32_t incarnation = 1) {
     cluster file;
     file.role_options["replica"].set("window", 256);
@@ -49,7 +49,7 @@ struct leader_fixture : actor_world {
     auto list = answer->initPvalues(static_cast<unsigned>(accepted.size()));
     for (unsigned i = 0; i < list.size(); ++i)
       list.set(i, accepted[i].as_data());
-    acceptors[acceptor % 3].send(subject, answer.finish()); // Its number in the answer counts, not its handle.
+    acceptors[acceptor % 3].send(subject, answer.finish()); // The leader uses the id in the message, not the sender.
     run();
   }
 
@@ -61,7 +61,7 @@ struct leader_fixture : actor_world {
     auto list = answer->initSlots(static_cast<unsigned>(slots.size()));
     for (unsigned i = 0; i < list.size(); ++i)
       list.set(i, slots[i]);
-    acceptors[acceptor % 3].send(subject, answer.finish()); // Its number in the answer counts, not its handle.
+    acceptors[acceptor % 3].send(subject, answer.finish()); // The leader uses the id in the message, not the sender.
     run();
   }
 
@@ -119,22 +119,22 @@ struct leader_fixture : actor_world {
     run();
   }
 
-  /// From the leader of node 1.
-  void ping(ballot told, bool asks_to_lead = false) {
+  /// Sends a ping from the leader of node 1.
+  void ping(ballot reported, bool asks_to_lead = false) {
     builder<schema::Ping> ping;
     ping->setNode(1);
     ping->setWallClock(outside->wall_clock_ms);
     ping->setAsksToLead(asks_to_lead);
-    write(told, ping->initBallot());
+    write(reported, ping->initBallot());
     other.send(subject, ping.finish());
     run();
   }
 
-  /// From the leader of node 1, active under that ballot.
-  void pong(ballot told, slot_number decided_below = 1, slot_number performed_below = 0) {
+  /// Sends a pong in which the leader of node 1 claims to be active.
+  void pong(ballot reported, slot_number decided_below = 1, slot_number performed_below = 0) {
     builder<schema::Pong> pong;
     pong->setNode(1);
-    write(told, pong->initBallot());
+    write(reported, pong->initBallot());
     pong->setActive(true);
     pong->setWallClock(outside->wall_clock_ms);
     pong->setDecidedBelow(decided_below);
@@ -148,7 +148,7 @@ struct leader_fixture : actor_world {
   probe replicas[3] = {probe{*this}, probe{*this}, probe{*this}};
   probe other{*this};
   leader_actor subject;
-  ballot mine; // that it became active under
+  ballot mine; // the ballot under which the subject became active
   message<schema::RoleStatus> latest_status;
 };
 

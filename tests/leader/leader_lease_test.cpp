@@ -1,4 +1,4 @@
-// The active leader's lease: when it holds it, and what it tells the replica beside it.
+// When the active leader holds the lease, and what it publishes to the local replica.
 #include "leader/leader_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -36,15 +36,15 @@ struct fixture : leader_fixture {
     run();
   }
 
-  /// What the replica beside it was told last.
-  message<schema::Leased> told() {
+  /// Returns the last `Leased` that the local replica received.
+  message<schema::Leased> published() {
     run();
     while (replicas[0]->has<message<schema::Leased>>())
-      told_ = std::get<0>(replicas[0]->take<message<schema::Leased>>());
-    return told_;
+      published_ = std::get<0>(replicas[0]->take<message<schema::Leased>>());
+    return published_;
   }
   bool holds() {
-    auto last = told();
+    auto last = published();
     return last && outside->boot_time.count() < last->getUntil();
   }
 
@@ -54,15 +54,15 @@ struct fixture : leader_fixture {
   }
 
   void performed(const configurations& members, slot_number below) {
-    builder<schema::Performed> told;
-    told->setNode(0);
-    told->setBelow(below);
-    write(members, told->initConfigurations());
-    replicas[0].send(subject, told.finish());
+    builder<schema::Performed> published;
+    published->setNode(0);
+    published->setBelow(below);
+    write(members, published->initConfigurations());
+    replicas[0].send(subject, published.finish());
     run();
   }
 
-  message<schema::Leased> told_;
+  message<schema::Leased> published_;
 };
 
 } // namespace
@@ -76,9 +76,10 @@ TEST_CASE_FIXTURE(fixture, "a leader holds the lease when each quorum of promise
   CHECK(holds());
   CHECK(std::string{status("lease").getText().cStr()} == "held");
   CHECK(outside->logged().find("holds the lease") != std::string::npos);
+  CHECK(outside->reported("leader is now allowing local reads"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a lease is held from when it was asked for, not from when it was granted") {
+TEST_CASE_FIXTURE(fixture, "the time of a lease runs from the request, not from the grant") {
   lead();
   auto first = asked_for_lease(0), second = asked_for_lease(1);
   wait(milliseconds{600});
@@ -89,7 +90,7 @@ TEST_CASE_FIXTURE(fixture, "a lease is held from when it was asked for, not from
   CHECK_FALSE(holds());
 }
 
-TEST_CASE_FIXTURE(fixture, "an active leader asks for the lease again and again, and holds it as long as acceptors grant it") {
+TEST_CASE_FIXTURE(fixture, "an active leader renews its lease as long as acceptors grant it") {
   lead();
   for (int i = 0; i < 20; ++i) {
     grant(0, asked_for_lease(0));
@@ -101,7 +102,7 @@ TEST_CASE_FIXTURE(fixture, "an active leader asks for the lease again and again,
   CHECK_FALSE(holds());
 }
 
-TEST_CASE_FIXTURE(fixture, "a host that was suspended has lost its lease, though its timers stood still") {
+TEST_CASE_FIXTURE(fixture, "a lease expires while the host is suspended") {
   lead();
   grant(0, asked_for_lease(0));
   grant(1, asked_for_lease(1));
@@ -109,16 +110,16 @@ TEST_CASE_FIXTURE(fixture, "a host that was suspended has lost its lease, though
   CHECK_FALSE(holds());
 }
 
-TEST_CASE_FIXTURE(fixture, "reads wait for all that is proposed, decided or not") {
+TEST_CASE_FIXTURE(fixture, "the lease limit covers all proposed slots, decided or not") {
   lead();
   grant(0, asked_for_lease(0));
   grant(1, asked_for_lease(1));
-  CHECK(told()->getFreeSlot() == 1);
+  CHECK(published()->getFreeSlot() == 1);
   propose(value_of(mine, 1, 1));
   propose(value_of(mine, 2, 2));
   vote(0, mine, {1});
   vote(1, mine, {1});
-  CHECK(told()->getFreeSlot() == 3);
+  CHECK(published()->getFreeSlot() == 3);
 }
 
 TEST_CASE_FIXTURE(fixture, "grants under another ballot do not count") {
@@ -128,7 +129,7 @@ TEST_CASE_FIXTURE(fixture, "grants under another ballot do not count") {
   CHECK_FALSE(holds());
 }
 
-TEST_CASE_FIXTURE(fixture, "another leader that waits for the end of the lease gets it: this one is preempted, and gives it up") {
+TEST_CASE_FIXTURE(fixture, "a leader is preempted and gives up its lease when a higher ballot waits for the expiry") {
   lead();
   grant(0, asked_for_lease(0));
   auto again = asked_for_lease(1);
@@ -142,7 +143,7 @@ TEST_CASE_FIXTURE(fixture, "another leader that waits for the end of the lease g
   CHECK(ballot_of(given_up->getBallot()) == mine);
 }
 
-TEST_CASE_FIXTURE(fixture, "a leader that ends gives up its lease") {
+TEST_CASE_FIXTURE(fixture, "a leader that stops gives up its lease") {
   lead();
   forget_messages();
   end(caf::actor_cast<caf::actor>(subject));
@@ -156,7 +157,7 @@ TEST_CASE_FIXTURE(fixture, "a leader that is not active has no lease, and asks f
   CHECK_FALSE(acceptors[0]->has<message<schema::AskLease>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "without leases none is asked for, given up or held") {
+TEST_CASE_FIXTURE(fixture, "a leader neither requests nor holds a lease if leases are disabled") {
   start();
   become_active();
   pass(milliseconds{2000});
@@ -165,7 +166,7 @@ TEST_CASE_FIXTURE(fixture, "without leases none is asked for, given up or held")
   CHECK(std::string{status("lease").getText().cStr()} == "off");
 }
 
-TEST_CASE_FIXTURE(fixture, "the lease needs the acceptors of every configuration that rules a slot which is not decided") {
+TEST_CASE_FIXTURE(fixture, "a lease needs grants from every configuration that applies to an undecided slot") {
   auto options = with_leases();
   options.members = configurations{nodes_of({0, 1, 2})};
   options.members.add(nodes_of({0, 1, 2, 3, 4}, 1), 10);
@@ -181,7 +182,7 @@ TEST_CASE_FIXTURE(fixture, "the lease needs the acceptors of every configuration
   REQUIRE(active());
   auto lease = asked_for_lease(0);
   grant(0, lease);
-  for (auto i : {3u, 4u}) { // Enough for the latest one alone.
+  for (auto i : {3u, 4u}) { // These grants suffice only for the latest configuration.
     builder<schema::Lease> answer;
     answer->setAcceptor(i);
     write(mine, answer->initBallot());
@@ -191,9 +192,9 @@ TEST_CASE_FIXTURE(fixture, "the lease needs the acceptors of every configuration
   }
   CHECK_FALSE(holds());
   performed(options.members, 10);
-  wait(milliseconds{60}); // Its next look.
+  wait(milliseconds{60}); // The next tick.
   CHECK(holds());
-  CHECK(told()->getConfiguration() == 1);
+  CHECK(published()->getConfiguration() == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "a leader whose ballot a later configuration has not promised does not hold the lease") {
@@ -202,7 +203,7 @@ TEST_CASE_FIXTURE(fixture, "a leader whose ballot a later configuration has not 
   grant(1, asked_for_lease(1));
   CHECK(holds());
   auto nodes = nodes_of({0, 1, 2}).nodes();
-  nodes[0].roles = {"acceptor", "replica"}; // It leads on meanwhile.
+  nodes[0].roles = {"acceptor", "replica"}; // The removed leader stays active until another leader takes over.
   auto members = three_members();
   members.add({1, nodes}, 300);
   performed(members, 44);
@@ -213,7 +214,7 @@ TEST_CASE_FIXTURE(fixture, "a leader whose ballot a later configuration has not 
   CHECK_FALSE(acceptors[0]->has<message<schema::AskLease>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "a leader that gets nothing decided lets acceptors be asked") {
+TEST_CASE_FIXTURE(fixture, "a stalled leader withholds the lease from its replica") {
   lead();
   propose(value_of(mine, 1, 1));
   for (int i = 0; i < 10; ++i) {
@@ -224,7 +225,7 @@ TEST_CASE_FIXTURE(fixture, "a leader that gets nothing decided lets acceptors be
   CHECK_FALSE(holds());
 }
 
-TEST_CASE_FIXTURE(fixture, "a candidate that acceptors let wait for the end of a lease waits, and does not stand again") {
+TEST_CASE_FIXTURE(fixture, "a candidate keeps its ballot while it waits for a lease to expire") {
   start(with_leases());
   pass(milliseconds{60});
   auto first = ballot_of(asked(0)->getBallot());

@@ -1,4 +1,4 @@
-// A leader, and configurations that are decided while it leads.
+// A leader during reconfiguration.
 #include "leader/leader_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -11,7 +11,7 @@ using std::chrono::milliseconds;
 namespace {
 
 struct fixture : leader_fixture {
-  /// With a fourth node, whose acceptor is reached.
+  /// Starts an active leader that is also connected to a fourth acceptor.
   void begin() {
     start();
     caf::anon_send(subject, peer{3, "acceptor", fourth.ptr()});
@@ -20,7 +20,7 @@ struct fixture : leader_fixture {
     forget_messages();
   }
 
-  /// Configuration 1 rules from slot 300 on; the replica of node 0 has performed all below `below`.
+  /// Reports that `next` applies from slot 300, and that the local replica has performed all slots below `below`.
   void reconfigure(const configuration& next, slot_number below = 50) {
     auto members = three_members();
     members.add(next, 300);
@@ -32,7 +32,7 @@ struct fixture : leader_fixture {
     run();
   }
 
-  /// Acceptors are those of nodes 1, 2, 3; node 0 has its leader yet.
+  /// Returns a configuration with acceptors on nodes 1, 2 and 3. Node 0 keeps its leader.
   static configuration elsewhere() {
     auto nodes = nodes_of({0, 1, 2, 3}).nodes();
     nodes[0].roles = {"leader", "replica"};
@@ -53,7 +53,7 @@ struct fixture : leader_fixture {
   void promise_of_fourth(const message<schema::P1a>& request) { promise(3, request); }
   bool fourth_has_p2a() { return fourth->has<p2a_atom, message<schema::Pvalue>, uint64_t>(); }
 
-  /// Stands again for configuration 1, and is adopted by nodes 1, 2, 3.
+  /// Completes the election for configuration 1 with promises from nodes 1, 2 and 3.
   void become_active_again() {
     auto request = asked(1);
     mine = ballot_of(request->getBallot());
@@ -70,7 +70,7 @@ struct fixture : leader_fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "acceptors that are no members are asked for nothing") {
+TEST_CASE_FIXTURE(fixture, "an acceptor outside the configuration gets no p1a or p2a") {
   begin();
   CHECK_FALSE(fourth->has<message<schema::P1a>>());
   propose(value(1, 0));
@@ -78,7 +78,7 @@ TEST_CASE_FIXTURE(fixture, "acceptors that are no members are asked for nothing"
   CHECK_FALSE(fourth_has_p2a());
 }
 
-TEST_CASE_FIXTURE(fixture, "a new configuration's acceptors have to promise, each configuration's by a quorum of its own") {
+TEST_CASE_FIXTURE(fixture, "after a reconfiguration a leader needs promises from a quorum of each configuration") {
   begin();
   reconfigure(nodes_of({0, 1, 3}, 1));
   CHECK_FALSE(active());
@@ -87,12 +87,12 @@ TEST_CASE_FIXTURE(fixture, "a new configuration's acceptors have to promise, eac
   CHECK(request->getFirstSlot() == 50); // R2: everything below is decided.
   promise(0, request);
   promise(2, asked(2));
-  CHECK_FALSE(active()); // Of the new one's only node 0.
+  CHECK_FALSE(active()); // In the new configuration, only node 0 has promised.
   promise_of_fourth(std::get<0>(fourth->take<message<schema::P1a>>()));
   CHECK(active());
 }
 
-TEST_CASE_FIXTURE(fixture, "a candidate that another leader tells that slots are decided asks only those that rule the rest") {
+TEST_CASE_FIXTURE(fixture, "a candidate needs no quorum of a configuration whose slots a pong reports as decided") {
   begin();
   reconfigure(nodes_of({0, 1, 3}, 1));
   forget_messages();
@@ -102,22 +102,22 @@ TEST_CASE_FIXTURE(fixture, "a candidate that another leader tells that slots are
   CHECK(request->getFirstSlot() == 300);
   promise(0, request);
   promise_of_fourth(std::get<0>(fourth->take<message<schema::P1a>>()));
-  CHECK(active()); // Of the old one's only node 0 has promised.
+  CHECK(active()); // In the old configuration, only node 0 has promised.
 }
 
-TEST_CASE_FIXTURE(fixture, "that a new acceptor has accepted nothing says nothing about slots that it does not rule") {
+TEST_CASE_FIXTURE(fixture, "the promise of a new acceptor does not count for slots of the old configuration") {
   begin();
   reconfigure(nodes_of({0, 3, 4}, 1));
   auto request = asked(0);
   promise(0, request);
   promise_of_fourth(std::get<0>(fourth->take<message<schema::P1a>>()));
-  CHECK_FALSE(active()); // A quorum of the new one, and of the old one only node 0.
+  CHECK_FALSE(active()); // The new configuration has a quorum, but the old one has only node 0.
   promise(1, asked(1), {value_of({0, 1, 1}, 60, 10)});
   CHECK(active());
   CHECK(p2a(1)->getSlot() == 50); // A hole is filled.
 }
 
-TEST_CASE_FIXTURE(fixture, "a slot is chosen by the acceptors of the configuration that rules it") {
+TEST_CASE_FIXTURE(fixture, "a slot is chosen by the acceptors of the configuration that applies to it") {
   begin();
   reconfigure(elsewhere(), 290);
   become_active_again();
@@ -140,7 +140,7 @@ TEST_CASE_FIXTURE(fixture, "a slot is chosen by the acceptors of the configurati
   CHECK(has_decision());
 }
 
-TEST_CASE_FIXTURE(fixture, "a proposal for another configuration than rules its slot is not taken") {
+TEST_CASE_FIXTURE(fixture, "a proposal with the wrong configuration for its slot is dropped") {
   begin();
   reconfigure(elsewhere(), 290);
   become_active_again();
@@ -149,35 +149,34 @@ TEST_CASE_FIXTURE(fixture, "a proposal for another configuration than rules its 
   CHECK_FALSE(has_p2a(1));
 }
 
-TEST_CASE_FIXTURE(fixture, "before it knows whose acceptors choose a slot, a leader gets nothing decided there") {
+TEST_CASE_FIXTURE(fixture, "a proposal with an unknown configuration is dropped") {
   begin();
-  propose(value(2, 1)); // Its replica knows of a configuration that this leader does not know yet.
+  propose(value(2, 1)); // Only the replica knows configuration 1.
   CHECK_FALSE(has_p2a());
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "what was accepted under a configuration that it does not know yet does not keep it from deciding the rest") {
+TEST_CASE_FIXTURE(fixture, "an adopted pvalue of an unknown configuration does not block earlier slots") {
   start();
   become_active({value(1, 0), value(300, 1)});
-  CHECK(active()); // Or nobody might ever perform the slot that tells of it.
+  CHECK(active()); // Otherwise no replica might ever perform the slot with the reconfiguration.
   CHECK(p2a()->getSlot() == 1);
   CHECK_FALSE(has_p2a());
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is no leader any more asks one that is, goes on meanwhile, and does not stand again") {
+TEST_CASE_FIXTURE(fixture, "a removed leader asks for a successor, stays active until preempted, and starts no election") {
   begin();
   reconfigure(nodes_of({1, 2, 3}, 1));
   CHECK(active());
   propose(value(60, 0));
   CHECK(has_p2a());
-  propose(value(300, 1)); // Its acceptors have not promised.
+  propose(value(300, 1)); // The new configuration has not promised.
   CHECK_FALSE(fourth_has_p2a());
   pass(milliseconds{150});
   auto asks = false;
   while (other->has<message<schema::Ping>>())
     asks |= std::get<0>(other->take<message<schema::Ping>>())->getAsksToLead();
   CHECK(asks);
-  ping({5, 1, 1}); // It stands.
+  ping({5, 1, 1}); // The successor has started an election.
   CHECK_FALSE(active());
   forget_messages();
   for (int i = 0; i < 20; ++i)
@@ -185,7 +184,7 @@ TEST_CASE_FIXTURE(fixture, "one that is no leader any more asks one that is, goe
   CHECK_FALSE(acceptors[1]->has<message<schema::P1a>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "adopted for less than is known by now, it stands again") {
+TEST_CASE_FIXTURE(fixture, "a candidate restarts its election when it learns of a newer configuration") {
   begin();
   reconfigure(nodes_of({0, 1, 3}, 1));
   auto first = asked(0);
@@ -207,7 +206,7 @@ TEST_CASE_FIXTURE(leader_fixture, "slots whose configuration may still be decide
   become_active({}, 200);
   forget_messages();
   ask_to_decide_again(150, 400);
-  CHECK(asked(0)->getEndSlot() == 257); // Of slot 1 on everything is known up to WINDOW.
+  CHECK(asked(0)->getEndSlot() == 257); // The configuration is known for WINDOW slots from slot 1.
 }
 
 } // namespace synod::leader_members_test

@@ -18,17 +18,19 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader starts with a scout for <0, leader> 
   CHECK_FALSE(active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a proposal before adoption is not sent to acceptors; an active leader's is, to all of them") {
+TEST_CASE_FIXTURE(leader_fixture, "only an active leader sends a proposal to the acceptors") {
   start();
   propose(value_of({}, 1, 10));
   CHECK_FALSE(has_p2a());
+  CHECK(outside->reported("leader ignored propose: this leader is not active"));
   become_active();
+  CHECK(outside->reported("leader is now active"));
   propose(value_of(mine, 1, 10));
   for (size_t i = 0; i < 3; ++i)
     CHECK(p2a(i)->getSlot() == 1);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a leader tells when it began a slot's commander, and when that ended") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader explains when a slot was proposed and decided") {
   start();
   become_active();
   CHECK(explained(*this, subject, 1) == "leader");
@@ -49,6 +51,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a batch of more requests than a replica can p
   large->initValue().initRequests(max_requests + 1);
   propose(large.finish());
   CHECK_FALSE(has_p2a());
+  CHECK(outside->reported("the batch is too large"));
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "C1: for one ballot and slot there is one commander") {
@@ -58,6 +61,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: for one ballot and slot there is one comm
   CHECK(p2a()->getValue().getTime() == 10);
   propose(value_of(mine, 1, 11));
   CHECK_FALSE(has_p2a());
+  CHECK(outside->reported("the slot is already decided or in flight; slot=1"));
   vote(0, mine, {1});
   vote(1, mine, {1});
   CHECK(decision()->getValue().getTime() == 10);
@@ -65,8 +69,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: for one ballot and slot there is one comm
   CHECK_FALSE(has_p2a());
 }
 
-TEST_CASE_FIXTURE(leader_fixture,
-                  "C2, A5: what was accepted under a lower ballot is proposed again, the highest ballot's value") {
+TEST_CASE_FIXTURE(leader_fixture, "C2, A5: a new leader proposes the accepted value with the highest ballot") {
   start();
   pass(std::chrono::milliseconds{60});
   promise(0, asked(0), {value_of({0, 0, 0}, 1, 10)});
@@ -79,7 +82,7 @@ TEST_CASE_FIXTURE(leader_fixture,
   CHECK_FALSE(has_p2a());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a hole below what was accepted is filled with a no-op") {
+TEST_CASE_FIXTURE(leader_fixture, "a hole below an accepted slot is filled with a no-op") {
   start();
   become_active({value_of({0, 0, 0}, 3, 10)});
   for (slot_number slot = 1; slot <= 3; ++slot) {
@@ -99,12 +102,13 @@ TEST_CASE_FIXTURE(leader_fixture, "slots that an acceptor knows to be decided ar
 }
 
 TEST_CASE_FIXTURE(leader_fixture,
-                  "preempted: a higher ballot makes the leader passive, and it comes back above it when that falls silent") {
+                  "a preempted leader becomes passive, and starts an election with a higher ballot after a timeout") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
   vote(1, {4, 1, 1}, {});
   CHECK_FALSE(active());
+  CHECK(outside->reported("leader is now passive: preempted by a higher ballot; by=<4,1.1>"));
   vote(0, mine, {1});
   vote(1, mine, {1});
   CHECK_FALSE(has_decision());
@@ -112,8 +116,9 @@ TEST_CASE_FIXTURE(leader_fixture,
   pass(std::chrono::milliseconds{300});
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
   pass(std::chrono::milliseconds{2000});
-  CHECK_FALSE(has_p2a()); // Its commanders ended with its ballot.
+  CHECK_FALSE(has_p2a()); // Preemption stopped the commanders.
   CHECK(ballot_of(asked(0)->getBallot()) == ballot{5, 0, 1});
+  CHECK(outside->logged().find("leader starts an election: the leader on node ") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "C1: a restarted leader never uses a ballot of an earlier start") {
@@ -122,7 +127,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a restarted leader never uses a ballot of
   CHECK(ballot_of(asked(0)->getBallot()) == ballot{0, 0, 2});
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "slots that a replica cannot learn are decided again, with the value that a majority tells") {
+TEST_CASE_FIXTURE(leader_fixture, "slots that a replica cannot learn are decided again with the values that a majority reports") {
   start();
   become_active({}, 10);
   forget_messages();
@@ -140,8 +145,7 @@ TEST_CASE_FIXTURE(leader_fixture, "slots that a replica cannot learn are decided
   CHECK(decision()->getSlot() == 3);
 }
 
-TEST_CASE_FIXTURE(leader_fixture,
-                  "A4: a slot decided while it is looked for on a replica's behalf is not proposed with another value") {
+TEST_CASE_FIXTURE(leader_fixture, "A4: a slot that is decided during its recovery is not proposed with another value") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
@@ -151,16 +155,16 @@ TEST_CASE_FIXTURE(leader_fixture,
   vote(0, mine, {1});
   vote(1, mine, {1});
   CHECK(decision()->getValue().getTime() == 10);
-  // Their answers are from before they accepted it.
+  // The acceptors sent these p1b's before they voted.
   promise(0, first, {value_of({0, 0, 0}, 1, 5)});
   promise(1, second);
   CHECK_FALSE(has_p2a());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "replicas are told the median of the cluster's wall clocks") {
+TEST_CASE_FIXTURE(leader_fixture, "heartbeats carry the median of the cluster's wall clocks") {
   start();
   become_active();
-  auto told = [&] {
+  auto reported = [&] {
     for (auto& each : replicas)
       each->inbox.clear();
     pass(std::chrono::milliseconds{150});
@@ -168,14 +172,14 @@ TEST_CASE_FIXTURE(leader_fixture, "replicas are told the median of the cluster's
   };
   auto near = [](int64_t a, int64_t b) { return std::abs(a - b) < 1000; };
   auto before = outside->wall_clock_ms;
-  CHECK(near(told(), before));
-  outside->wall_clock_ms += 3'600'000; // This one's steps.
-  CHECK(near(told(), before));
-  pong({1, 1, 1}); // Of node 1, whose clock now shows the same.
-  CHECK(near(told(), outside->wall_clock_ms));
+  CHECK(near(reported(), before));
+  outside->wall_clock_ms += 3'600'000; // The local clock jumps.
+  CHECK(near(reported(), before));
+  pong({1, 1, 1}); // The clock of node 1 has jumped, too.
+  CHECK(near(reported(), outside->wall_clock_ms));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "an acceptor that comes back while a scout waits is asked by way of its new handle") {
+TEST_CASE_FIXTURE(leader_fixture, "a scout sends its p1a to the new handle of an acceptor that reconnects") {
   start();
   pass(std::chrono::milliseconds{60});
   probe again{*this};
@@ -194,22 +198,23 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader proposes nothing that a replica or a
   CHECK_FALSE(has_p2a());
 }
 
-TEST_CASE_FIXTURE(leader_fixture,
-                  "R5: what lies a window behind the decided slots is not proposed, nor more than there may be at a time") {
+TEST_CASE_FIXTURE(leader_fixture, "R5: a leader drops proposals beyond the window or above its limit of proposals") {
   auto options = initial();
   options.window = 4;
   start(options);
   become_active();
   propose(value_of(mine, 5, 10));
   CHECK_FALSE(has_p2a());
+  CHECK(outside->reported("the slot is beyond the window"));
   propose(value_of(mine, 4, 10));
   CHECK(has_p2a());
-  for (slot_number slot = 5; slot <= 400; ++slot) // Their replica says that all before is decided; the acceptors are silent.
+  for (slot_number slot = 5; slot <= 400; ++slot) // Each proposal moves the window, but no acceptor votes.
     propose(value_of(mine, slot, 10, slot));
   CHECK(status("proposals").getNumber() == 8 + slot_recovery::max_slots);
+  CHECK(outside->reported("too many proposals are in flight"));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a mark of a proposal comes back to its sender") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader returns the highest ack offset to the sender of proposals") {
   start();
   replicas[1].send(subject, propose_atom_v, value_of({}, 1, 10), uint64_t{70});
   replicas[1].send(subject, propose_atom_v, value_of({}, 2, 10), uint64_t{90});
@@ -222,7 +227,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a mark of a proposal comes back to its sender
   CHECK_FALSE(replicas[2]->has<message<schema::Received>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "C1: a decision for a slot that has no proposal cannot be") {
+TEST_CASE_FIXTURE(leader_fixture, "C1: a decision for a slot without a proposal violates the invariant") {
   start();
   become_active();
   std::string broken;
@@ -239,7 +244,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a decision for a slot that has no proposa
   CHECK(broken == "C1");
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "what no acceptor could tell is not proposed") {
+TEST_CASE_FIXTURE(leader_fixture, "a pvalue that would not fit into a p1b is not proposed") {
   start();
   become_active();
   propose(pvalue_of(mine, 1, {request_of(7, 1, {{"SET", "k", std::string(pvalue_limit_bytes, 'x')}})}));
@@ -263,7 +268,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a hole that a replica asks about is filled wi
   }
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "replicas are told of the first slot behind all that is proposed or decided") {
+TEST_CASE_FIXTURE(leader_fixture, "heartbeats carry the first slot after all proposed and decided slots") {
   start();
   become_active();
   auto free_slot = [&] {
@@ -279,14 +284,14 @@ TEST_CASE_FIXTURE(leader_fixture, "replicas are told of the first slot behind al
   CHECK(free_slot() == 6);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "an active leader takes nobody else's word for the time") {
+TEST_CASE_FIXTURE(leader_fixture, "an active leader ignores the cluster time of other leaders") {
   start();
   become_active();
-  pass(std::chrono::milliseconds{11'000}); // No acceptor shows its clock any more: what was agreed is carried on.
+  pass(std::chrono::milliseconds{11'000}); // All clock readings expire, so the cluster time is extrapolated.
   builder<schema::Ping> ping;
   ping->setNode(1);
   write(cluster_clock::interval{9'000'000, 9'000'000}, ping->initClusterTime());
-  other.send(subject, ping.finish()); // It was active, and does not know yet that it is not.
+  other.send(subject, ping.finish()); // The sender still believes that it is active.
   run();
   forget_messages();
   pass(std::chrono::milliseconds{150});

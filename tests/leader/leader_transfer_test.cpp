@@ -10,9 +10,9 @@ namespace {
 
 struct fixture {
   void pass(milliseconds x) { now += x; }
-  std::optional<node_id> better() { return subject.better(decided_below, {1, 2}, now); }
+  std::optional<node_id> successor() { return subject.successor(decided_below, {1, 2}, now); }
 
-  fixture() { subject.proposes(now); }
+  fixture() { subject.on_proposal(now); }
 
   leader_transfer subject{16, milliseconds{200}};
   leader_transfer::time_point now{std::chrono::hours{1}};
@@ -21,64 +21,64 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a leader whose replica is far behind for a while hands over to the one that is furthest") {
-  subject.told(100);
-  subject.told_by(1, 990, now);
-  subject.told_by(2, 1000, now);
-  CHECK_FALSE(better());
-  pass(leader_transfer::patience);
-  CHECK(better() == 2);
-  subject.lost(2);
-  CHECK(better() == 1);
+TEST_CASE_FIXTURE(fixture, "after the grace period, the successor is the leader with the most advanced replica") {
+  subject.set_local_progress(100);
+  subject.set_remote_progress(1, 990, now);
+  subject.set_remote_progress(2, 1000, now);
+  CHECK_FALSE(successor());
+  pass(leader_transfer::grace_period);
+  CHECK(successor() == 2);
+  subject.forget(2);
+  CHECK(successor() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is within the window leads on") {
-  subject.told(985);
-  subject.told_by(1, 1000, now);
-  pass(10 * leader_transfer::patience);
-  subject.told_by(1, 1000, now);
-  CHECK_FALSE(better());
-  subject.told(984);
-  CHECK_FALSE(better());
-  pass(leader_transfer::patience);
-  subject.told_by(1, 1000, now);
-  CHECK(better() == 1);
+TEST_CASE_FIXTURE(fixture, "a leader whose replica is within the window needs no successor") {
+  subject.set_local_progress(985);
+  subject.set_remote_progress(1, 1000, now);
+  pass(10 * leader_transfer::grace_period);
+  subject.set_remote_progress(1, 1000, now);
+  CHECK_FALSE(successor());
+  subject.set_local_progress(984);
+  CHECK_FALSE(successor());
+  pass(leader_transfer::grace_period);
+  subject.set_remote_progress(1, 1000, now);
+  CHECK(successor() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that has fallen silent is not asked") {
-  subject.told(100);
-  subject.told_by(2, 1000, now);
-  pass(leader_transfer::patience);
-  subject.told_by(1, 990, now);
-  CHECK(better() == 2);
+TEST_CASE_FIXTURE(fixture, "a leader whose progress report is old is not chosen as successor") {
+  subject.set_local_progress(100);
+  subject.set_remote_progress(2, 1000, now);
+  pass(leader_transfer::grace_period);
+  subject.set_remote_progress(1, 990, now);
+  CHECK(successor() == 2);
   pass(milliseconds{501});
-  subject.told_by(1, 990, now);
-  CHECK(better() == 1); // It hears nothing of 2, and 2 may hear nothing of it.
+  subject.set_remote_progress(1, 990, now);
+  CHECK(successor() == 1); // The report of node 2 has expired.
 }
 
-TEST_CASE_FIXTURE(fixture, "while something is proposed all is well") {
-  subject.told(100);
-  subject.told_by(1, 1000, now);
+TEST_CASE_FIXTURE(fixture, "a leader that receives proposals needs no successor") {
+  subject.set_local_progress(100);
+  subject.set_remote_progress(1, 1000, now);
   for (int i = 0; i < 10; ++i) {
-    pass(leader_transfer::patience / 2);
-    subject.proposes(now);
-    CHECK_FALSE(better());
+    pass(leader_transfer::grace_period / 2);
+    subject.on_proposal(now);
+    CHECK_FALSE(successor());
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "nobody is better that is as far behind, not reached, or without a replica") {
-  subject.told(100);
-  subject.told_by(1, 200, now);
-  subject.told_by(2, 0, now);
-  subject.told_by(3, 1000, now);
-  pass(leader_transfer::patience);
-  CHECK_FALSE(better());
+TEST_CASE_FIXTURE(fixture, "a successor must be connected and have an up-to-date replica") {
+  subject.set_local_progress(100);
+  subject.set_remote_progress(1, 200, now);
+  subject.set_remote_progress(2, 0, now);
+  subject.set_remote_progress(3, 1000, now);
+  pass(leader_transfer::grace_period);
+  CHECK_FALSE(successor());
 }
 
-TEST_CASE_FIXTURE(fixture, "a leader without a replica beside it leads on: any replica proposes to it") {
-  subject.told_by(1, 1000, now);
-  pass(10 * leader_transfer::patience);
-  CHECK_FALSE(better());
+TEST_CASE_FIXTURE(fixture, "a leader without a local replica needs no successor") {
+  subject.set_remote_progress(1, 1000, now);
+  pass(10 * leader_transfer::grace_period);
+  CHECK_FALSE(successor());
 }
 
 } // namespace synod::leader_transfer_test

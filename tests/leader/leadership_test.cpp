@@ -12,27 +12,27 @@ namespace {
 
 constexpr ballot of_one{4, 1, 1};
 
-/// The leader of node 0, which watches that of node 1.
+/// The leader of node 0, which watches the leader of node 1.
 struct fixture {
   leadership subject{0, {milliseconds{100}, milliseconds{500}, milliseconds{5000}}, 7};
   leadership::time_point now = leadership::time_point{} + std::chrono::hours{1};
 
-  fixture() { subject.begin(false, now); }
+  fixture() { subject.start(false, now); }
 
-  void pong(node_id from, ballot known, bool active, bool hears = false, const node_set& reached = {2, 3}) {
+  void pong(node_id from, ballot known, bool active, bool leader_alive = false, const node_set& connected = {2, 3}) {
     builder<schema::Pong> built;
     built->setNode(from);
     write(known, built->initBallot());
     built->setActive(active);
-    built->setHears(hears);
-    auto told = built.finish();
-    subject.on_pong(*told, reached, now);
+    built->setHears(leader_alive);
+    auto reported = built.finish();
+    subject.on_pong(*reported, connected, now);
   }
 
-  /// How long until silence is enough.
-  milliseconds silence() {
+  /// Returns the time until the timeout.
+  milliseconds time_left() {
     auto until = now;
-    while (!subject.silent(until))
+    while (!subject.timed_out(until))
       until += milliseconds{1};
     return std::chrono::duration_cast<milliseconds>(until - now);
   }
@@ -41,34 +41,34 @@ struct fixture {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "the first leader becomes a candidate at once, the others wait for a timeout with jitter") {
-  CHECK(silence() >= milliseconds{500});
-  CHECK(silence() <= milliseconds{750});
-  subject.begin(true, now);
-  CHECK(subject.silent(now));
+  CHECK(time_left() >= milliseconds{500});
+  CHECK(time_left() <= milliseconds{750});
+  subject.start(true, now);
+  CHECK(subject.timed_out(now));
 }
 
-TEST_CASE_FIXTURE(fixture, "a sign of life of the active leader puts the timeout off") {
+TEST_CASE_FIXTURE(fixture, "a pong of the active leader restarts the timeout") {
   pong(1, of_one, true);
   CHECK(subject.watched() == of_one);
-  CHECK(subject.hears(now));
+  CHECK(subject.watched_is_alive(now));
   now += milliseconds{400};
-  CHECK_FALSE(subject.hears(now));
+  CHECK_FALSE(subject.watched_is_alive(now));
   pong(1, of_one, true);
-  CHECK(silence() >= milliseconds{500});
+  CHECK(time_left() >= milliseconds{500});
   pong(2, {4, 2, 1}, true);
   CHECK(subject.watched() == ballot{4, 2, 1});
 }
 
-TEST_CASE_FIXTURE(fixture, "what is no sign of life of the watched leader does not put the timeout off") {
-  now += milliseconds{3000}; // It did not start just now.
+TEST_CASE_FIXTURE(fixture, "other pongs do not restart the timeout") {
+  now += milliseconds{3000}; // The time to connect after startup has passed.
   pong(1, of_one, true);
   now += milliseconds{400};
-  auto before = silence();
-  pong(1, of_one, false);    // It says itself that no quorum answers it.
-  pong(2, of_one, true);     // It is not its ballot.
-  pong(3, {2, 3, 1}, true);  // A lower one.
-  pong(2, {9, 5, 1}, false); // Known, not heard.
-  CHECK(silence() == before);
+  auto before = time_left();
+  pong(1, of_one, false);    // The watched leader is stalled.
+  pong(2, of_one, true);     // The ballot is not the sender's.
+  pong(3, {2, 3, 1}, true);  // The ballot is lower.
+  pong(2, {9, 5, 1}, false); // The report is indirect.
+  CHECK(time_left() == before);
   CHECK(subject.watched() == ballot{9, 5, 1});
 }
 
@@ -85,96 +85,96 @@ TEST_CASE_FIXTURE(fixture, "timeouts grow by a factor up to the largest, and shr
   CHECK(subject.timeout() == milliseconds{500});
 }
 
-TEST_CASE_FIXTURE(fixture, "a leader that was asked to lead is no reason for a longer timeout") {
+TEST_CASE_FIXTURE(fixture, "a planned election does not increase the timeout") {
   subject.preempted({2, 1, 1}, now);
   CHECK(subject.timeout() == milliseconds{750});
-  subject.on_planned({3, 1, 1}); // Another one.
+  subject.on_planned({3, 1, 1}); // A different ballot.
   CHECK(subject.timeout() == milliseconds{750});
   subject.on_planned({2, 1, 1});
   CHECK(subject.timeout() == milliseconds{500});
   subject.preempted({4, 1, 1}, now);
-  subject.on_planned({2, 1, 1}); // Once.
+  subject.on_planned({2, 1, 1}); // This increase was already undone.
   CHECK(subject.timeout() == milliseconds{750});
 }
 
-TEST_CASE_FIXTURE(fixture, "timeouts fall while nothing happens") {
+TEST_CASE_FIXTURE(fixture, "the timeout shrinks during time without conflicts") {
   for (uint64_t round = 1; round < 20; ++round)
     subject.preempted({round, 1, 1}, now);
   for (int i = 0; i < 12'000; ++i) // Ten minutes.
-    subject.quiet(milliseconds{50});
+    subject.on_quiet_time(milliseconds{50});
   CHECK(subject.timeout() == milliseconds{500});
 }
 
-TEST_CASE_FIXTURE(fixture, "its own ballot of an earlier start is waited for by nobody") {
+TEST_CASE_FIXTURE(fixture, "a leader does not wait for a ballot of its own earlier incarnation") {
   subject.preempted({3, 0, 1}, now);
-  CHECK(subject.silent(now));
-  CHECK(subject.stand(0) == 4);
+  CHECK(subject.timed_out(now));
+  CHECK(subject.next_round(0) == 4);
 }
 
-TEST_CASE_FIXTURE(fixture, "the highest ballot that is known is watched, whichever preempts") {
+TEST_CASE_FIXTURE(fixture, "a leader watches the highest known ballot, not the latest") {
   subject.preempted({8, 1, 1}, now);
   subject.preempted({5, 2, 1}, now);
   CHECK(subject.watched() == ballot{8, 1, 1});
 }
 
-TEST_CASE_FIXTURE(fixture, "a candidate's round is above its own last one and every other that is known") {
-  CHECK(subject.stand(0) == 1);
+TEST_CASE_FIXTURE(fixture, "a candidate's round is higher than its previous round and all known rounds") {
+  CHECK(subject.next_round(0) == 1);
   subject.on_higher_ballot({8, 1, 1}, now);
-  CHECK(subject.stand(2) == 9);
-  CHECK(subject.stand(20) == 21);
+  CHECK(subject.next_round(2) == 9);
+  CHECK(subject.next_round(20) == 21);
 }
 
-TEST_CASE_FIXTURE(fixture, "a connection that breaks is no silence, but the watched leader is not heard on it") {
+TEST_CASE_FIXTURE(fixture, "a lost connection alone does not shorten the timeout") {
   pong(1, of_one, true);
-  CHECK_FALSE(subject.on_lost(2));
-  CHECK(subject.on_lost(1));
-  CHECK_FALSE(subject.hears(now));
-  CHECK(silence() >= milliseconds{500});
-  pong(2, of_one, false, true); // Another one hears it still.
+  CHECK_FALSE(subject.on_disconnected(2));
+  CHECK(subject.on_disconnected(1));
+  CHECK_FALSE(subject.watched_is_alive(now));
+  CHECK(time_left() >= milliseconds{500});
+  pong(2, of_one, false, true); // Node 2 still has contact.
   pong(3, of_one, false, false);
-  CHECK(silence() >= milliseconds{500});
-  subject.on_found(1, now);
-  CHECK(subject.hears(now));
+  CHECK(time_left() >= milliseconds{500});
+  subject.on_connected(1, now);
+  CHECK(subject.watched_is_alive(now));
 }
 
-TEST_CASE_FIXTURE(fixture, "when nobody hears the watched leader any more, the jitter alone is waited for") {
+TEST_CASE_FIXTURE(fixture, "if all leaders have lost contact with the watched leader, the wait shrinks to the jitter") {
   pong(1, of_one, true);
   pong(2, of_one, false, false); // From before the connection broke.
-  REQUIRE(subject.on_lost(1));
+  REQUIRE(subject.on_disconnected(1));
   pong(3, of_one, false, false);
-  CHECK(silence() >= milliseconds{500});
+  CHECK(time_left() >= milliseconds{500});
   pong(2, of_one, false, false);
-  auto jitter = silence();
+  auto jitter = time_left();
   CHECK(jitter <= milliseconds{250});
   pong(2, of_one, false, false);
-  CHECK(silence() == jitter);
-  SUBCASE("it is found again") {
-    subject.on_found(1, now);
+  CHECK(time_left() == jitter);
+  SUBCASE("the watched leader reconnects") {
+    subject.on_connected(1, now);
   }
-  SUBCASE("one hears it again") {
+  SUBCASE("another leader regains contact") {
     pong(2, of_one, false, true);
   }
-  CHECK(silence() >= milliseconds{500});
+  CHECK(time_left() >= milliseconds{500});
 }
 
-TEST_CASE_FIXTURE(fixture, "one that has to say nothing about the watched leader does not count against it") {
+TEST_CASE_FIXTURE(fixture, "a leader that does not know the watched ballot does not shorten the timeout") {
   pong(1, of_one, true);
-  REQUIRE(subject.on_lost(1));
-  pong(2, {}, false, false); // It has only just started.
+  REQUIRE(subject.on_disconnected(1));
+  pong(2, {}, false, false); // Node 2 has just started.
   pong(3, of_one, false, false);
-  CHECK(silence() >= milliseconds{500});
+  CHECK(time_left() >= milliseconds{500});
 }
 
-TEST_CASE_FIXTURE(fixture, "a relay is asked once, if it is reached, and then has a timeout to become active") {
+TEST_CASE_FIXTURE(fixture, "a connected relay is asked once, and gets one timeout to become active") {
   pong(1, of_one, true);
   pong(2, of_one, false, true);
   CHECK_FALSE(subject.take_relay({3}));
   pong(2, of_one, false, true);
   now += milliseconds{1000};
-  REQUIRE(subject.silent(now));
+  REQUIRE(subject.timed_out(now));
   CHECK(subject.take_relay({2, 3}) == 2);
   now -= milliseconds{1000};
-  CHECK(silence() >= milliseconds{1000});
+  CHECK(time_left() >= milliseconds{1000});
   pong(2, of_one, false, true);
   CHECK_FALSE(subject.take_relay({2, 3}));
   pong(1, of_one, true); // A new sign of life.
@@ -182,7 +182,7 @@ TEST_CASE_FIXTURE(fixture, "a relay is asked once, if it is reached, and then ha
   CHECK(subject.take_relay({2, 3}) == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "one that does not hear the watched leader any more is no relay") {
+TEST_CASE_FIXTURE(fixture, "a leader that has lost contact with the watched leader is not a relay") {
   pong(1, of_one, true);
   pong(2, of_one, false, true);
   pong(2, of_one, false, false);
@@ -196,54 +196,54 @@ TEST_CASE_FIXTURE(fixture, "pings are due with every interval") {
   CHECK(subject.ping_due(now + milliseconds{100}));
 }
 
-TEST_CASE_FIXTURE(fixture, "one that has just started waits until it can have met the leader that others tell of") {
+TEST_CASE_FIXTURE(fixture, "after startup, the watched leader gets time to connect") {
   pong(2, of_one, false, true);
-  CHECK(silence() >= milliseconds{2000});
-  SUBCASE("it is connected") {
-    subject.on_found(1, now);
+  CHECK(time_left() >= milliseconds{2000});
+  SUBCASE("the watched leader connects") {
+    subject.on_connected(1, now);
   }
-  SUBCASE("it answers") {
+  SUBCASE("the watched leader answers") {
     pong(1, of_one, true);
   }
-  CHECK(silence() <= milliseconds{750});
+  CHECK(time_left() <= milliseconds{750});
 }
 
-TEST_CASE_FIXTURE(fixture, "the time that this leader itself stood still is nobody's silence") {
+TEST_CASE_FIXTURE(fixture, "a local pause does not count towards the timeout") {
   pong(1, of_one, true);
-  auto before = silence();
+  auto before = time_left();
   now += milliseconds{3000};
-  subject.stood_still(milliseconds{2000}, now);
+  subject.on_local_pause(milliseconds{2000}, now);
   now -= milliseconds{1000};
-  CHECK(silence() == before);
+  CHECK(time_left() == before);
   now += milliseconds{1000};
-  subject.stood_still(std::chrono::hours{1}, now);
-  CHECK(silence() == before); // It was not heard after now.
+  subject.on_local_pause(std::chrono::hours{1}, now);
+  CHECK(time_left() == before); // The start of the timeout never moves into the future.
 }
 
-TEST_CASE_FIXTURE(fixture, "one that is met for the first time has a timeout to say who leads") {
+TEST_CASE_FIXTURE(fixture, "a leader that connects for the first time gets one timeout to answer") {
   now += std::chrono::seconds{10};
-  CHECK(subject.silent(now));
-  subject.on_found(2, now);
-  CHECK(silence() == milliseconds{500});
+  CHECK(subject.timed_out(now));
+  subject.on_connected(2, now);
+  CHECK(time_left() == milliseconds{500});
   now += milliseconds{400};
-  pong(2, of_one, false, true); // It hears one that this leader has not met.
+  pong(2, of_one, false, true); // Node 2 has contact with node 1, which has never connected here.
   now += std::chrono::seconds{1};
-  CHECK(subject.silent(now));
-  subject.on_found(1, now);
-  CHECK(silence() == milliseconds{500});
+  CHECK(subject.timed_out(now));
+  subject.on_connected(1, now);
+  CHECK(time_left() == milliseconds{500});
   pong(1, of_one, true);
-  CHECK(silence() >= milliseconds{500});
+  CHECK(time_left() >= milliseconds{500});
   now += std::chrono::seconds{10};
-  subject.on_found(1, now); // A connection that comes back again and again keeps nobody waiting.
-  CHECK(subject.silent(now));
+  subject.on_connected(1, now); // A flapping connection must not postpone the election.
+  CHECK(subject.timed_out(now));
 }
 
-TEST_CASE("the first leader of a new cluster waits for nobody") {
+TEST_CASE("the first leader of a new cluster does not wait for pongs") {
   leadership subject{0, {milliseconds{100}, milliseconds{500}, milliseconds{5000}}, 7};
   auto now = leadership::time_point{} + std::chrono::hours{1};
-  subject.begin(true, now);
-  subject.on_found(1, now);
-  CHECK(subject.silent(now));
+  subject.start(true, now);
+  subject.on_connected(1, now);
+  CHECK(subject.timed_out(now));
 }
 
 } // namespace synod::leadership_test

@@ -17,31 +17,30 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE("without a length there is no lease, and nothing is asked") {
+TEST_CASE("a length of zero disables leases") {
   lease none{{milliseconds{0}, 10'000}};
-  CHECK_FALSE(none.on());
+  CHECK_FALSE(none.enabled());
   CHECK_FALSE(none.due(noon));
   none.granted(0, noon, noon);
   CHECK(none.granting(noon).empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "it is asked for at once, and then four times while a grant is counted on") {
+TEST_CASE_FIXTURE(fixture, "a lease is requested immediately, and renewed four times per grant") {
   CHECK(subject.due(noon));
   subject.asked(noon);
   CHECK_FALSE(subject.due(noon + milliseconds{166}));
   CHECK(subject.due(noon + milliseconds{167}));
 }
 
-TEST_CASE_FIXTURE(fixture,
-                  "a grant is held from when it was asked for, for less than its length, by what both clocks may be wrong") {
-  // With an acceptor's clock a fifth too fast 1000 ms are 833 ms; with the leader's a fifth too slow 666 ms are 833 ms.
+TEST_CASE_FIXTURE(fixture, "a leader shortens a grant by the drift of both clocks") {
+  // In real time, 1000 ms on a clock that is 20 % fast and 666 ms on a clock that is 20 % slow are both 833 ms.
   subject.granted(1, noon, noon + milliseconds{400});
   CHECK(subject.granting(noon + milliseconds{400}) == node_set{1});
   CHECK(subject.granting(noon + milliseconds{666}) == node_set{1});
   CHECK(subject.granting(noon + milliseconds{667}).empty());
 }
 
-TEST_CASE("with clocks that are never wrong a grant is held for its length") {
+TEST_CASE("without drift a grant is held for its full length") {
   lease exact{{milliseconds{1000}, 0}};
   exact.granted(1, noon, noon);
   CHECK(exact.granting(noon + milliseconds{1000} - nanoseconds{1}) == node_set{1});
@@ -56,7 +55,7 @@ TEST_CASE_FIXTURE(fixture, "each acceptor's latest grant counts, whatever order 
   CHECK(subject.granting(noon + milliseconds{700}) == node_set{1});
 }
 
-TEST_CASE_FIXTURE(fixture, "a grant of what was not asked yet is none") {
+TEST_CASE_FIXTURE(fixture, "a grant with a request time in the future is ignored") {
   subject.granted(1, noon + milliseconds{1}, noon);
   CHECK(subject.granting(noon).empty());
 }

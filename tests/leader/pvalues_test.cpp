@@ -19,7 +19,7 @@ TEST_CASE("a no-op is an empty batch") {
   CHECK(nothing->getProposer() == 1);
 }
 
-TEST_CASE("a pvalue of the ballot at hand stays the block that it is") {
+TEST_CASE("a pvalue that already has the ballot is not copied") {
   auto mine = value_of({3, 1, 1}, 7, 1);
   CHECK(under_ballot({3, 1, 1}, mine, 5).content() == mine.content());
 }

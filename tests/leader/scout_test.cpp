@@ -17,16 +17,17 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout needs a majority") {
   CHECK(active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a promise told twice counts once") {
+TEST_CASE_FIXTURE(leader_fixture, "a duplicate promise counts once") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
   promise(0, request);
   promise(0, request);
   CHECK_FALSE(active());
+  CHECK(outside->reported("scout ignored p1b: the piece is a duplicate"));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout pulls an acceptor's pieces one after the other, and counts it when it has all") {
+TEST_CASE_FIXTURE(leader_fixture, "a scout requests the pieces of a p1b one by one, and counts the promise after the last") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
@@ -41,7 +42,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout pulls an acceptor's pieces one after 
   CHECK(p2a()->getValue().getTime() == 20);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout does not count an acceptor whose last piece is missing when others have told all") {
+TEST_CASE_FIXTURE(leader_fixture, "an incomplete p1b does not count when another acceptor's p1b completes") {
   start();
   pass(std::chrono::milliseconds{60});
   promise(0, asked(0), {value_of({0, 0, 0}, 1, 10)}, 1, {}, 2);
@@ -51,7 +52,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout does not count an acceptor whose last
   CHECK(active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a piece that comes again is not the next one: a scout asks an acceptor for one at a time") {
+TEST_CASE_FIXTURE(leader_fixture, "a duplicate piece does not trigger another p1a") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
@@ -61,26 +62,27 @@ TEST_CASE_FIXTURE(leader_fixture, "a piece that comes again is not the next one:
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "C2: an answer to an earlier scout under the same ballot is none to the present one") {
+TEST_CASE_FIXTURE(leader_fixture, "C2: a p1b for an earlier scout of the same ballot is ignored") {
   start(initial(3));
   become_active({}, 10);
   auto earlier = asked(2);
   forget_messages();
   ask_to_decide_again(1, 5);
-  // It leaves out what is decided, which a leader does not need to become active.
+  // A p1b for an election omits decided slots, but a recovery needs them.
   promise(2, earlier, {}, 10);
   promise(0, asked(0), {value_of({0, 0, 1}, 3, 33)}, 10);
   CHECK_FALSE(has_p2a());
+  CHECK(outside->reported("leader ignored p1b: its scout has stopped"));
   promise(1, asked(1), {value_of({0, 0, 2}, 3, 44)}, 10);
   CHECK(p2a()->getValue().getTime() == 44);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "C1: a candidate does not take what an earlier scout gathered before it was preempted") {
+TEST_CASE_FIXTURE(leader_fixture, "C1: a candidate ignores the result of a scout from an earlier election") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
   vote(1, {4, 1, 1}, {});
-  ping({}, true); // It stands again.
+  ping({}, true); // Starts another election.
   std::string broken;
   auto before = set_violation_handler([&](std::string_view invariant, const std::string&) {
     broken = invariant;
@@ -94,9 +96,10 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a candidate does not take what an earlier
   set_violation_handler(before);
   CHECK(broken.empty());
   CHECK_FALSE(active());
+  CHECK(outside->reported("the scout belongs to an earlier election"));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "what is asked on a replica's behalf is asked again of those that do not answer") {
+TEST_CASE_FIXTURE(leader_fixture, "a recovery scout retransmits to acceptors that have not answered") {
   start();
   become_active({}, 10);
   ask_to_decide_again(3, 5);
@@ -107,7 +110,7 @@ TEST_CASE_FIXTURE(leader_fixture, "what is asked on a replica's behalf is asked 
   CHECK(asked(1)->getFirstSlot() == 3);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout asks again with growing pauses those that do not answer") {
+TEST_CASE_FIXTURE(leader_fixture, "a scout retransmits with backoff to acceptors that have not answered") {
   start();
   pass(std::chrono::milliseconds{60});
   promise(1, asked(1));
@@ -120,7 +123,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout asks again with growing pauses those 
   CHECK_FALSE(acceptors[1]->has<message<schema::P1a>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout that hears of a higher ballot is preempted by it") {
+TEST_CASE_FIXTURE(leader_fixture, "a p1b with a higher ballot preempts a scout") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
@@ -128,10 +131,11 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout that hears of a higher ballot is pree
   promise(1, request);
   promise(2, request);
   CHECK_FALSE(active());
+  CHECK(outside->logged().find("lost the election to a higher ballot of node ") != std::string::npos);
   CHECK(std::string{status("watches").getText().cStr()} == to_string(ballot{3, 1, 1}));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout takes no notice of an answer with less than it asked for") {
+TEST_CASE_FIXTURE(leader_fixture, "a scout ignores a p1b with a lower ballot") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
@@ -150,13 +154,13 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout counts promises as the configuration 
   auto request = asked(0);
   promise(0, request);
   promise(1, request);
-  promise(7, request); // Is no acceptor.
+  promise(7, request); // Node 7 is not an acceptor.
   CHECK_FALSE(active());
   promise(2, request);
   CHECK(active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout takes no pvalue of a slot that it did not ask about") {
+TEST_CASE_FIXTURE(leader_fixture, "a scout ignores pvalues outside its range") {
   start();
   become_active({}, 10);
   forget_messages();

@@ -13,91 +13,93 @@ namespace {
 constexpr ballot earlier{2, 1, 1};
 constexpr ballot own{5, 0, 1};
 
-/// What a quorum tells of the slots from `first` on.
-adopted told_of(slot_number first, std::vector<message<schema::Pvalue>> pvalues) {
-  adopted told;
-  told.promised = own;
-  told.first_slot = first;
+/// Returns the result of a scout for the slots from `first` on.
+adopted scout_result(slot_number first, std::vector<message<schema::Pvalue>> pvalues) {
+  adopted result;
+  result.promised = own;
+  result.first_slot = first;
   for (auto& each : pvalues)
-    told.pvalues[each->getSlot()] = each;
-  return told;
+    result.pvalues[each->getSlot()] = each;
+  return result;
 }
 
-/// Slots, no-ops negative.
-std::vector<int64_t> slots_of(const std::vector<std::pair<slot_number, message<schema::Pvalue>>>& again) {
+/// Returns the slot numbers, negated for no-ops.
+std::vector<int64_t> slots_of(const std::vector<std::pair<slot_number, message<schema::Pvalue>>>& proposals) {
   std::vector<int64_t> slots;
-  for (auto& [slot, pvalue] : again)
+  for (auto& [slot, pvalue] : proposals)
     slots.push_back(pvalue ? static_cast<int64_t>(slot) : -static_cast<int64_t>(slot));
   return slots;
 }
 
-/// Two of three acceptors are reached.
-std::optional<slot_recovery::range> begin(slot_recovery& subject, slot_number first, slot_number end, slot_number limit,
-                                          slot_recovery::time_point now = {}) {
-  return subject.begin(first, end, limit, three_members(), {0, 2}, now);
+/// Starts a recovery with two of three acceptors connected.
+std::optional<slot_recovery::range> start_recovery(slot_recovery& subject, slot_number first, slot_number end, slot_number limit,
+                                                   slot_recovery::time_point now = {}) {
+  return subject.start(first, end, limit, three_members(), {0, 2}, now);
 }
 
 } // namespace
 
-TEST_CASE("one recovery at a time, of so many slots at most, and none behind the limit") {
+TEST_CASE("only one recovery runs at a time, with a bounded range") {
   slot_recovery subject;
-  CHECK_FALSE(begin(subject, 5, 5, 1000));
-  CHECK_FALSE(begin(subject, 0, 5, 1000));
-  CHECK_FALSE(begin(subject, 1000, 1001, 1000));
-  CHECK_FALSE(subject.under_way());
-  CHECK(begin(subject, 5, 8, 1000) == slot_recovery::range{5, 8});
-  CHECK(subject.under_way());
-  CHECK_FALSE(begin(subject, 5, 8, 1000));
-  subject.end(told_of(5, {}), 1, decided_slots{1});
-  CHECK_FALSE(subject.under_way());
-  CHECK(begin(subject, 5, UINT64_MAX, UINT64_MAX) == slot_recovery::range{5, 5 + slot_recovery::max_slots});
-  subject.end(told_of(5, {}), 1, decided_slots{1});
-  CHECK(begin(subject, 5, UINT64_MAX, 50) == slot_recovery::range{5, 50});
+  CHECK_FALSE(start_recovery(subject, 5, 5, 1000));
+  CHECK_FALSE(start_recovery(subject, 0, 5, 1000));
+  CHECK_FALSE(start_recovery(subject, 1000, 1001, 1000));
+  CHECK_FALSE(subject.in_progress());
+  CHECK(start_recovery(subject, 5, 8, 1000) == slot_recovery::range{5, 8});
+  CHECK(subject.in_progress());
+  CHECK_FALSE(start_recovery(subject, 5, 8, 1000));
+  CHECK(std::string{subject.refusal()} == "another recovery is in progress");
+  subject.finish(scout_result(5, {}), 1, decided_slots{1});
+  CHECK_FALSE(subject.in_progress());
+  CHECK(start_recovery(subject, 5, UINT64_MAX, UINT64_MAX) == slot_recovery::range{5, 5 + slot_recovery::max_slots});
+  subject.finish(scout_result(5, {}), 1, decided_slots{1});
+  CHECK(start_recovery(subject, 5, UINT64_MAX, 50) == slot_recovery::range{5, 50});
 }
 
-TEST_CASE("a recovery without an answer gives way to the next request") {
+TEST_CASE("the next request replaces a recovery that has timed out") {
   slot_recovery subject;
   slot_recovery::time_point start{};
-  REQUIRE(begin(subject, 5, 8, 1000, start));
-  subject.answered(start + slot_recovery::patience / 2);
-  CHECK_FALSE(begin(subject, 5, 8, 1000, start + slot_recovery::patience));
-  CHECK(begin(subject, 7, 9, 1000, start + 2 * slot_recovery::patience) == slot_recovery::range{7, 9});
+  REQUIRE(start_recovery(subject, 5, 8, 1000, start));
+  subject.answered(start + slot_recovery::timeout / 2);
+  CHECK_FALSE(start_recovery(subject, 5, 8, 1000, start + slot_recovery::timeout));
+  CHECK(start_recovery(subject, 7, 9, 1000, start + 2 * slot_recovery::timeout) == slot_recovery::range{7, 9});
 }
 
-TEST_CASE("no recovery begins for slots whose quorum is not reached") {
+TEST_CASE("no recovery starts for slots whose quorum is not connected") {
   slot_recovery subject;
   auto members = three_members();
   members.add(configuration{{2, 3, 4}, {2, 3, 4}, {2, 3, 4}, 1}, 100);
-  CHECK_FALSE(subject.begin(90, 95, 1000, members, {2, 3}, {}));
-  CHECK_FALSE(subject.begin(90, 101, 1000, members, {2, 3}, {}));
-  CHECK(subject.begin(100, 101, 1000, members, {2, 3}, {}) == slot_recovery::range{100, 101});
+  CHECK_FALSE(subject.start(90, 95, 1000, members, {2, 3}, {}));
+  CHECK_FALSE(subject.start(90, 101, 1000, members, {2, 3}, {}));
+  CHECK(subject.start(100, 101, 1000, members, {2, 3}, {}) == slot_recovery::range{100, 101});
 }
 
-TEST_CASE("C2: what a quorum tells is decided again, and nothing else below what the leader was adopted for") {
+TEST_CASE("C2: below the leader's first slot, a recovery proposes only reported pvalues") {
   slot_recovery subject;
-  REQUIRE(begin(subject, 3, 9, 100));
-  auto again = subject.end(told_of(3, {value_of(earlier, 3, 33), value_of(earlier, 5, 55)}), 10, decided_slots{10});
-  CHECK(slots_of(again) == std::vector<int64_t>{3, 5});
-  CHECK(again[0].second->getValue().getTime() == 33);
+  REQUIRE(start_recovery(subject, 3, 9, 100));
+  auto proposals = subject.finish(scout_result(3, {value_of(earlier, 3, 33), value_of(earlier, 5, 55)}), 10, decided_slots{10});
+  CHECK(slots_of(proposals) == std::vector<int64_t>{3, 5});
+  CHECK(proposals[0].second->getValue().getTime() == 33);
 }
 
-TEST_CASE("holes behind what the leader was adopted for are filled, all that were asked for") {
+TEST_CASE("from the leader's first slot on, a recovery fills all requested holes") {
   slot_recovery subject;
-  REQUIRE(begin(subject, 3, 9, 100));
-  auto again = subject.end(told_of(3, {value_of(earlier, 6, 66)}), 4, decided_slots{4});
-  CHECK(slots_of(again) == std::vector<int64_t>{-4, -5, 6, -7, -8});
-  REQUIRE(begin(subject, 4, 6, 100));
-  CHECK(slots_of(subject.end(told_of(4, {}), 4, decided_slots{4})) == std::vector<int64_t>{-4, -5});
+  REQUIRE(start_recovery(subject, 3, 9, 100));
+  auto proposals = subject.finish(scout_result(3, {value_of(earlier, 6, 66)}), 4, decided_slots{4});
+  CHECK(slots_of(proposals) == std::vector<int64_t>{-4, -5, 6, -7, -8});
+  REQUIRE(start_recovery(subject, 4, 6, 100));
+  CHECK(slots_of(subject.finish(scout_result(4, {}), 4, decided_slots{4})) == std::vector<int64_t>{-4, -5});
 }
 
-TEST_CASE("A4: of a slot that was decided under the leader's own ballot only that ballot's pvalue is proposed") {
+TEST_CASE("A4: for a slot decided under the current ballot, a recovery proposes only that ballot's pvalue") {
   slot_recovery subject;
-  REQUIRE(begin(subject, 4, 7, 100));
+  REQUIRE(start_recovery(subject, 4, 7, 100));
   decided_slots decided{4};
   decided.insert(4);
   decided.insert(6);
-  auto again = subject.end(told_of(4, {value_of(own, 4, 44), value_of(earlier, 5, 55), value_of(earlier, 6, 66)}), 4, decided);
-  CHECK(slots_of(again) == std::vector<int64_t>{4, 5});
+  auto proposals =
+    subject.finish(scout_result(4, {value_of(own, 4, 44), value_of(earlier, 5, 55), value_of(earlier, 6, 66)}), 4, decided);
+  CHECK(slots_of(proposals) == std::vector<int64_t>{4, 5});
 }
 
 } // namespace synod::leader_slot_recovery_test

@@ -13,142 +13,142 @@ struct fixture {
     for (int i = 0; i < times; ++i)
       subject.voted(acceptor);
   }
-  node_set look(thrifty_quorum::time_point::duration waits = 0ms) {
-    return subject.look(all, reached, quorum{all, 2}, waits, now);
+  node_set update(thrifty_quorum::time_point::duration oldest_wait = 0ms) {
+    return subject.update(all, connected, quorum{all, 2}, oldest_wait, now);
   }
-  void decide(thrifty_quorum::duration took, int times) {
+  void decide(thrifty_quorum::duration latency, int times) {
     for (int i = 0; i < times; ++i)
-      subject.decided(took);
+      subject.decided(latency);
   }
-  /// Until everybody is asked at once again.
-  int looks_while_slots_take(thrifty_quorum::duration took) {
-    int looks = 1;
-    for (decide(took, 10); look() == node_set{2} && looks < max_looks; ++looks)
-      decide(took, 10);
-    return looks;
+  /// Returns the number of updates with this latency until no acceptor is deferred, at most `max_updates`.
+  int updates_until_reset(thrifty_quorum::duration latency) {
+    int updates = 1;
+    for (decide(latency, 10); update() == node_set{2} && updates < max_updates; ++updates)
+      decide(latency, 10);
+    return updates;
   }
-  /// 1 and 3 are quick.
+  /// Completes a measurement in which acceptors 1 and 3 are the fastest.
   void choose() {
     vote(1, 60);
     vote(3, 50);
     vote(2, 10);
     now += 1s;
-    REQUIRE(look() == node_set{2});
+    REQUIRE(update() == node_set{2});
   }
 
-  static constexpr int max_looks = 30;
-  node_set all{1, 2, 3}, reached{1, 2, 3};
+  static constexpr int max_updates = 30;
+  node_set all{1, 2, 3}, connected{1, 2, 3};
   thrifty_quorum::time_point now{1h};
   thrifty_quorum subject{now};
 };
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "those whose votes come first are asked at once, the others later") {
+TEST_CASE_FIXTURE(fixture, "the acceptor with the fewest early votes is deferred") {
   vote(2, 100);
-  CHECK(look().empty()); // The first to answer are not yet the quick ones.
-  subject.forget(now);
+  CHECK(update().empty()); // The measurement is not complete.
+  subject.reset(now);
   choose();
 }
 
-TEST_CASE_FIXTURE(fixture, "a few votes say nothing") {
+TEST_CASE_FIXTURE(fixture, "a measurement needs a minimum of votes") {
   vote(1, 30);
   vote(2, 30);
   now += 1h;
-  CHECK(look().empty());
+  CHECK(update().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "when a slot waits everybody is asked, and counted for longer each time") {
-  subject.forget(now);
+TEST_CASE_FIXTURE(fixture, "a slot that waits too long starts a new measurement of twice the length") {
+  subject.reset(now);
   choose();
-  CHECK(look(100ms) == node_set{2});
-  CHECK(look(101ms).empty());
+  CHECK(update(100ms) == node_set{2});
+  CHECK(update(101ms).empty());
   vote(1, 60);
   vote(2, 60);
   now += 1999ms;
-  CHECK(look().empty());
+  CHECK(update().empty());
   now += 1ms;
-  CHECK(look() == node_set{3});
-  for (int i = 0; i < 20; ++i) { // The longest is a minute.
-    CHECK(look(1s).empty());
+  CHECK(update() == node_set{3});
+  for (int i = 0; i < 20; ++i) { // A measurement takes at most a minute.
+    CHECK(update(1s).empty());
     vote(1, 60);
     vote(2, 60);
     now += 60s;
-    CHECK(look() == node_set{3});
+    CHECK(update() == node_set{3});
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "when slots take much longer than they did everybody is asked at once again") {
+TEST_CASE_FIXTURE(fixture, "latency well above the baseline starts a new measurement") {
   decide(1ms, 1000);
   choose();
-  CHECK(looks_while_slots_take(6ms) == max_looks); // There is more to do.
-  CHECK(looks_while_slots_take(7ms) == thrifty_quorum::slow_looks);
+  CHECK(updates_until_reset(6ms) == max_updates); // Higher load can explain this increase.
+  CHECK(updates_until_reset(7ms) == thrifty_quorum::max_slow_updates);
 }
 
-TEST_CASE_FIXTURE(fixture, "where slots take long the help of those that are asked later is seen, too") {
+TEST_CASE_FIXTURE(fixture, "waiting for deferred votes is detected even with a high baseline") {
   decide(30ms, 1000);
   choose();
-  CHECK(looks_while_slots_take(39ms) == max_looks);
-  CHECK(looks_while_slots_take(50ms) == thrifty_quorum::slow_looks);
+  CHECK(updates_until_reset(39ms) == max_updates);
+  CHECK(updates_until_reset(50ms) == thrifty_quorum::max_slow_updates);
 }
 
-TEST_CASE_FIXTURE(fixture, "a disk that stops for a moment now and then makes none slow") {
+TEST_CASE_FIXTURE(fixture, "short disk stalls do not change the thrifty quorum") {
   decide(1ms, 1000);
   choose();
   for (int i = 0; i < 100; ++i) {
     decide(25ms, 10);
-    CHECK(look() == node_set{2});
-    CHECK(look() == node_set{2}); // Nothing was decided.
+    CHECK(update() == node_set{2});
+    CHECK(update() == node_set{2}); // Nothing was decided.
     decide(25ms, 1);
-    CHECK(look() == node_set{2});
+    CHECK(update() == node_set{2});
     decide(25ms, 1);
     decide(1ms, 30);
-    CHECK(look() == node_set{2});
+    CHECK(update() == node_set{2});
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "what slots took before it was counted is not usual") {
+TEST_CASE_FIXTURE(fixture, "latencies from before a measurement are not part of the baseline") {
   decide(80ms, 1000);
-  subject.forget(now);
+  subject.reset(now);
   decide(1ms, 1000);
   choose();
-  CHECK(looks_while_slots_take(7ms) == thrifty_quorum::slow_looks);
+  CHECK(updates_until_reset(7ms) == thrifty_quorum::max_slow_updates);
 }
 
-TEST_CASE_FIXTURE(fixture, "slots that wait while everybody is asked do not prolong the count") {
-  subject.forget(now);
-  CHECK(look(1s).empty());
-  CHECK(look(1s).empty());
+TEST_CASE_FIXTURE(fixture, "slots that wait during a measurement do not double its length") {
+  subject.reset(now);
+  CHECK(update(1s).empty());
+  CHECK(update(1s).empty());
   choose();
 }
 
-TEST_CASE_FIXTURE(fixture, "while one is not reached all others are asked at once") {
-  subject.forget(now);
+TEST_CASE_FIXTURE(fixture, "no acceptor is deferred while one is disconnected") {
+  subject.reset(now);
   choose();
-  reached = {1, 2};
-  CHECK(look().empty());
-  reached = all;
-  CHECK(look().empty());
+  connected = {1, 2};
+  CHECK(update().empty());
+  connected = all;
+  CHECK(update().empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "who is quick is counted anew every now and then") {
-  subject.forget(now);
+TEST_CASE_FIXTURE(fixture, "the measurement is repeated periodically") {
+  subject.reset(now);
   choose();
   now += 29999ms;
-  CHECK(look() == node_set{2});
+  CHECK(update() == node_set{2});
   now += 1ms;
-  CHECK(look().empty());
+  CHECK(update().empty());
   vote(2, 60);
   vote(1, 60);
   now += 1s;
-  CHECK(look() == node_set{3});
+  CHECK(update() == node_set{3});
 }
 
-TEST_CASE_FIXTURE(fixture, "where all are needed all are asked") {
+TEST_CASE_FIXTURE(fixture, "no acceptor is deferred if the quorum needs all of them") {
   vote(1, 60);
   vote(2, 60);
   now += 1h;
-  CHECK(subject.look(all, reached, quorum{all, 3}, 0ms, now).empty());
+  CHECK(subject.update(all, connected, quorum{all, 3}, 0ms, now).empty());
 }
 
 } // namespace synod::thrifty_quorum_test

@@ -14,7 +14,7 @@ uint64_t ten_bytes(slot_number) {
 
 } // namespace
 
-TEST_CASE("what waits for credit goes in the order of slots, as much as fits") {
+TEST_CASE("waiting slots are released in order, as far as the credit allows") {
   waiting_for_credit subject;
   for (slot_number slot : {4u, 2u, 3u, 1u, 2u})
     subject.insert(1, slot);
@@ -25,14 +25,14 @@ TEST_CASE("what waits for credit goes in the order of slots, as much as fits") {
   CHECK(subject.empty());
 }
 
-TEST_CASE("the oldest slot is not overtaken by a smaller one") {
+TEST_CASE("a small p2a does not overtake a large p2a of a lower slot") {
   waiting_for_credit subject;
   subject.insert(1, 1);
   subject.insert(1, 2);
   CHECK(subject.take(1, 50, false, [](slot_number slot) { return slot == 1 ? 100u : 10u; }).empty());
 }
 
-TEST_CASE("when nothing is on its way one passes, however large") {
+TEST_CASE("an idle acceptor gets one p2a regardless of its size") {
   waiting_for_credit subject;
   subject.insert(1, 1);
   subject.insert(1, 2);
@@ -41,7 +41,7 @@ TEST_CASE("when nothing is on its way one passes, however large") {
   CHECK(subject.take(1, 5, true, ten_bytes) == slots{2});
 }
 
-TEST_CASE("a slot that is decided waits for no acceptor any more") {
+TEST_CASE("a decided slot is removed for all acceptors") {
   waiting_for_credit subject;
   subject.insert(1, 1);
   subject.insert(2, 1);

@@ -19,7 +19,7 @@ TEST_CASE("a set of nodes is sorted and holds each once") {
   CHECK(subject.empty());
 }
 
-TEST_CASE("a quorum is a majority of the acceptors, whoever else answers") {
+TEST_CASE("a quorum is a majority of the acceptors, and other nodes do not count") {
   configuration three{{1, 2, 3}, {1, 2}, {10, 20, 30}};
   for (auto which : {phase::promise, phase::accept}) {
     auto subject = three.quorum(which);
@@ -34,11 +34,11 @@ TEST_CASE("a quorum is a majority of the acceptors, whoever else answers") {
   CHECK(configuration{node_set{}, node_set{}, node_set{7}}.quorum(phase::accept).needed() == 1);
 }
 
-TEST_CASE("no acceptors are no quorum") {
+TEST_CASE("a configuration without acceptors has no quorum") {
   CHECK_FALSE(configuration{}.quorum(phase::promise).satisfied_by({1, 2, 3}));
 }
 
-TEST_CASE("the two phases may have quorums of other sizes") {
+TEST_CASE("the two phases may have different quorum sizes") {
   auto five = configuration{node_set{1}, node_set{1}, node_set{1, 2, 3, 4, 5}}.with_quorums(4, 2);
   CHECK_FALSE(five.quorum(phase::promise).satisfied_by({1, 2, 3}));
   CHECK(five.quorum(phase::promise).satisfied_by({1, 2, 3, 5}));
@@ -46,7 +46,7 @@ TEST_CASE("the two phases may have quorums of other sizes") {
   CHECK(five.quorum(phase::accept).satisfied_by({4, 5}));
 }
 
-TEST_CASE("a first configuration rules all slots") {
+TEST_CASE("a single configuration applies to all slots") {
   configurations subject{configuration{node_set{1, 2}, node_set{3}, node_set{4, 5, 6}}};
   for (slot_number slot : {1u, 1000u}) {
     CHECK(subject.for_slot(slot).replicas() == node_set{1, 2});
@@ -56,7 +56,7 @@ TEST_CASE("a first configuration rules all slots") {
   }
 }
 
-TEST_CASE("each slot is ruled by the latest configuration that begins at it or before") {
+TEST_CASE("a configuration applies from its first slot until the next configuration starts") {
   configurations subject{configuration{node_set{}, node_set{}, node_set{1, 2, 3}}};
   subject.add(configuration{node_set{}, node_set{}, node_set{2, 3, 4}, 1}, 10);
   subject.add(configuration{node_set{}, node_set{}, node_set{4, 5, 6}, 2}, 20);
@@ -72,7 +72,7 @@ TEST_CASE("each slot is ruled by the latest configuration that begins at it or b
   CHECK(subject.acceptors(15, configurations::no_end) == node_set{2, 3, 4, 5, 6});
 }
 
-TEST_CASE("a range of slots is known of when a quorum of each configuration that rules one has told") {
+TEST_CASE("a range of slots needs promises from a quorum of each of its configurations") {
   configurations subject{configuration{node_set{}, node_set{}, node_set{1, 2, 3}}};
   subject.add(configuration{node_set{}, node_set{}, node_set{4, 5, 6}, 1}, 10);
   CHECK(subject.promised(1, 10, {1, 2}));
@@ -83,7 +83,7 @@ TEST_CASE("a range of slots is known of when a quorum of each configuration that
   CHECK(subject.promised(10, configurations::no_end, {4, 5}));
 }
 
-TEST_CASE("the last configurations are kept: of slots before nobody can be asked") {
+TEST_CASE("old configurations are dropped, and their slots have no quorum") {
   configurations subject{configuration{node_set{}, node_set{}, node_set{1}}};
   for (uint64_t number = 1; number <= configurations::max_size; ++number)
     subject.add(configuration{node_set{}, node_set{}, node_set{1}, number}, 100 * number);
@@ -93,7 +93,7 @@ TEST_CASE("the last configurations are kept: of slots before nobody can be asked
   CHECK_FALSE(configurations{}.promised(1, 2, {1}));
 }
 
-TEST_CASE("configurations go through a message, and those that do not follow each other do not") {
+TEST_CASE("configurations are decoded only if their numbers are consecutive and their slots ascend") {
   configurations subject{configuration{4, {{1, "a", "h", 7, {"acceptor", "leader", "replica"}, 2}}}, 50};
   subject.add(configuration{5, {{1, "a", "h", 7, {"acceptor", "leader", "replica"}, 2}, {2, "b", "i", 8, {"acceptor"}, 5}}}, 90);
   builder<schema::Configurations> built;
@@ -106,7 +106,7 @@ TEST_CASE("configurations go through a message, and those that do not follow eac
   CHECK(configurations_of(*built).empty());
 }
 
-TEST_CASE("what cannot follow a configuration is refused with the reason") {
+TEST_CASE("an invalid next configuration is refused with the reason") {
   std::vector<member> nodes{{1, "a", "h", 7, {"acceptor", "leader", "replica"}, 0}};
   configuration now{3, nodes};
   CHECK(refusal_of({4, nodes}, now).empty());
@@ -125,7 +125,7 @@ TEST_CASE("what cannot follow a configuration is refused with the reason") {
   CHECK(refusal_of({4, nodes}, now).find("must be left") != std::string::npos);
 }
 
-TEST_CASE("a quorum needs one of some acceptors when too few are left without them") {
+TEST_CASE("a set of acceptors intersects every quorum if the other acceptors are too few") {
   configuration five{{0, 1}, {0}, {0, 1, 2, 3, 4}};
   CHECK_FALSE(five.quorum(phase::promise).needs_one_of({0, 1}));
   CHECK(five.quorum(phase::promise).needs_one_of({0, 1, 2}));
@@ -135,13 +135,13 @@ TEST_CASE("a quorum needs one of some acceptors when too few are left without th
   CHECK_FALSE(flexible.quorum(phase::accept).needs_one_of({0, 1}));
 }
 
-TEST_CASE("promises need one of some acceptors when those of every configuration do that rules a slot") {
+TEST_CASE("a set of acceptors blocks elections only if it intersects the promise quorums of every configuration") {
   configurations members{{{0, 1}, {0}, {0, 1, 2}}};
   members.add({{0, 1}, {0}, {0, 1, 2, 3, 4}, 1}, 10);
   CHECK_FALSE(members.promises_need_one_of({0, 3, 4}, 9));
   CHECK(members.promises_need_one_of({0, 3, 4}, 10));
   CHECK(members.promises_need_one_of({0, 1, 2}, 1));
-  CHECK_FALSE(members.promises_need_one_of({0, 1, 2}, 0)); // Before all that are known.
+  CHECK_FALSE(members.promises_need_one_of({0, 1, 2}, 0)); // The slot precedes all known configurations.
 }
 
 } // namespace synod::configuration_test

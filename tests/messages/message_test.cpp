@@ -14,7 +14,7 @@ using namespace synod::test;
 
 namespace {
 
-/// A few bits are turned.
+/// Returns a copy with a few bits flipped.
 std::vector<uint64_t> mutated(std::span<const uint64_t> sound, std::mt19937_64& random) {
   std::vector<uint64_t> words{sound.begin(), sound.end()};
   for (auto changes = 1 + random() % 4; changes > 0; --changes)
@@ -24,7 +24,7 @@ std::vector<uint64_t> mutated(std::span<const uint64_t> sound, std::mt19937_64& 
 
 } // namespace
 
-TEST_CASE("a message is one block: what is written in place is read in place") {
+TEST_CASE("a message can be read in place and restored from its words") {
   auto requests = request_of(5, 6, {{"SET", "k", "v"}, {"GET", "k"}});
   CHECK(requests->getCommands().getSession() == 5);
   CHECK(operation_of(requests->getCommands().getOperations(), 1).texts().size() == 2);
@@ -33,7 +33,7 @@ TEST_CASE("a message is one block: what is written in place is read in place") {
   CHECK(operation_of((*again)->getCommands().getOperations(), 0).texts()[2] == "v");
 }
 
-TEST_CASE("a message that outgrows what was expected is still one segment") {
+TEST_CASE("a message that exceeds its expected size still has one segment") {
   builder<schema::Reply> built{64};
   for (auto each : built->initArray(100))
     each.setBulk(as_data(std::string(1000, 'x')));
@@ -57,7 +57,7 @@ TEST_CASE("a message crosses hosts as one block of bytes") {
   CHECK(ballot_of(received->getBallot()) == ballot{1, 2, 3});
 }
 
-TEST_CASE("a size that the bytes do not have, or above the limit, is refused before it is allocated") {
+TEST_CASE("a message with a wrong or excessive size is rejected") {
   actor_world w;
   for (uint64_t size : {uint64_t{1} << 60, uint64_t{1} << 30, uint64_t{100}}) {
     std::vector<char> buffer;
@@ -69,7 +69,7 @@ TEST_CASE("a size that the bytes do not have, or above the limit, is refused bef
   }
 }
 
-TEST_CASE("mutated messages are refused or can be read through") {
+TEST_CASE("a mutated message is either rejected or completely readable") {
   auto sound = request_of(5, 6, {{"SET", "key", "value"}, {"MGET", "a", "b"}});
   std::mt19937_64 random{1};
   size_t refused = 0;
@@ -91,7 +91,7 @@ TEST_CASE("mutated messages are refused or can be read through") {
   CHECK(refused > 1000);
 }
 
-TEST_CASE("a pvalue is checked as far as its schema goes") {
+TEST_CASE("the validation of a pvalue covers its whole schema") {
   builder<schema::Pvalue> built;
   write(ballot{1, 2, 3}, built->initBallot());
   auto value = built->initValue();

@@ -36,7 +36,7 @@ std::vector<std::string> copied(arguments texts) {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "what is packed is read again") {
+TEST_CASE_FIXTURE(fixture, "all kinds of operations are read as they were packed") {
   std::string large(100'000, 'x');
   subject.command({"SET", "", large});
   subject.versions({"k", "l"});
@@ -81,7 +81,7 @@ TEST_CASE_FIXTURE(fixture, "a SET of 64 bytes takes 20 bytes more than its texts
   CHECK(subject.size_bytes() == 3 + 16 + 64 + 5);
 }
 
-TEST_CASE_FIXTURE(fixture, "parts of what is packed are written and dropped") {
+TEST_CASE_FIXTURE(fixture, "a range of packed operations can be written or dropped") {
   subject.command({"a"});
   auto first = subject.size_bytes();
   subject.command({"b", "b"});
@@ -97,7 +97,7 @@ TEST_CASE_FIXTURE(fixture, "parts of what is packed are written and dropped") {
   CHECK(subject.size_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "fewer or more bytes than there are operations are not sound, and read no further than they go") {
+TEST_CASE_FIXTURE(fixture, "operations with missing or extra bytes are rejected, and never read out of bounds") {
   subject.command({"SET", "k", "v"});
   subject.transaction(watched_keys{{"k", 7}}, command_list{{"GET", "k"}});
   auto bytes = bytes_of(packed());
@@ -116,18 +116,18 @@ TEST_CASE_FIXTURE(fixture, "fewer or more bytes than there are operations are no
   CHECK(message<schema::Query>::from(packed(2, bytes).words()));
 }
 
-TEST_CASE_FIXTURE(fixture, "what no writer packs is not sound") {
-  CHECK_FALSE(sound(packed(1, "\5")));                                           // of a later version
+TEST_CASE_FIXTURE(fixture, "unknown kinds and excessive sizes of operations are rejected") {
+  CHECK_FALSE(sound(packed(1, "\5")));                                           // an unknown kind
   CHECK_FALSE(sound(packed(1, std::string_view{"\0\1\x81\x80\x80\x80\0x", 8}))); // a size of more than 28 bits
   CHECK_FALSE(sound(packed(1, std::string_view{"\0\xff\xff\xff\x7f", 5})));
-  std::string many{"\0\x81\x80\x80\2", 5}; // one text more than there may be
+  std::string many{"\0\x81\x80\x80\2", 5}; // one text above the limit
   many.append(operation::max_texts + 1, '\0');
   CHECK_FALSE(sound(packed(1, many)));
   many[1] = '\x80';
   CHECK(sound(packed(1, many.substr(0, many.size() - 1))));
 }
 
-TEST_CASE_FIXTURE(fixture, "random bytes are sound only if they can be read whole") {
+TEST_CASE_FIXTURE(fixture, "random bytes pass validation only if all operations are readable") {
   std::mt19937_64 random{1};
   size_t found_sound = 0;
   for (int run = 0; run < 50'000; ++run) {

@@ -38,11 +38,11 @@ struct fixture {
       if (content.template match_element<message<schema::Pvalue>>(i))
         first_pvalue = content.template get_as<message<schema::Pvalue>>(i).content();
     {
-      block_transfer now{sent, first_pvalue};
+      block_transfer transfer{sent, first_pvalue};
       REQUIRE(!content.save(sink));
     }
     caf::binary_deserializer source{&unit, bytes};
-    block_transfer now{received};
+    block_transfer transfer{received};
     failed = static_cast<bool>(arrived.load(source));
     return bytes.size();
   }

@@ -1,15 +1,15 @@
 /*
  * The Synod part of Paxos, for Spin: leaders with their scouts and commanders, acceptors, no replicas.
  *
- * A second statement of what actors/leader and actors/acceptor do, small enough to be searched exhaustively. It is about
- * safety alone: whatever a leader does to be lively (timeouts, pings, retransmission) is a free choice here.
+ * A model of actors/leader and actors/acceptor that is small enough for an exhaustive search. It covers safety only: timeouts,
+ * pings and retransmissions are nondeterministic choices.
  *
- * - A message once sent is never taken away: so it may arrive at any time, again and again, in any order, or never.
- * - An acceptor's state is durable, and a leader that restarts uses a higher ballot: so a crash is no more than a pause,
- *   or a leader that gives up its ballot.
- * - What a leader proposes for a free slot is the number of its ballot: so all proposals differ.
+ * - A sent message is never removed, so it may arrive at any time, repeatedly, in any order, or never.
+ * - An acceptor's state is durable, and a restarted leader uses a higher ballot. A crash is therefore equivalent to a pause, or
+ *   to a leader that gives up its ballot.
+ * - For a free slot, a leader proposes the number of its ballot, so that all proposals differ.
  *
- * Compiled with one of these it must fail, which shows that its assertions can:
+ * Each of these definitions adds a bug that must violate an assertion:
  * -DMINORITY (one vote decides), -DSCOUT_MINORITY (one promise is enough), -DIGNORES_ADOPTED, -DLOWEST (pmin for pmax),
  * -DACCEPTS_BELOW (an acceptor accepts below its ballot), -DFORGETS (an acceptor forgets its ballot).
  */
@@ -24,7 +24,7 @@
 #define BA(b, a) ((b) * ACCEPTORS + (a))
 #define BAS(b, a, s) (BA(b, a) * SLOTS + (s))
 
-/* Messages. A p1b tells, per slot, the ballot of the pvalue accepted last; its value is the one of that ballot's p2a. */
+/* Messages. A p1b reports the last accepted ballot of each slot. The value is found in that ballot's p2a. */
 bool p1a[BALLOTS + 1];
 bool p1b[(BALLOTS + 1) * ACCEPTORS];
 byte p1b_pvalue[(BALLOTS + 1) * ACCEPTORS * SLOTS];
@@ -35,7 +35,7 @@ byte p2b[(BALLOTS + 1) * SLOTS]; /* how many acceptors have sent it */
 byte ballot[ACCEPTORS];
 byte accepted[ACCEPTORS * SLOTS]; /* the ballot of the pvalue; 0: none */
 
-/* What is true, though nobody may know it yet: the pvalue that a majority accepted, the one with the lowest ballot. */
+/* For the assertions only: the lowest ballot under which a majority accepted each slot. */
 byte chosen_under[SLOTS];
 
 #define chosen(s) p2a[BS(chosen_under[s], s)]
@@ -54,7 +54,7 @@ byte chosen_under[SLOTS];
 
 /* -- acceptors ------------------------------------------------------------- */
 
-/* p1a: promise nothing below b (A1), and tell what was accepted. */
+/* p1a: promise to accept nothing below b (A1), and report the accepted pvalues. */
 #define ON_P1A(b)                                             \
   :: d_step {                                                 \
        p1a[b] && !p1b[BA(b, a)] && b >= ballot[a] ->          \
@@ -102,7 +102,7 @@ end:
 #define pmax(x, y) (x > y -> x : y)
 #endif
 
-/* The value for a slot that two acceptors told of: the one of pmax, or the leader's own where they told of none (C2, A5). */
+/* The value to propose after p1b's from x and y: pmax, or the leader's own value if both report none (C2, A5). */
 #define value_of(x, y, s)                                                                              \
   (pmax(p1b_pvalue[BAS(b, x, s)], p1b_pvalue[BAS(b, y, s)]) != 0                                       \
    -> p2a[BS(pmax(p1b_pvalue[BAS(b, x, s)], p1b_pvalue[BAS(b, y, s)]), s)] : b)
@@ -120,7 +120,7 @@ end:
        close_scout()                                 \
      }
 
-/* A commander for slot s, once (C1). A value that is chosen under a lower ballot is the only one it may have (C2). */
+/* Starts the only commander for slot s (C1). If a value was chosen under a lower ballot, the commander must have it (C2). */
 #define COMMAND(s)                                                                      \
   :: d_step {                                                                           \
        value[s] != 0 && p2a[BS(b, s)] == 0 ->                                           \
@@ -128,7 +128,7 @@ end:
        assert(chosen_under[s] == 0 || b < chosen_under[s] || value[s] == chosen(s))     \
      }
 
-/* Nobody reads the answers to this p1a any more: forgetting them changes nothing but the number of states. */
+/* Clears the p1b's of a finished scout. They are never read again, so this only reduces the number of states. */
 inline close_scout() {
   p1a[b] = false;
   a = 0;
@@ -143,7 +143,7 @@ inline close_scout() {
   a = 0
 }
 
-/* Preempted, or started anew: the next ballot of this leader, if it still has one. */
+/* Preemption or restart: the leader continues with its next ballot, if one is left. */
 inline give_up() {
   value[0] = 0;
   value[1] = 0;

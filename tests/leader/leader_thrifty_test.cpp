@@ -1,9 +1,9 @@
-// A leader and acceptors of which one is slower than the others.
+// A leader with a thrifty quorum and one slow acceptor.
 #include "leader/leader_fixture.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::leader_prompt_test {
+namespace synod::leader_thrifty_test {
 
 using namespace synod::test;
 using std::chrono::milliseconds;
@@ -11,7 +11,7 @@ using std::chrono::milliseconds;
 namespace {
 
 struct fixture : leader_fixture {
-  /// The third acceptor's votes have come last for a second.
+  /// Completes a measurement in which the third acceptor is the slowest.
   fixture() {
     start();
     become_active();
@@ -40,7 +40,7 @@ using slots = std::vector<slot_number>;
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a slow acceptor is asked later, for many slots at a time") {
+TEST_CASE_FIXTURE(fixture, "a slow acceptor gets several p2a's together after a delay") {
   decide(65);
   decide(66);
   CHECK(has_p2a(0));
@@ -51,8 +51,8 @@ TEST_CASE_FIXTURE(fixture, "a slow acceptor is asked later, for many slots at a 
   CHECK(asked_third() == slots{65, 66});
 }
 
-TEST_CASE_FIXTURE(fixture, "a slow acceptor is asked at once for what many bytes wait beside") {
-  propose(pvalue_of(mine, 65, {request_of(1, 1, {{"SET", "k", std::string(thrifty_quorum::later_bytes, 'x')}})}));
+TEST_CASE_FIXTURE(fixture, "deferred p2a's are sent early when they reach the size limit") {
+  propose(pvalue_of(mine, 65, {request_of(1, 1, {{"SET", "k", std::string(thrifty_quorum::max_deferred_bytes, 'x')}})}));
   CHECK(asked_third() == slots{65});
   decide(66);
   CHECK(asked_third().empty());
@@ -65,7 +65,7 @@ TEST_CASE_FIXTURE(fixture, "a slow acceptor is asked at once for what many bytes
   CHECK(asked_third() == slots{67});
 }
 
-TEST_CASE_FIXTURE(fixture, "when the others decide with the help of a slow acceptor alone it is asked at once again") {
+TEST_CASE_FIXTURE(fixture, "an acceptor is no longer deferred when decisions depend on its votes") {
   for (slot_number slot = 65; slot < 80; ++slot) {
     propose(value_of(mine, slot, 1));
     vote(0, mine, {slot});
@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(fixture, "when the others decide with the help of a slow accep
   CHECK(status("acceptors asked later").getNumber() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "when the others let a slot wait a slow acceptor is asked at once again") {
+TEST_CASE_FIXTURE(fixture, "an acceptor is no longer deferred when a slot waits too long") {
   propose(value_of(mine, 65, 65));
   pass(milliseconds{160});
   CHECK(status("acceptors asked later").getNumber() == 0);
@@ -85,13 +85,12 @@ TEST_CASE_FIXTURE(fixture, "when the others let a slot wait a slow acceptor is a
   CHECK(asked_third() == slots{65, 66});
 }
 
-TEST_CASE_FIXTURE(leader_fixture,
-                  "what a slow acceptor has no credit for it is sent when that returns, if it is not decided by then") {
+TEST_CASE_FIXTURE(leader_fixture, "a deferred p2a that waits for credit is sent only if its slot is still undecided") {
   auto small = initial();
   small.peer_limit_bytes = 3 * value_of({0, 0, 1}, 1, 1).size_bytes();
   start(small);
   become_active();
-  uint64_t ack_offset = 0; // of what the third acceptor has got
+  uint64_t ack_offset = 0; // the latest that the third acceptor received
   auto got = [&] {
     std::vector<slot_number> found;
     while (has_p2a(2)) {
@@ -121,4 +120,4 @@ TEST_CASE_FIXTURE(leader_fixture,
   CHECK(got() == slots{71});
 }
 
-} // namespace synod::leader_prompt_test
+} // namespace synod::leader_thrifty_test

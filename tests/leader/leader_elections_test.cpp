@@ -1,13 +1,13 @@
-// A leader among other leaders: who watches whom, when one stands, and what it hands on.
+// Elections, pings and forwarding between leaders.
 #include "leader/leader_fixture.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::leader_watching_test {
+namespace synod::leader_elections_test {
 
 using namespace synod::test;
 
-TEST_CASE_FIXTURE(leader_fixture, "a passive leader pings the one it watches and stays passive while that answers") {
+TEST_CASE_FIXTURE(leader_fixture, "a passive leader stays passive while the active leader answers its pings") {
   start();
   become_active();
   vote(1, {4, 1, 1}, {});
@@ -19,10 +19,10 @@ TEST_CASE_FIXTURE(leader_fixture, "a passive leader pings the one it watches and
     pong({4, 1, 1});
   }
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
+  CHECK(outside->logged().find("the active leader is on node ") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(leader_fixture,
-                  "one that does not hear the active leader asks another that does to lead, before it becomes a candidate") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader that times out asks a relay to lead before starting its own election") {
   start();
   become_active();
   probe third{*this};
@@ -49,14 +49,24 @@ TEST_CASE_FIXTURE(leader_fixture,
   CHECK(acceptors[0]->has<message<schema::P1a>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "an idle leader is preempted by the ballot of another that pings it") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader is not preempted by its own ballot") {
+  start();
+  become_active();
+  ping(mine);
+  caf::anon_send(subject, preempted{mine});
+  run();
+  CHECK(active());
+  CHECK(outside->reported("leader ignored preempted: the ballot is not higher"));
+}
+
+TEST_CASE_FIXTURE(leader_fixture, "a higher ballot in a ping preempts an idle leader") {
   start();
   become_active();
   ping({4, 1, 1});
   CHECK_FALSE(active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a leader that is asked to lead does, if it hears the one that leads") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader in contact with the active leader starts an election on request") {
   start();
   become_active();
   vote(1, {4, 1, 1}, {});
@@ -65,7 +75,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader that is asked to lead does, if it he
   CHECK(ballot_of(asked(0)->getBallot()) == ballot{5, 0, 1});
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "an active leader that no majority answers says so when it is pinged") {
+TEST_CASE_FIXTURE(leader_fixture, "a stalled leader does not claim to be active in its pongs") {
   start();
   become_active();
   auto says_active = [&] {
@@ -74,7 +84,7 @@ TEST_CASE_FIXTURE(leader_fixture, "an active leader that no majority answers say
   };
   propose(value_of(mine, 1, 10));
   CHECK(says_active());
-  // What takes long, but goes on, is well: there is much on the way.
+  // Slow decisions do not count as a stall.
   for (slot_number slot = 1; slot <= 10; ++slot) {
     propose(value_of(mine, slot + 1, 10));
     pass(std::chrono::milliseconds{300});
@@ -87,7 +97,7 @@ TEST_CASE_FIXTURE(leader_fixture, "an active leader that no majority answers say
   CHECK_FALSE(says_active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a candidate steps down for one that leads after all, unless acceptors have heard of it") {
+TEST_CASE_FIXTURE(leader_fixture, "a candidate cancels its election if the active leader answers before any acceptor") {
   auto options = initial();
   options.first = false;
   start(options);
@@ -97,11 +107,12 @@ TEST_CASE_FIXTURE(leader_fixture, "a candidate steps down for one that leads aft
   auto request = asked(0);
   auto is = [&](const char* state) { return std::string{status("state").getText().cStr()} == state; };
   CHECK(is("candidate"));
-  SUBCASE("nobody has") {
+  SUBCASE("no acceptor has answered") {
     pong({5, 1, 1});
     CHECK(is("passive"));
+    CHECK(outside->reported("leader is now passive: the active leader answers"));
   }
-  SUBCASE("one has: the other one is preempted in any case") {
+  SUBCASE("an acceptor has promised, which preempts the active leader anyway") {
     promise(0, request);
     pong({5, 1, 1});
     CHECK(is("candidate"));
@@ -128,7 +139,7 @@ TEST_CASE_FIXTURE(leader_fixture, "the timeout grows when preempted and shrinks 
   }
   auto after = timeout();
   CHECK(after <= 740);
-  // A slot that is decided once more, for a replica that is behind, is no progress.
+  // A repeated decision does not count as progress.
   forget_messages();
   ask_to_decide_again(3, 4);
   promise(0, asked(0), {value_of(mine, 3, 1)});
@@ -139,7 +150,7 @@ TEST_CASE_FIXTURE(leader_fixture, "the timeout grows when preempted and shrinks 
   CHECK(timeout() == after);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a passive leader hands on what a replica sends, and not what another leader handed on") {
+TEST_CASE_FIXTURE(leader_fixture, "a passive leader forwards messages from replicas, but not from other leaders") {
   auto options = initial();
   options.first = false;
   start(options);
@@ -156,14 +167,14 @@ TEST_CASE_FIXTURE(leader_fixture, "a passive leader hands on what a replica send
 TEST_CASE_FIXTURE(leader_fixture, "an idle leader learns from a replica that slots were decided under a higher ballot") {
   start();
   become_active();
-  builder<schema::HigherBallot> told;
-  write(ballot{7, 1, 1}, told->initBallot());
-  replicas[1].send(subject, told.finish());
+  builder<schema::HigherBallot> reported;
+  write(ballot{7, 1, 1}, reported->initBallot());
+  replicas[1].send(subject, reported.finish());
   run();
   CHECK_FALSE(active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "one preemption makes the timeout grow once, however many acceptors tell of it") {
+TEST_CASE_FIXTURE(leader_fixture, "a preemption increases the timeout once, even if several acceptors report it") {
   start();
   become_active();
   for (slot_number slot = 1; slot <= 5; ++slot)
@@ -171,7 +182,7 @@ TEST_CASE_FIXTURE(leader_fixture, "one preemption makes the timeout grow once, h
   CHECK(status("timeout ms").getNumber() == 750);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a passive leader's timeout shrinks with the decisions that another tells of") {
+TEST_CASE_FIXTURE(leader_fixture, "a passive leader's timeout shrinks with the decisions that pongs report") {
   start();
   become_active();
   vote(1, {4, 1, 1}, {});
@@ -182,7 +193,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a passive leader's timeout shrinks with the d
   CHECK(status("timeout ms").getNumber() == 650);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "what is handed on to another leader waits for its word of what arrived") {
+TEST_CASE_FIXTURE(leader_fixture, "flow control limits forwarded proposals until they are acknowledged") {
   auto options = initial();
   options.first = false;
   options.peer_limit_bytes = 3 * value_of({5, 1, 1}, 1, 10).size_bytes();
@@ -190,9 +201,10 @@ TEST_CASE_FIXTURE(leader_fixture, "what is handed on to another leader waits for
   pong({5, 1, 1});
   for (slot_number slot = 1; slot <= 10; ++slot)
     propose(value_of({5, 1, 1}, slot, 10));
-  auto handed_on = other->count<propose_atom, message<schema::Pvalue>, uint64_t>();
-  CHECK(handed_on >= 3);
-  CHECK(handed_on <= 4); // the limit, and a probe
+  auto forwarded = other->count<propose_atom, message<schema::Pvalue>, uint64_t>();
+  CHECK(forwarded >= 3);
+  CHECK(forwarded <= 4); // the limit, and a probe
+  CHECK(outside->reported("flow control blocks forwarding"));
   CHECK(status("most bytes owed to a peer").getNumber() > 0);
   builder<schema::Received> received;
   received->setNode(1);
@@ -202,7 +214,7 @@ TEST_CASE_FIXTURE(leader_fixture, "what is handed on to another leader waits for
   CHECK(status("most bytes owed to a peer").getNumber() == 0);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a connection that breaks and comes back within the timeout is no reason to lead") {
+TEST_CASE_FIXTURE(leader_fixture, "a connection that is restored within the timeout causes no election") {
   start();
   become_active();
   vote(1, {4, 1, 1}, {});
@@ -216,10 +228,10 @@ TEST_CASE_FIXTURE(leader_fixture, "a connection that breaks and comes back withi
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica is too far behind to propose asks one that is level to lead") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica lags asks a leader with an up-to-date replica to take over") {
   start();
   become_active({}, 10'000);
-  auto tell = [&](slot_number below) {
+  auto report_progress = [&](slot_number below) {
     builder<schema::Performed> performed;
     performed->setBelow(below);
     replicas[0].send(subject, performed.finish());
@@ -236,13 +248,13 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica is too far behind to p
         return true;
     return false;
   };
-  tell(100);
+  report_progress(100);
   CHECK(asked_to_lead());
-  tell(9'900);
+  report_progress(9'900);
   CHECK_FALSE(asked_to_lead());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a leader says that it is active when it is, and neither before nor as a candidate") {
+TEST_CASE_FIXTURE(leader_fixture, "a passive leader or candidate does not claim to be active") {
   auto options = initial();
   options.first = false;
   start(options);
@@ -259,33 +271,33 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader says that it is active when it is, a
   CHECK(says_active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "other leaders are told what is decided, also by one that does not lead any more") {
+TEST_CASE_FIXTURE(leader_fixture, "pongs report the decided slots, also after a preemption") {
   start();
   become_active({}, 10);
-  auto told = [&] {
+  auto reported = [&] {
     ping({});
     return std::get<0>(other->take<message<schema::Pong>>())->getDecidedBelow();
   };
-  CHECK(told() == 10);
+  CHECK(reported() == 10);
   vote(1, {4, 1, 1}, {});
-  CHECK(told() == 10);
+  CHECK(reported() == 10);
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a passive leader pings with the ballot that it watches, and never with its own") {
   auto options = initial();
   options.first = false;
   start(options);
-  auto told = [&] {
+  auto reported = [&] {
     forget_messages();
     pass(std::chrono::milliseconds{150});
     return ballot_of(std::get<0>(other->take<message<schema::Ping>>())->getBallot());
   };
-  CHECK(told() == ballot{}); // Its own would preempt the first leader's, which is in the same round.
+  CHECK(reported() == ballot{}); // The leader's own ballot would preempt the first leader, which also uses round 0.
   pong({5, 1, 1});
-  CHECK(told() == ballot{5, 1, 1});
+  CHECK(reported() == ballot{5, 1, 1});
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a leader that stood still does not take that for another's silence") {
+TEST_CASE_FIXTURE(leader_fixture, "a pause of the local process causes no election") {
   auto options = initial();
   options.first = false;
   start(options);
@@ -298,7 +310,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader that stood still does not take that 
   CHECK(acceptors[0]->has<message<schema::P1a>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a leader that does not reach a majority of the acceptors becomes no candidate until it does") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader starts no election until a majority of acceptors is connected") {
   auto options = initial();
   options.first = false;
   start(options);
@@ -311,13 +323,13 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader that does not reach a majority of th
   CHECK(acceptors[0]->has<message<schema::P1a>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "an active leader says whether a majority is there and answers") {
+TEST_CASE_FIXTURE(leader_fixture, "the status of an active leader shows whether a majority answers") {
   start();
   auto majority = [&] { return std::string{status("majority").getText().cStr()}; };
   CHECK(majority() == "-");
   become_active();
   CHECK(majority() == "answers");
-  SUBCASE("while what is proposed is decided") {
+  SUBCASE("a proposal gets no votes") {
     propose(pvalue_of(mine, 1));
     pass(std::chrono::seconds{10});
     CHECK(majority() == "does not answer");
@@ -325,7 +337,7 @@ TEST_CASE_FIXTURE(leader_fixture, "an active leader says whether a majority is t
     vote(1, mine, {1});
     CHECK(majority() == "answers");
   }
-  SUBCASE("while it is connected with one") {
+  SUBCASE("a majority disconnects") {
     for (uint32_t i = 1; i < 3; ++i)
       caf::anon_send(subject, peer{i, "acceptor", nullptr});
     run();
@@ -333,4 +345,4 @@ TEST_CASE_FIXTURE(leader_fixture, "an active leader says whether a majority is t
   }
 }
 
-} // namespace synod::leader_watching_test
+} // namespace synod::leader_elections_test

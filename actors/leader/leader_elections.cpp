@@ -1,0 +1,173 @@
+// Part of class leader: elections, leadership transfer, and pings between leaders.
+#include "synod/actors/leader/leader.hpp"
+
+#include "synod/actors/role/check_invariant.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+
+namespace synod {
+
+// -- elections ----------------------------------------------------------------
+
+void leader::start_election(std::string_view cause, bool requested, bool planned) {
+  step_down();
+  auto fresh = scouts_ == 0 && !leadership_.watched(); // The paper's first ballot is <0, leader>.
+  ballot next{fresh ? 0 : leadership_.next_round(ballot_.round), options_.node, options_.incarnation};
+  check_invariant(fresh || next > ballot_, "C1", "leader {} would go from ballot {} to {}", options_.node, to_string(ballot_),
+                  to_string(next));
+  ballot_ = next;
+  planned_ballot_ = planned ? ballot_ : planned_ballot_;
+  environment_->log().info("leader starts an election: {}; candidate={} ballot={}", cause, node_name(options_.node),
+                           to_string(ballot_));
+  events_.changed("candidate", "an election starts", {{"ballot", ballot_}, {"cause", cause}});
+  state_ = candidate{start_scout(ballot_, decided_below_, 0), requested};
+}
+
+void leader::restart_election(const candidate& before) {
+  start_election("the configuration changed during the previous election", before.requested, ballot_ == planned_ballot_);
+}
+
+void leader::on_leader_timeout() {
+  auto& watched = leadership_.watched();
+  std::string cause = "no active leader is known";
+  if (watched && watched->leader != options_.node)
+    cause = fmt::format("the leader on node {} is unreachable or makes no progress", node_name(watched->leader));
+  if (auto relay = leadership_.take_relay(leaders_.nodes())) {
+    environment_->log().info("leader asks node {}, which is better connected, to start an election: {}", node_name(*relay),
+                             cause);
+    return ask_to_lead(*relay, "the successor still has contact with the active leader");
+  }
+  start_election(cause);
+}
+
+// HigherBallot: an idle leader sends no p2a, so no acceptor preempts it. A replica reports the higher ballot instead.
+void leader::on_higher_ballot(const message<schema::HigherBallot>& report) {
+  if (!leads())
+    return events_.ignored("HigherBallot", "this leader is not active");
+  on_preempted(ballot_of(report->getBallot()));
+}
+
+// -- leadership transfer ------------------------------------------------------
+
+void leader::transfer_if_needed(slot_number decided_below, time_point now) {
+  auto connected = leaders_.nodes();
+  if (may_lead()) {
+    if (auto successor = transfer_.successor(decided_below, connected, now))
+      ask_to_lead(*successor, "the local replica lags too far to propose");
+    return;
+  }
+  std::vector<node_id> eligible;
+  for (auto each : peers_->members.latest().leaders())
+    if (connected.contains(each))
+      eligible.push_back(each);
+  if (!eligible.empty()) // Round robin, because some leaders may be unable to take over.
+    ask_to_lead(eligible[transfer_requests_++ % eligible.size()], "this leader was removed from the configuration");
+}
+
+void leader::ask_to_lead(node_id successor, const char* reason) {
+  events_.changed("asking another leader to take over", reason, {{"successor", node_ref{successor}}});
+  send_ping(leaders_.handle_of(successor), true);
+}
+
+void leader::on_asked_to_lead(schema::Ping::Reader ping, bool leader_alive) {
+  if (!std::holds_alternative<passive>(state_))
+    return events_.ignored("request to lead", "this leader is already a candidate or active");
+  if (!leader_alive)
+    return events_.ignored("request to lead", "this leader has no contact with the active leader");
+  if (!may_lead())
+    return events_.ignored("request to lead", "this leader is not in the latest configuration");
+  if (!current_sender())
+    return start_election("an operator asked this node to lead", true, true);
+  auto planned = ballot_of(ping.getBallot()).leader == ping.getNode();
+  auto cause = fmt::format("node {} {}", node_name(ping.getNode()),
+                           planned ? "transfers its leadership" : "cannot reach the active leader and asked this node to lead");
+  start_election(cause, true, planned);
+}
+
+// -- pings --------------------------------------------------------------------
+
+void leader::ping(bool all_leaders) {
+  leadership_.pinged(clock().now());
+  auto& watched = leadership_.watched();
+  for (auto& to : leaders_)
+    if (all_leaders || (watched && to.node == watched->leader))
+      send_ping(to.handle, false);
+}
+
+void leader::send_ping(const leader_actor& to, bool asks_to_lead) {
+  builder<schema::Ping> ping;
+  ping->setNode(options_.node);
+  ping->setWallClock(environment_->wall_clock_ms());
+  ping->setAsksToLead(asks_to_lead);
+  write(leads() ? ballot_ : leadership_.watched().value_or(ballot{}), ping->initBallot());
+  ping->setWasAsked(leads() && ballot_ == planned_ballot_);
+  if (std::holds_alternative<active>(state_))
+    write(cluster_time(), ping->initClusterTime());
+  send(to, ping.finish());
+}
+
+void leader::on_ping(const message<schema::Ping>& ping) {
+  note_wall_clock(ping->getNode(), ping->getWallClock());
+  note_cluster_time(ping->getClusterTime());
+  // An idle leader sends no p2a, so no acceptor preempts it.
+  if (leads() && ballot_of(ping->getBallot()) > ballot_)
+    on_preempted(ballot_of(ping->getBallot()));
+  if (ping->getWasAsked())
+    leadership_.on_planned(ballot_of(ping->getBallot()));
+  auto leader_alive = leadership_.watched_is_alive(clock().now());
+  if (ping->getAsksToLead())
+    on_asked_to_lead(*ping, leader_alive);
+  auto* leading = std::get_if<active>(&state_);
+  if (!current_sender())
+    return; // The local node sent the ping for an operator, and expects no pong.
+  // A passive leader omits its own ballot, which it may never have used. Other leaders would start to watch that ballot.
+  auto own = std::holds_alternative<passive>(state_) ? ballot{} : ballot_;
+  builder<schema::Pong> pong;
+  pong->setNode(options_.node);
+  write(std::max(leadership_.watched().value_or(ballot{}), own), pong->initBallot());
+  pong->setActive(leading && !stalled(*leading));
+  pong->setHears(!leading && leader_alive);
+  pong->setWallClock(environment_->wall_clock_ms());
+  pong->setDecidedBelow(leading ? leading->decided.below() : decided_below_);
+  pong->setPerformedBelow(transfer_.local_progress());
+  if (leading)
+    write(cluster_time(), pong->initClusterTime());
+  send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
+}
+
+void leader::on_pong(const message<schema::Pong>& pong) {
+  note_wall_clock(pong->getNode(), pong->getWallClock());
+  note_cluster_time(pong->getClusterTime());
+  if (leaders_.find(pong->getNode()))
+    transfer_.set_remote_progress(pong->getNode(), pong->getPerformedBelow(), clock().now());
+  if (leads())
+    return;
+  auto decided_below = pong->getDecidedBelow();
+  if (decided_below > decided_below_)
+    leadership_.on_decisions(decided_below - decided_below_);
+  update_watched_leader(*pong);
+  skip_decided(decided_below);
+}
+
+void leader::update_watched_leader(schema::Pong::Reader pong) {
+  auto reported = ballot_of(pong.getBallot());
+  if (reported.round > max_round)
+    return events_.ignored("Pong", "the round is out of range", {{"ballot", reported}});
+  leadership_.on_pong(pong, leaders_.nodes(), clock().now());
+  auto sender_is_active = pong.getActive() && reported.leader == pong.getNode() && leadership_.watched() == reported;
+  if (sender_is_active && std::exchange(logged_winner_, reported) != reported)
+    environment_->log().info("the active leader is on node {}; ballot={}", node_name(reported.leader), to_string(reported));
+  // Do not preempt a leader that turns out to be alive. Continue only if the election was requested, or if an acceptor has
+  // answered: its promise preempts that leader anyway.
+  auto* election = std::get_if<candidate>(&state_);
+  if (sender_is_active && election && !election->adoption.answered && !election->requested) {
+    environment_->log().info("leader cancels its election: the active leader on node {} answers; ballot={}",
+                             node_name(reported.leader), to_string(ballot_));
+    events_.changed("passive", "the active leader answers", {{"leader", node_ref{reported.leader}}});
+    step_down();
+  }
+}
+
+} // namespace synod
