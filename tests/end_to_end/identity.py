@@ -234,6 +234,10 @@ def other_members():
     cluster.__exit__(None, None, None)
 
 
+def names_remedy(text):
+    return "bring back the missing files" in text or "put the missing file back" in text
+
+
 def parts_missing():
     """A node refuses an incomplete data directory and names the missing part."""
     with Cluster(extra='[acceptor]\nsegment-size = "64KiB"\n') as cluster:
@@ -254,7 +258,7 @@ def parts_missing():
             path = os.path.join(directory, what)
             shutil.rmtree(path) if os.path.isdir(path) else os.remove(path)
             status, text = start_refused(cluster, "b")
-            check(status == 2 and what in text and "bring" in text, "without %s: exit status %d, %s" % (what, status, text))
+            check(status == 2 and what in text and names_remedy(text), "without %s: exit status %d, %s" % (what, status, text))
             shutil.rmtree(directory)
         shutil.copytree(kept, directory)  # Simulates a separate file system for the log that was reformatted.
         for name in os.listdir(os.path.join(directory, "acceptor")):
@@ -265,7 +269,7 @@ def parts_missing():
                 with open(os.path.join(directory, "acceptor", stray), "w"):
                     pass
             status, text = start_refused(cluster, "b")
-            check(status == 2 and "acceptor" in text and "bring" in text, "an empty log: exit status %d, %s" % (status, text))
+            check(status == 2 and "acceptor" in text and names_remedy(text), "an empty log: exit status %d, %s" % (status, text))
         shutil.rmtree(directory)
         os.rename(kept, directory)
         cluster.start("a", "b", "c")

@@ -63,7 +63,7 @@ def missing_role():
         cluster.config = whole
         wait_until(lambda: cluster.status()["c"].get("silent") == ["gateway"], "only the gateway of node c is missing")
         result = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + whole, "status"], stdout=subprocess.PIPE, text=True)
-        check("role gateway of the cluster file is not there" in result.stdout, result.stdout)
+        check("role gateway of node c is not running" in result.stdout, result.stdout)
     print("placement: a missing role is reported")
 
 
