@@ -45,7 +45,7 @@ public:
   }
 
   /// Advances the clock in one jump, as on a machine that was suspended. Then runs the actors.
-  void stand_still(std::chrono::milliseconds time) {
+  void jump_clock(std::chrono::milliseconds time) {
     scheduler_.advance_time(time);
     run();
   }
@@ -261,7 +261,7 @@ inline configuration nodes_of(std::initializer_list<node_id> ids, uint64_t numbe
 }
 
 /// Builds a request to change the configuration to `next`.
-inline message<schema::Request> to_become(const configuration& next) {
+inline message<schema::Request> configuration_request(const configuration& next) {
   builder<schema::Request> request{4096};
   write(next, request->initConfiguration());
   return request.finish();

@@ -171,7 +171,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
         caf::anon_send(receiver.second,
                        peer{node, name, node == 1 ? caf::actor_cast<caf::strong_actor_ptr>(role) : members.ptr()});
   for (int i = 0; i < 40 && input.remaining_bytes() > 0 && environment->ended.empty(); ++i) {
-    world.stand_still(std::chrono::milliseconds{input.PickValueInArray({0, 0, 5, 100, 600})});
+    world.jump_clock(std::chrono::milliseconds{input.PickValueInArray({0, 0, 5, 100, 600})});
     auto content = any_message(input);
     for (auto& [name, role] : roles)
       caf::send_as(members.as<caf::actor>(), role, content);

@@ -303,7 +303,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a pause of the local process causes no electi
   start(options);
   pong({5, 1, 1});
   pass(std::chrono::milliseconds{60});
-  stand_still(std::chrono::milliseconds{3000});
+  jump_clock(std::chrono::milliseconds{3000});
   pass(std::chrono::milliseconds{300});
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
   pass(std::chrono::milliseconds{600});

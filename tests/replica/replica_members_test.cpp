@@ -27,7 +27,7 @@ struct fixture : replica_fixture {
 
 TEST_CASE_FIXTURE(fixture, "an idle replica repeats its report to leaders, because a report may be lost") {
   start();
-  decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1))});
+  decide(1, {configuration_request(nodes_of({0, 1, 2, 3}, 1))});
   pass(std::chrono::milliseconds{200});
   reported_members();
   pass(std::chrono::milliseconds{1000});
@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(fixture,
   start();
   decide(1);
   CHECK(number("configuration") == 0);
-  decide(2, {to_become(nodes_of({0, 1, 2, 3}, 1))});
+  decide(2, {configuration_request(nodes_of({0, 1, 2, 3}, 1))});
   CHECK(number("configuration") == 1);
   auto members = reported_members();
   CHECK(members.latest_from() == 2 + 256);
@@ -54,16 +54,16 @@ TEST_CASE_FIXTURE(fixture,
 
 TEST_CASE_FIXTURE(fixture, "a configuration is skipped if it is invalid or its predecessor does not apply yet") {
   start();
-  decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1)), to_become(nodes_of({0, 1}, 1))});
-  decide(2, {to_become(nodes_of({0, 1}, 2))});
-  decide(3, {to_become(nodes_of({7, 8}, 1))});
+  decide(1, {configuration_request(nodes_of({0, 1, 2, 3}, 1)), configuration_request(nodes_of({0, 1}, 1))});
+  decide(2, {configuration_request(nodes_of({0, 1}, 2))});
+  decide(3, {configuration_request(nodes_of({7, 8}, 1))});
   auto members = reported_members();
   CHECK(members.latest() == nodes_of({0, 1, 2, 3}, 1));
   for (slot_number slot = 4; slot < 257; ++slot)
     decide(slot);
-  decide(257, {to_become(configuration{2, {}})}); // A configuration without members.
+  decide(257, {configuration_request(configuration{2, {}})}); // A configuration without members.
   CHECK(number("configuration") == 1);
-  decide(258, {to_become(nodes_of({0, 1}, 2))});
+  decide(258, {configuration_request(nodes_of({0, 1}, 2))});
   members = reported_members();
   CHECK(members.latest() == nodes_of({0, 1}, 2));
   CHECK(members.latest_from() == 258 + 256);
@@ -73,7 +73,7 @@ TEST_CASE_FIXTURE(fixture,
                   "empty batches fill the slots until a configuration applies, and each proposal names its configuration") {
   start();
   leads(first_ballot);
-  decide(1, {to_become(nodes_of({0, 1, 2, 3}, 1))});
+  decide(1, {configuration_request(nodes_of({0, 1, 2, 3}, 1))});
   auto all = proposals();
   REQUIRE(all.size() == 255); // Slots 2 to 256.
   for (auto& each : all) {
@@ -94,7 +94,7 @@ TEST_CASE_FIXTURE(fixture,
 TEST_CASE_FIXTURE(fixture, "a configuration that the node requests is proposed once, and the next one after it") {
   start();
   leads(first_ballot);
-  auto asked = to_become(nodes_of({0, 1, 2, 3}, 1));
+  auto asked = configuration_request(nodes_of({0, 1, 2, 3}, 1));
   caf::anon_send(subject, asked);
   caf::anon_send(subject, asked);
   run();
@@ -107,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "a configuration that the node requests is proposed o
   run();
   for (auto& each : proposals())
     CHECK(each->getValue().getRequests().size() == 0);
-  caf::anon_send(subject, to_become(nodes_of({0, 1, 2}, 2)));
+  caf::anon_send(subject, configuration_request(nodes_of({0, 1, 2}, 2)));
   pass(milliseconds{2});
   all = proposals();
   REQUIRE(all.size() == 1);
@@ -123,7 +123,7 @@ TEST_CASE_FIXTURE(fixture, "a read that learns of a new configuration asks its a
   probe fourth{*this};
   caf::anon_send(subject, peer{3, "acceptor", fourth.ptr()});
   run();
-  decide(2, {to_become(nodes_of({0, 3, 4}, 1))}); // The read index is now performed.
+  decide(2, {configuration_request(nodes_of({0, 3, 4}, 1))}); // The read index is now performed.
   CHECK_FALSE(client->has<message<schema::Answers>>());
   send_highest(0, 2);
   send_highest(1, 2);
@@ -148,8 +148,9 @@ TEST_CASE_FIXTURE(fixture, "votes of the old acceptors do not count for learning
   start();
   std::vector<message<schema::Pvalue>> accepted;
   for (slot_number slot = 1; slot <= 6; ++slot) // Slot 1 changes the acceptors from slot 3 on.
-    accepted.push_back(pvalue_of(
-      first_ballot, slot, slot == 1 ? std::vector{to_become(nodes_of({2, 7, 8}, 1))} : std::vector<message<schema::Request>>{}));
+    accepted.push_back(pvalue_of(first_ballot, slot,
+                                 slot == 1 ? std::vector{configuration_request(nodes_of({2, 7, 8}, 1))}
+                                           : std::vector<message<schema::Request>>{}));
   send_learned(0, 1, accepted, true, 7);
   send_learned(1, 1, accepted, false, 7);
   CHECK(number("slot_out") == 3);

@@ -312,7 +312,7 @@ TEST_CASE_FIXTURE(fixture, "sessions that are not known and have no requests are
 }
 
 TEST_CASE_FIXTURE(fixture, "one configuration waits at a time") {
-  auto ask = [&](uint64_t number) { forward(to_become(nodes_of({0, 1, 2, 3}, number))); };
+  auto ask = [&](uint64_t number) { forward(configuration_request(nodes_of({0, 1, 2, 3}, number))); };
   ask(1);
   ask(2);
   CHECK(subject.queued() == 1);
