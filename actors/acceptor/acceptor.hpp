@@ -26,9 +26,9 @@ namespace synod {
 /// The actor never blocks on the disk. During a write, it answers requests that need no disk and queues records for the next
 /// write. A failed write or read stops the process.
 ///
-/// A full disk is not a failure. The acceptor reports it to the leader, which then sends no new slots. Pvalues that still arrive
-/// may complete slots that reads wait for, so they are accepted while the existing segments have space. Afterwards they get no
-/// vote. Promises and log truncation continue in reserved space, and requests of replicas are still answered.
+/// A full disk is not a failure. The acceptor reports it to the leader, which then sends no new slots. Clients' reads may wait
+/// for the slots in flight, so pvalues are still accepted while the existing segments have space. When these segments are full,
+/// pvalues get no vote. Promises and log truncation continue in reserved space, and requests of replicas are still answered.
 ///
 /// During a lease (`granted_lease`), a higher ballot of another leader gets neither promise nor vote. The acceptor remembers the
 /// highest such ballot, notifies the lease holder, and stops renewing the lease. The waiting p1a is answered when the lease is
@@ -66,10 +66,10 @@ public:
   ballot promised() const { return ballot_; }
   ballot promised_durably() const { return replies_.durable_ballot(); }
   const accepted_pvalues& accepted() const { return accepted_; }
-  bool is_durable(const accepted_pvalues::entry& outgoing) const { return outgoing.record <= log_->durable(); }
+  bool is_durable(const accepted_pvalues::entry& pvalue) const { return pvalue.record <= log_->durable(); }
   uint64_t accepts() const { return accepts_; }
   uint64_t max_unacknowledged_bytes() const { return learners_.max_unacknowledged_bytes(); }
-  bool was_cut() const { return !log_->cut().empty(); }
+  bool repaired_torn_write() const { return !log_->cut().empty(); }
   const options& limits() const { return options_; }
   bool full() const { return disk_space_.full(); }
 
@@ -84,7 +84,11 @@ private:
   };
 
   /// Why a ballot that is high enough gets no promise or vote.
-  enum class obstacle { lease, full_disk, invalid_slot };
+  enum class obstacle {
+    lease,        ///< another leader holds a lease
+    full_disk,    ///< the log has no space for the record
+    invalid_slot, ///< slot 0; slots start at 1
+  };
 
   void on_p1a(const message<schema::P1a>& request, const caf::strong_actor_ptr& from);
   void on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset);
@@ -131,6 +135,8 @@ private:
   void reconfigure(schema::Configurations::Reader report);
   slot_number first_to_keep() const;
   bool is_truncated(slot_number slot) const;
+  /// Returns the record that must be durable before a vote for a truncated slot is sent. Such a vote stores no pvalue. This is
+  /// safe because the slot is decided, and every p1b reports it as truncated.
   record_number truncated_vote_record() const;
   void release_segments();
 

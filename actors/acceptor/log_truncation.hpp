@@ -39,7 +39,7 @@ public:
   }
 
   const configuration& members() const { return members_; }
-  /// Counts only the replicas of `latest` from now on, because removed replicas may shut down once these hold the state.
+  /// Counts only the replicas of `latest` from now on, because the snapshots of removed replicas will disappear.
   void reconfigure(configuration latest) {
     members_ = std::move(latest);
     std::erase_if(reports_, [this](auto& x) { return !members_.replicas().contains(x.first); });

@@ -52,7 +52,7 @@ public:
     node_id node;                      ///< of the new acceptor
     uint64_t configuration;            ///< number of the new cluster's first configuration
     slot_number first;                 ///< first slot of the new log
-    std::optional<slot_number> failed; ///< all commands of this slot count as failed
+    std::optional<slot_number> failed; ///< `--fail-slot`: the commands of this slot crash replicas, and are marked as failed
   };
   using append = std::function<caf::error(const message<schema::Pvalue>&)>;
   /// Passes the new log's pvalues to `append`, one per slot, in order. Membership changes of the old cluster become empty

@@ -36,7 +36,7 @@ private:
 
   void on_credit(const credit& x);
 
-  event_reporter events_; // the error handlers keep its environment alive
+  event_reporter events_; // `install_child_error_handlers` keeps the environment alive
   leader_actor leader_;
   peer_view_ptr peers_;
   message<schema::Pvalue> pvalue_;

@@ -33,7 +33,7 @@ public:
     bool operator==(const assessment&) const = default;
   };
 
-  /// Classifies the connected acceptors. Skips none if the leader is `stalled`, because then the others do not answer.
+  /// Classifies the connected acceptors. A `stalled` leader gets no quorum from those with space, so it skips none.
   assessment assess(const node_set& connected, const quorum& accept, bool stalled, time_point now) {
     std::erase_if(full_until_, [&](auto& x) { return x.second <= now; });
     assessment result;

@@ -125,7 +125,8 @@ private:
   void on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset);
   void on_adopted(adopted& result);
   void on_preempted(ballot by);
-  /// Returns why no commander can start for the proposal now, or null if one can.
+  /// Returns why no commander can start for the proposal now, or null if one can. The reasons are full disks, a configuration
+  /// that has not promised the ballot, a slot beyond the window, and too many proposals in flight.
   const char* cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const;
   active& become_active(const adopted& result);
   void step_down();
@@ -166,8 +167,8 @@ private:
 
   // -- elections (leader_elections.cpp) ---------------------------------------
 
-  /// Becomes a candidate with a new ballot, and logs `cause`. A `requested` election continues even if the active leader is
-  /// alive. A `planned` election does not count as a conflict, so the timeout of the preempted leader does not grow.
+  /// Becomes a candidate with a new ballot, and logs `cause`. If `requested`, the election continues even though the active
+  /// leader is alive. If `planned`, as for `move-leader` or a new configuration, the preempted leader's timeout does not grow.
   void start_election(std::string_view cause, bool requested = false, bool planned = false);
   void restart_election(const candidate& before);
   void on_leader_timeout();
@@ -205,9 +206,9 @@ private:
   /// Returns when the lease expires without renewal, or 0 if there is no lease.
   synod::lease::time holds_lease_until(const active& leading) const;
   bool holds_lease(const active& leading) const { return environment_->boot_clock() < holds_lease_until(leading); }
-  /// Sends the local replica the expiry of the lease and its limit: reads must wait for all slots below the limit.
+  /// Sends the local replica the lease's expiry time and its slot limit. Local reads must wait for all slots below that limit.
   void publish_lease(active& leading);
-  /// Raises the limit of the published lease to `slot`.
+  /// Raises the published slot limit, so that local reads wait for all slots below `slot`.
   void publish_lease_limit(active& leading, slot_number slot);
   void send_leased(active& leading, synod::lease::time until, slot_number free_slot);
 

@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds time_to_connect{2000};
 } // namespace
 
 leadership::leadership(node_id self, limits timing, uint64_t seed)
-  : self_{self}, limits_{timing}, random_{static_cast<std::minstd_rand::result_type>(seed)}, timeout_{timing.smallest_timeout} {}
+  : self_{self}, limits_{timing}, random_{static_cast<std::minstd_rand::result_type>(seed)}, timeout_{timing.min_timeout} {}
 
 void leadership::start(bool first, time_point now) {
   first_ = first;
@@ -102,7 +102,7 @@ void leadership::note_suspicion(node_id node, const node_set& connected, time_po
 }
 
 void leadership::on_decisions(uint64_t count) {
-  auto max_steps = static_cast<uint64_t>((timeout_ - limits_.smallest_timeout).count());
+  auto max_steps = static_cast<uint64_t>((timeout_ - limits_.min_timeout).count());
   timeout_ -= timeout_shrink * static_cast<int64_t>(std::min(count, max_steps));
 }
 
@@ -112,7 +112,7 @@ void leadership::on_planned(ballot by) {
 }
 
 void leadership::on_quiet_time(milliseconds elapsed) {
-  auto surplus = timeout_ - limits_.smallest_timeout;
+  auto surplus = timeout_ - limits_.min_timeout;
   timeout_ -= std::min(surplus, std::max(milliseconds{1}, surplus * elapsed.count() / timeout_decay_time.count()));
 }
 
@@ -125,7 +125,7 @@ bool leadership::on_disconnected(node_id node) {
 
 void leadership::on_connected(node_id node, time_point now) {
   if (ever_connected_.insert(node))
-    first_pong_deadline_ = now + limits_.smallest_timeout;
+    first_pong_deadline_ = now + limits_.min_timeout;
   if (watched_ && node == watched_->leader)
     clear_suspicion();
 }

@@ -20,8 +20,8 @@ namespace synod {
 ///   too, the wait is shortened to the jitter.
 /// - After startup, the watched leader gets time to connect. A leader that connects for the first time gets time to answer a
 ///   ping, because it may be active or know the active leader.
-/// - In a partial partition, the best connected leader should lead. A relay is a leader that still has contact with the watched
-///   leader. This leader asks a relay to lead before starting its own election.
+/// - In a partial partition, the best connected leader should lead. A "relay" is a leader that has contact with both this
+///   leader and the watched one. This leader asks a relay to lead before starting its own election.
 class leadership {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -29,7 +29,7 @@ public:
 
   struct limits {
     milliseconds ping_interval;
-    milliseconds smallest_timeout;
+    milliseconds min_timeout;
     milliseconds max_timeout;
   };
 
@@ -83,7 +83,7 @@ private:
   std::minstd_rand random_;
 
   time_point started_{};
-  bool first_ = false; // this leader's first ballot is the lowest, so it cannot preempt another leader
+  bool first_ = false; // may start the first election without waiting for pongs, while it knows of no other ballot
   node_set ever_connected_;
   time_point first_pong_deadline_{}; // for the latest leader that connected for the first time
   std::optional<ballot> watched_;

@@ -13,8 +13,8 @@ namespace synod {
 /// Tracks which slots are known to be decided, and plans the messages that fetch the missing ones. There are three steps:
 ///
 /// 1. Learn: one acceptor sends values and the others send ballots (learner.hpp). Retries back off and rotate the source.
-/// 2. DecideAgain: the leader decides the slots again, one range at a time, while many slots are missing. This step starts
-///    when the replies show no quorum under one ballot, or after one failed attempt for each acceptor.
+/// 2. DecideAgain: the leader decides a range of slots again. This step starts when the replies show no quorum under one ballot,
+///    or after one failed attempt for each acceptor. It repeats while more slots are missing than are normally in flight.
 /// 3. Snapshot: if `needs_snapshot` returns true, the replica fetches one (snapshot_copy.hpp).
 ///
 /// In all functions, `connected` is the set of connected acceptors and `target` is the result of `target()`.
@@ -93,7 +93,7 @@ private:
   slot_number slot_out_ = 0;   // at the last tick or Learn
   std::optional<time_point> lagging_since_;
   backoff retry_;
-  uint32_t stranded_ = 0;        // consecutive attempts without a connected quorum
+  uint32_t stranded_ = 0;        // consecutive attempts without a connected quorum; the maximum after many without progress
   uint32_t failed_attempts_ = 0; // since the last progress
   bool asked_leader_ = false;
   slot_number leader_asked_below_ = 0; // end of the range that the leader decides for one request

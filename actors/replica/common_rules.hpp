@@ -1,4 +1,4 @@
-// Chooses the version of the rules for new batches during a rolling upgrade.
+// Chooses the rules version for new batches. The rules define how replicas perform commands, and a release may change them.
 #pragma once
 
 #include "synod/messages/configuration.hpp"

@@ -17,7 +17,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     execution_{std::move(before.performed)},
     requests_{*execution_, opts.waiting_limit_bytes},
     proposer_{opts, requests_},
-    decisions_{opts.ahead()},
+    decisions_{opts.decision_limits()},
     leaders_{opts.peer_limit_bytes},
     environment_{std::move(environment)},
     options_{std::move(opts)},
@@ -101,13 +101,13 @@ void replica::on_request(const request& x) {
   if (x->isCommands() && (x->getCommands().getOperations().getCount() == 0 || x->getCommands().getSession() == 0))
     return report_request(event_kind::ignored, x, "it has no commands or no session");
   if (answer_if_performed(x, client))
-    return; // The request was already performed.
+    return;
   if (redirect_if_lagging(x, client))
     return report_request(event_kind::refused, x, "this replica is lagging, so new sessions should use another one");
   // The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
   auto* obstacle = cannot_accept_now(x, client);
   auto queued_before = requests_.queued();
-  auto added = requests_.add(x, client, obstacle == nullptr, turns_known());
+  auto added = requests_.add(x, client, obstacle == nullptr, next_cids_known());
   if (added == request_table::outcome::repeated)
     return on_repeated(x, client);
   if (added == request_table::outcome::refused)

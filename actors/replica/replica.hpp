@@ -76,7 +76,7 @@ public:
     std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
-    decisions::limits ahead() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
+    decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
     static constexpr uint64_t min_slots_ahead = 64;
   };
 
@@ -99,7 +99,7 @@ public:
   const proposer& proposals() const { return proposer_; }
   const request_table& requests() const { return requests_; }
   const read_rounds& reads() const { return reads_; }
-  const decisions& ahead() const { return decisions_; }
+  const decisions& stored_decisions() const { return decisions_; }
   uint64_t max_unacknowledged_bytes() const {
     return std::max(replicas_.max_unacknowledged_bytes(), leaders_.max_unacknowledged_bytes());
   }
@@ -167,9 +167,11 @@ private:
 
   void on_configuration(const request& x);
   void on_forward(const request& x);
+  /// Returns why a new request must be refused, or null. The reasons are full disks, an oversized request, and a client with too
+  /// many unacknowledged replies. `request_table` has further limits.
   const char* cannot_accept_now(const request& x, const caf::strong_actor_ptr& client);
   void on_repeated(const request& x, const caf::strong_actor_ptr& client);
-  bool turns_known() const;
+  bool next_cids_known() const;
   void send_requests();
   bool forward(const request& x);
   bool redirect_if_lagging(const request& x, const caf::strong_actor_ptr& client);

@@ -80,7 +80,7 @@ void replica::on_tick() {
   serve_reads();
   for (auto& each : reads_.holding())
     serve_held(each);
-  requests_.send_again(proposes(), turns_known(), now);
+  requests_.send_again(proposes(), next_cids_known(), now);
   if (proposes())
     send_proposals(proposer_.due(now));
   send_requests();

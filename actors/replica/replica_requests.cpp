@@ -15,7 +15,6 @@ bool is_too_large(const message<schema::Request>& x) {
 
 // -- repeated and refused requests --------------------------------------------
 
-/// Returns why a new request of this client must be refused, or null. The request table has further limits.
 const char* replica::cannot_accept_now(const request& x, const caf::strong_actor_ptr& client) {
   if (full_.refuses_writes(clock().now()))
     return "the disks of too many acceptors are full";
@@ -157,14 +156,14 @@ void replica::on_forward(const request& x) {
     return ignore("it is too large");
   if (execution_->is_performed(*x))
     return ignore("it was already performed");
-  if (auto added = requests_.add(x, nullptr, true, turns_known()); added != request_table::outcome::taken)
+  if (auto added = requests_.add(x, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
     ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
   propose();
 }
 
 /// Returns false while slots are missing here or other replicas have proposals in flight. Those slots may contain a session's
 /// next commands.
-bool replica::turns_known() const {
+bool replica::next_cids_known() const {
   return slot_out() >= target() && proposer_.slot_in() <= slot_out() + proposer_.in_flight();
 }
 
@@ -204,7 +203,7 @@ bool replica::forward(const request& x) {
 
 /// Sends all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
 void replica::resend_requests() {
-  for (auto& [asked, client] : requests_.queue_all(turns_known()))
+  for (auto& [asked, client] : requests_.queue_all(next_cids_known()))
     if (!answer_if_performed(asked, client))
       send_session_ended(asked->getCommands().getSession(), client);
   send_requests();

@@ -24,7 +24,7 @@ request_table::entry* request_table::find(const request_key& which) {
 
 // -- adding -------------------------------------------------------------------
 
-request_table::outcome request_table::add(const request& x, const client& from, bool may_take, bool turns_known) {
+request_table::outcome request_table::add(const request& x, const client& from, bool may_take, bool next_cids_known) {
   auto key = series_key_of(*x);
   auto first = first_cid(*x);
   auto size = x.size_bytes();
@@ -51,7 +51,7 @@ request_table::outcome request_table::add(const request& x, const client& from, 
   bytes_ += size;
   client_bytes_ += from ? size : 0;
   auto added = group.entries.emplace(first, entry{x, from != nullptr}).first;
-  queue_from(key, group, added, turns_known);
+  queue_from(key, group, added, next_cids_known);
   if (from || added->second.stage != state::early)
     return outcome::taken;
   erase(group, added); // The forwarding replica will send the request again.
@@ -66,17 +66,18 @@ request_table::outcome request_table::refuse(const char* reason) {
 }
 
 /// Returns whether a request may be queued: its predecessor is queued or sent, or it may be the session's next request.
-bool request_table::is_next(const series_key& key, const series& group, entry_iterator x, bool turns_known) const {
+bool request_table::is_next(const series_key& key, const series& group, entry_iterator x, bool next_cids_known) const {
   if (x != group.entries.begin()) {
     auto& before = std::prev(x)->second;
     return before.stage != state::early && end_cid(*before.asked) >= x->first;
   }
-  return key.first != schema::Request::COMMANDS || !turns_known
+  return key.first != schema::Request::COMMANDS || !next_cids_known
          || performed_.sessions().turn_of(key.second, x->first) != session_table::turn::too_early;
 }
 
-void request_table::queue_from(const series_key& key, series& group, entry_iterator first, bool turns_known) {
-  for (; first != group.entries.end() && first->second.stage == state::early && is_next(key, group, first, turns_known); ++first)
+void request_table::queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known) {
+  for (; first != group.entries.end() && first->second.stage == state::early && is_next(key, group, first, next_cids_known);
+       ++first)
     queue({key, first->first}, first->second, queue_.empty() ? 0 : queue_.rbegin()->first + 1);
 }
 
@@ -116,7 +117,7 @@ request_table::request request_table::take(slot_number slot, time_point now) {
   return x.asked;
 }
 
-void request_table::send_again(bool proposes, bool turns_known, time_point now) {
+void request_table::send_again(bool proposes, bool next_cids_known, time_point now) {
   if (bytes_ == 0)
     return;
   for (auto& [key, group] : all_) {
@@ -125,11 +126,11 @@ void request_table::send_again(bool proposes, bool turns_known, time_point now) 
     for (auto& [first, x] : group.entries)
       if (x.stage == state::sent && !proposes)
         set_early(x);
-    queue_from(key, group, group.entries.begin(), turns_known);
+    queue_from(key, group, group.entries.begin(), next_cids_known);
   }
 }
 
-std::vector<std::pair<request_table::request, request_table::client>> request_table::queue_all(bool turns_known) {
+std::vector<std::pair<request_table::request, request_table::client>> request_table::queue_all(bool next_cids_known) {
   std::vector<std::pair<request, client>> performed;
   auto& sessions = performed_.sessions();
   for (auto& [key, group] : all_) {
@@ -149,7 +150,7 @@ std::vector<std::pair<request_table::request, request_table::client>> request_ta
     if (is_session && sessions.next_cid(key.second) > group.refused)
       group.refused = 0;
     group.retry.reset();
-    queue_from(key, group, group.entries.begin(), turns_known);
+    queue_from(key, group, group.entries.begin(), next_cids_known);
   }
   return performed;
 }

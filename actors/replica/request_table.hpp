@@ -39,12 +39,12 @@ public:
   /// `performed` provides each session's next cid, and must outlive the table.
   request_table(const execution& performed, size_t limit_bytes) : performed_{performed}, limit_bytes_{limit_bytes} {}
 
-  // `turns_known`: this replica has performed every slot for which other replicas have proposed something. If it has not, a
-  // request that seems to be early may be the next one, and is queued.
+  // `next_cids_known` is false while slots from an earlier proposer are not performed. These slots may contain a session's
+  // missing requests, so a request that seems to be early may be the next one, and is queued.
 
   /// Adds a request of a client, or a forwarded one (`from` is null), which is dropped if it is early. `may_take` is false if
   /// there is another reason to refuse new requests.
-  outcome add(const request& x, const client& from, bool may_take, bool turns_known);
+  outcome add(const request& x, const client& from, bool may_take, bool next_cids_known);
   /// Returns why `add` last refused a request. Valid only if that call had `may_take` set.
   const char* refusal_reason() const { return refusal_reason_; }
 
@@ -74,10 +74,10 @@ public:
   /// Queues every request of a client again, because another replica proposes now or a snapshot was installed. Drops the
   /// requests of other replicas. Removes and returns, with their clients, the requests that have been performed and those whose
   /// session has ended.
-  std::vector<std::pair<request, client>> queue_all(bool turns_known);
+  std::vector<std::pair<request, client>> queue_all(bool next_cids_known);
   /// Queues forwarded requests again when their backoff expires, because they may be lost. If this replica `proposes`, sent
   /// requests are left to the proposer's retransmission.
-  void send_again(bool proposes, bool turns_known, time_point now);
+  void send_again(bool proposes, bool next_cids_known, time_point now);
   /// Removes sessions that have no requests here and do not exist in the replicated state.
   void forget_unknown();
   void clear();
@@ -118,8 +118,8 @@ private:
   static uint64_t end_cid(schema::Request::Reader x);
   outcome refuse(const char* reason);
   entry* find(const request_key& which);
-  bool is_next(const series_key& key, const series& group, entry_iterator x, bool turns_known) const;
-  void queue_from(const series_key& key, series& group, entry_iterator first, bool turns_known);
+  bool is_next(const series_key& key, const series& group, entry_iterator x, bool next_cids_known) const;
+  void queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known);
   void queue(const request_key& which, entry& x, int64_t position);
   void set_early(entry& x);
   void erase(series& group, entry_iterator x);

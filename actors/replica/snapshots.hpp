@@ -58,8 +58,8 @@ public:
   }
   void begin(std::unique_ptr<state_snapshot> what);
   bool taking() const { return source_ != nullptr; }
-  /// Returns true if the disk is too slow: `held_bytes` exceeds `held_limit_bytes` and a third of the last and the current
-  /// snapshot.
+  /// Returns true if the disk is too slow. `held_bytes` then exceeds the largest of `held_limit_bytes`, a third of the last
+  /// snapshot, and a third of the current one.
   bool exceeds_memory_limit() const;
   /// Aborts the snapshot in progress, if any, and schedules its file for removal.
   void give_up(time_point now);

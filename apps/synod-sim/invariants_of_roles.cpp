@@ -171,9 +171,9 @@ void invariants::check_replica(uint32_t node) {
   check_bound(node, "requests, bytes", role.requests().bytes(),
               2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, max_message_bytes_));
   check_bound(node, "pending reads, bytes", role.reads().bytes(), limits.waiting_limit_bytes);
-  auto ahead = limits.ahead();
-  check_bound(node, "decisions ahead of slot_out", role.ahead().all().size(), ahead.slots);
-  check_bound(node, "decisions ahead of slot_out, bytes", role.ahead().bytes(), ahead.bytes + max_message_bytes_);
+  auto ahead = limits.decision_limits();
+  check_bound(node, "decisions ahead of slot_out", role.stored_decisions().all().size(), ahead.slots);
+  check_bound(node, "decisions ahead of slot_out, bytes", role.stored_decisions().bytes(), ahead.bytes + max_message_bytes_);
   // Refusals and errors may exceed each limit by one message. The bound is loose enough to include them.
   check_bound(node, "unacknowledged bytes from the replica to a client", role.max_unacknowledged_client_bytes(),
               10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);

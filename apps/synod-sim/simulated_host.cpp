@@ -143,7 +143,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
     return;
   disk_.cancel_unplug();
   auto* found = find<acceptor>();
-  cuts_ += found && found->was_cut();
+  cuts_ += found && found->repaired_torn_write();
   context_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
   context_.net->on_start(index_);
 }

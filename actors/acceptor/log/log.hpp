@@ -36,7 +36,8 @@ public:
   static caf::expected<std::unique_ptr<write_ahead_log>> open(disk& files, log_segments::options opts,
                                                               const log_recovery::visitor& visit, progress on_progress = {});
 
-  /// Sets the state that the headers of new segments repeat. Call it before appending the record that changes this state.
+  /// Sets the state that the header of each new segment repeats, so that older segments can be deleted. Pass the new state before
+  /// appending the record that changes it, because that record may start a segment.
   void carry(const log_segments::carried& state) { carried_ = state; }
   /// Returns whether a record can be appended without waiting for disk space. This is always true unless the disk is `full` or a
   /// segment could not be created. Then the record must fit into an existing segment. Pvalues may fill half of the last segment

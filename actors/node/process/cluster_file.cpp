@@ -88,13 +88,13 @@ private:
   std::string text(const toml::node& x, const std::string& key) const {
     if (auto* value = x.as_string())
       return value->get();
-    refuse(x.source(), "key '" + key + "': expected a string, found a " + type_of(x));
+    refuse(x.source(), "key '" + key + "': expected a string, found a value of type " + type_of(x));
   }
 
   bool flag(const toml::node& x, const std::string& key) const {
     if (auto* value = x.as_boolean())
       return value->get();
-    refuse(x.source(), "key '" + key + "': expected true or false, found a " + type_of(x));
+    refuse(x.source(), "key '" + key + "': expected true or false, found a value of type " + type_of(x));
   }
 
   [[noreturn]] void unknown_key(const toml::source_region& where, const std::string& key, const std::string& in,
@@ -168,7 +168,8 @@ private:
   void read_resp_tls(const toml::node& value) {
     auto* table = value.as_table();
     if (!table)
-      refuse(value.source(), "key 'resp-tls': expected a table with 'certificate' and 'key', found a " + type_of(value));
+      refuse(value.source(),
+             "key 'resp-tls': expected a table with 'certificate' and 'key', found a value of type " + type_of(value));
     tls_files files;
     for (auto&& [key, each] : *table) {
       std::string name{key.str()};
@@ -229,7 +230,7 @@ private:
                     option_values& into, const std::vector<std::string>& others) {
     auto* table = value.as_table();
     if (!table)
-      refuse(value.source(), "key '" + table_name + "': expected a table of options, found a " + type_of(value));
+      refuse(value.source(), "key '" + table_name + "': expected a table of options, found a value of type " + type_of(value));
     for (auto&& [key, node] : *table) {
       std::string name{current_option_name(table_name, key.str())};
       if (name != key.str() && table->contains(name))

@@ -72,7 +72,7 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
   CHECK(error_of(valid + "[gateway]\nidle-timeout = \"87600h\"\n") == "no error");
   CHECK_ERROR(valid + "[leader]\nping-interval = \"300ms\"\n", "min-timeout is 500 ms, and ping-interval 300 ms");
   CHECK_ERROR(valid + "[leader]\nmax-timeout = \"100ms\"\n", "max-timeout is 100 ms, shorter than min-timeout");
-  CHECK_ERROR(replaced(valid, "\"127.0.0.1:7302\"", "7302"), "key 'address': expected a string, found a integer");
+  CHECK_ERROR(replaced(valid, "\"127.0.0.1:7302\"", "7302"), "key 'address': expected a string, found a value of type integer");
   CHECK_ERROR(replaced(valid, "127.0.0.1:7302", "127.0.0.1"), "expected \"HOST:PORT\", found '127.0.0.1'");
   CHECK_ERROR(replaced(valid, "127.0.0.1:7302", "127.0.0.1:77777"), "expected \"HOST:PORT\"");
   CHECK_ERROR(replaced(valid, "127.0.0.1:7302", "127.0.0.1:7301"),

@@ -219,7 +219,7 @@ std::vector<mutant> wrong_leaders() {
     {"lowest-pvalue", "a scout takes the lowest ballot's pvalue", with_filter<of_p1b<with_inverted_ballots>>},
     {"time-stands-still", "a leader gives every batch the time of its first one", with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence",
-     with_options([](auto& x) { x.leading.smallest_timeout = x.leading.max_timeout = std::chrono::seconds{40}; })},
+     with_options([](auto& x) { x.leading.min_timeout = x.leading.max_timeout = std::chrono::seconds{40}; })},
     {"deaf-leader", "an idle active leader ignores higher ballots", with_filter<ignores_higher_ballots>},
     {"first-piece", "a scout treats the first chunk of a p1b as the whole answer", with_filter<of_p1b<as_last_chunk>>},
     {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", with_filter<of_p1b<as_promise>>},
