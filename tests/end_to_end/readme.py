@@ -60,7 +60,7 @@ def wait_for(port):
     return "until redis-cli -e -p %d del unused >/dev/null 2>&1; do sleep 0.1; done" % port
 
 
-STOP_NODES = "for node in $(jobs -pr); do kill $node || true; wait $node; done"  # A removed node stops by itself.
+STOP_NODES = "for node in $(jobs -pr); do kill $node; wait $node; done"
 
 
 @contextlib.contextmanager
@@ -105,8 +105,8 @@ def backup_and_disaster(folder):
 def changing_members(folder):
     with open(folder + "/cluster.conf", "a") as config:
         config.write(*blocks(OPERATIONS, "Leases", language="toml"))
-    output = run(folder, *blocks(OPERATIONS, "Starting nodes", "Changing members"), wait_for(7204), "redis-cli -p 7204 get greeting",
-                 STOP_NODES)
+    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), "kill $!; wait $!; rm -r data/c", *blocks(OPERATIONS, "Changing members"),
+                 wait_for(7203), "redis-cli -p 7203 get greeting", STOP_NODES)
     check(output.count("hello\n") == 2, "the new node has the data: %s" % output)
 
 
