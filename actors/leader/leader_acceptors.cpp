@@ -72,7 +72,7 @@ void leader::transfer_if_disks_full(active& leading) {
   auto now = clock().now();
   auto slot = leading.free_slot();
   if (leading.blocking.empty() || leaders_.empty() || !leading.transfer_backoff.due(now)
-      || !full_.quorum_may_have_space(options_.members.for_slot(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
+      || !full_.quorum_may_have_space(peers_->members.for_slot(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
     return;
   leading.transfer_backoff.tried(now);
   auto next = std::find_if(leaders_.begin(), leaders_.end(), [this](auto& x) { return x.node > options_.node; });

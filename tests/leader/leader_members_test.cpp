@@ -70,6 +70,22 @@ struct fixture : leader_fixture {
 
 } // namespace
 
+TEST_CASE_FIXTURE(fixture, "a leader blocked by full disks asks for a successor if an added acceptor may have space") {
+  begin();
+  reconfigure(elsewhere(), 300);
+  become_active_again();
+  caf::anon_send(subject, peer{3, "acceptor", nullptr});
+  builder<schema::P2b> report;
+  report->setAcceptor(2);
+  report->setFull(true);
+  acceptors[2].send(subject, report.finish());
+  pass(milliseconds{2500});
+  auto asks = false;
+  while (other->has<message<schema::Ping>>())
+    asks |= std::get<0>(other->take<message<schema::Ping>>())->getAsksToLead();
+  CHECK(asks);
+}
+
 TEST_CASE_FIXTURE(fixture, "an acceptor outside the configuration gets no p1a or p2a") {
   begin();
   CHECK_FALSE(fourth->has<message<schema::P1a>>());
