@@ -58,10 +58,16 @@ caf::expected<std::vector<uint64_t>> read_all(const disk::file& file, const std:
   return words;
 }
 
-/// Returns the size of one copy in words, or 0 if the file has no intact copy.
-size_t copy_words_of(const disk::file& file, const std::filesystem::path& path) {
+struct stored_copies {
+  size_t words = 0; // of one copy; 0 if the file has no intact copy
+  bool second_is_intact = false;
+};
+
+stored_copies copies_of(const disk::file& file, const std::filesystem::path& path) {
   auto words = read_all(file, path);
-  return words && words_of_copies(*words) ? words->size() / 2 : 0;
+  if (!words || !words_of_copies(*words))
+    return {};
+  return {words->size() / 2, words_of_copy(std::span{*words}.last(words->size() / 2)).has_value()};
 }
 
 /// Returns the file content with both copies.
@@ -79,7 +85,8 @@ std::vector<uint64_t> encode_copies(std::span<const uint64_t> words, size_t copy
 caf::error write_in_place(disk& files, const std::filesystem::path& path, const block_ptr& content) {
   auto words = content->words();
   auto file = files.open(path); // If this fails, a new file replaces the old one.
-  auto copy_words = file ? copy_words_of(**file, path) : 0;
+  auto stored = file ? copies_of(**file, path) : stored_copies{};
+  auto copy_words = stored.words;
   auto is_in_place = head_words + words.size() <= copy_words;
   if (!is_in_place)
     copy_words = (head_words + words.size() + words_to_grow + unit_words - 1) / unit_words * unit_words;
@@ -89,7 +96,8 @@ caf::error write_in_place(disk& files, const std::filesystem::path& path, const 
   auto bytes = std::as_bytes(std::span{both});
   if (!is_in_place)
     return write_atomically(files, path, bytes);
-  for (auto offset : {size_t{0}, bytes.size() / 2}) {
+  auto start = stored.second_is_intact ? 0 : bytes.size() / 2; // Never overwrite the only intact copy.
+  for (auto offset : {start, bytes.size() / 2 - start}) {
     auto copy = bytes.subspan(offset, bytes.size() / 2);
     if (auto failure = (*file)->write(offset, {&copy, 1}))
       return failure;

@@ -15,7 +15,7 @@ caf::error write_message(disk& files, const std::filesystem::path& path, const b
 /// Like `write_message`, but overwrites an existing file in place, so that it works on a full disk. Blocks.
 ///
 /// Each half of the file is a multiple of `copy_unit_bytes` and holds one copy. A copy consists of an XXH3 checksum and a word
-/// count (8 bytes each, little-endian), the words, and zeros. The first copy is synced before the second is written. After a
+/// count (8 bytes each, little-endian), the words, and zeros. One copy is synced before the other one is written. After a
 /// crash, the first intact copy is therefore at least as new as the last completed write. One bad block loses nothing. If the
 /// message outgrows its half, or the file has another format, the file is replaced atomically, with space to grow.
 ///

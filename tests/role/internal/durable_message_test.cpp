@@ -79,6 +79,25 @@ TEST_CASE_FIXTURE(fixture, "one damaged copy is tolerated, and two are detected"
   }
 }
 
+TEST_CASE("a write starts with the damaged copy, so that a torn write cannot destroy both") {
+  auto interrupted_between_copies = false;
+  for (uint64_t operations = 0; operations < 8; ++operations) {
+    fixture x;
+    REQUIRE(!x.write(1));
+    x.damage(copy_unit_bytes + 20);
+    x.on.unplug_after(operations);
+    x.write(2);
+    x.on.unplug();
+    x.files = x.on.plug();
+    auto first = x.read();
+    x.damage(20);
+    auto second = x.read();
+    CHECK((first == 1 || second == 2));
+    interrupted_between_copies |= first == 1 && second == 2;
+  }
+  CHECK(interrupted_between_copies);
+}
+
 TEST_CASE_FIXTURE(fixture, "the file grows with its message, up to the size limit") {
   for (size_t bytes : {10, 4000, 4100, 9000, 4000, 20'000, 40'000, 10}) {
     builder<schema::Identity> grown{bytes + 64};
