@@ -310,7 +310,7 @@ int main(int argc, char** argv) {
     return synod::bad_arguments(
       fmt::format("at most {} bytes may be in flight; lower --clients, --pipeline or --value-bytes", options::max_bytes));
   auto directory = std::filesystem::path{histogram}.parent_path();
-  if (!directory.empty() && !std::filesystem::is_directory(directory))
+  if (std::error_code ignored; !directory.empty() && !std::filesystem::is_directory(directory, ignored))
     return synod::bad_arguments("--histogram=" + histogram + ": " + directory.string() + " is not a directory");
   raise_descriptor_limit();
   std::signal(SIGPIPE, SIG_IGN); // A write to a lost connection then returns an error.

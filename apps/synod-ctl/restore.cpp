@@ -52,7 +52,8 @@ caf::error check_state(disk& files, const fs::path& backup, const cluster& confi
 
 /// Returns an error if the directory exists and is not empty.
 caf::error check_target_directory(disk& files, const fs::path& directory) {
-  return fs::exists(directory) ? check_empty(files, directory) : caf::error{};
+  std::error_code unreadable;
+  return fs::exists(directory, unreadable) || unreadable ? check_empty(files, directory) : caf::error{};
 }
 
 caf::error restore_node(disk& files, const fs::path& directory, const cluster& config, const node_description& node,
