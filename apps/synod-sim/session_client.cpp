@@ -31,6 +31,7 @@ public:
   caf::actor_system& system() override { return context_.time.system(); }
   uint64_t random() override { return random_.next(); }
   void fatal(const std::string& why) override { context_.checks->fail("client", why); }
+  bool wants_events() override { return false; }
 
   // A client must not call these.
   int64_t wall_clock_us() const override { unsupported(); }

@@ -105,6 +105,7 @@ public:
     return is_replica ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
   spdlog::logger& log() override { return *host_.log_; }
+  void report(const event& x) override { log().debug(to_string(x, host_.context_.drawn.config.get())); }
   void fatal(const std::string& why) override { host_.die(why); }
 
 private:
