@@ -96,8 +96,11 @@ def application_examples(folder):
 
 
 def backup_and_disaster(folder):
-    output = run(folder, *blocks(OPERATIONS, "Starting nodes", "Runbook", "Backup and restore"), STOP_NODES,
-                 *blocks(OPERATIONS, "After losing a majority of disks"), wait_for(7203), STOP_NODES)
+    restore, start = blocks(OPERATIONS, "After losing a majority of disks")[0].splitlines()
+    # Node c may have connected late and missed slots. The page then advises --past-gaps.
+    accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
+    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), accepted, *blocks(OPERATIONS, "Runbook", "Backup and restore"), STOP_NODES,
+                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES)
     check("\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output)
     check(sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node")
 
