@@ -214,7 +214,7 @@ void client::flush() {
 
 void client::on_peer(const peer& x) {
   if (x.role != "replica")
-    return events_.ignored("peer", "the client uses only replicas", {{"role", x.role}, {"node", node_ref{x.node}}});
+    return; // The node announces every role.
   replicas_.renew(x);
   auto is_local = x.node == options_.local_node && x.handle;
   if (replica_node_ && *replica_node_ != x.node && !is_local)

@@ -353,9 +353,13 @@ void gateway::on_responses(const message<schema::Responses>& responses) {
     return events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
   if (session_.on_responses(responses, clock().now(), *this))
     return;
-  events_.changed("without a session", "the session ended, a request was refused, or replies are missing");
-  environment_->log().warn("gateway lost its session: commands in flight fail; opening a new session; replica={}",
-                           name_of_node(replica_node_));
+  auto* cause = responses->getRefused()        ? "the replica refused a write because of full disks or overload"
+                : responses->getSessionEnded() ? "the session expired"
+                                               : "replies are missing";
+  events_.changed("without a session", cause);
+  environment_->log().warn("gateway opens a new session: {}; each write in flight gets an error that states whether it may have "
+                           "been performed; replica={}",
+                           cause, name_of_node(replica_node_));
   flush();
 }
 

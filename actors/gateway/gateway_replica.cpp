@@ -11,7 +11,7 @@ namespace synod {
 
 void gateway::on_peer(const peer& x) {
   if (x.role != "replica")
-    return events_.ignored("peer", "the gateway uses only replicas", {{"role", x.role}, {"node", node_ref{x.node}}});
+    return; // The node announces every role.
   replicas_.renew(x);
   if (x.node == options_.node)
     local_backoff_ = make_local_backoff();

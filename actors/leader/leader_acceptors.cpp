@@ -57,10 +57,18 @@ void leader::update_full_acceptors(active& leading) {
   if (disks.blocking == leading.blocking)
     return;
   leading.blocking = disks.blocking;
-  if (leading.blocking.empty())
+  if (leading.blocking.empty()) {
     events_.changed("unblocked", "full disks do not prevent a quorum");
-  else
+    environment_->log().info("leader: full disks no longer block writes");
+  } else {
     events_.changed("blocked", "no quorum of acceptors has disk space", {{"full_acceptors", leading.blocking.size()}});
+    std::string names;
+    for (auto each : leading.blocking)
+      names += (names.empty() ? "" : ",") + node_name(each);
+    environment_->log().error("leader: no majority has disk space, so writes fail with DISKFULL; reads still work; writes resume "
+                              "without a restart when you free space; full_nodes={}",
+                              names);
+  }
   publish_lease(leading);
   leading.transfer_backoff = backoff{min_transfer_pause, max_transfer_pause};
   leading.transfer_backoff.tried(clock().now());

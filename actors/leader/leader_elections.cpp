@@ -33,7 +33,9 @@ void leader::on_leader_timeout() {
   auto& watched = leadership_.watched();
   std::string cause = "no active leader is known";
   if (watched && watched->leader != options_.node)
-    cause = fmt::format("the leader on node {} is unreachable or makes no progress", node_name(watched->leader));
+    cause = fmt::format("the leader on node {} {}", node_name(watched->leader),
+                        leaders_.find(watched->leader) ? "is connected, but has not confirmed in time that it leads a majority"
+                                                       : "is disconnected");
   if (auto relay = leadership_.take_relay(leaders_.nodes())) {
     environment_->log().info("leader asks node {}, which is better connected, to start an election: {}", node_name(*relay),
                              cause);

@@ -361,7 +361,7 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
     return events_.ignored("ballot", "its round exceeds the limit", {{"ballot", active}});
   active_ = active;
   proposer_.restart(std::max(slot_out(), free_slot));
-  events_.changed(proposes() ? "proposing" : "forwarding", "a higher ballot is active",
+  events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",
                   {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});
   resend_requests();
 }

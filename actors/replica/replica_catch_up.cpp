@@ -12,7 +12,7 @@ void replica::ask(const catch_up::plan& what) {
     send(leader->handle, again.finish());
     events_.changed("catching up by DecideAgain", "the acceptors did not prove a value chosen",
                     {{"leader", node_ref{leader->node}}, {"slot_out", slot_out()}, {"target", again_below}});
-  } else if (what.leader) {
+  } else if (what.leader && missing_slots() > 0) {
     events_.delayed("DecideAgain", "no leader is connected", {{"slot_out", slot_out()}});
   }
   for (auto& each : what.acceptors)

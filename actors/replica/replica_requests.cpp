@@ -128,7 +128,7 @@ void replica::report_request(event_kind kind, const request& x, const char* reas
   if (x->isCommands())
     report({{"session", x->getCommands().getSession()}, {"cid", x->getCommands().getFirstCid()}, {"bytes", x.size_bytes()}});
   else if (x->isOpen())
-    report({{"open", x->getOpen().getNumber()}});
+    report({{"session_request", x->getOpen().getNumber()}});
   else if (x->isConfiguration())
     report({{"configuration", x->getConfiguration().getNumber()}});
 }

@@ -122,7 +122,7 @@ def repaired_with_wrong_addresses():
         cluster.launch("a", config=wrong)
         check(cluster.processes["a"].stdout.readline().startswith("ready"), "node a does not start")
         for other in "bc":
-            wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a").split("rejected node ")[-1],
+            wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a").split("cannot work with node ")[-1],
                        "node %s does not connect with a" % other, 40)
         wait_until(lambda: not any(cluster.refusal(at, of) for at, of in ("ab", "ac", "ba", "ca")), "status still reports the rejection")
         check(cluster.client("a", timeout=20).retry("SET", "k", "v") == "OK", "node a does not serve")

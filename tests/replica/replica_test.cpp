@@ -12,7 +12,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a request is proposed once the local leader 
   client.send(subject, open_request(5));
   run();
   CHECK_FALSE(has_proposal());
-  CHECK(outside->reported("replica delayed request: no active leader is known; open=5"));
+  CHECK(outside->reported("replica delayed request: no active leader is known; session_request=5"));
   leads(first_ballot);
   auto opening = proposal();
   CHECK(opening->getSlot() == 1);

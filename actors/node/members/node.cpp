@@ -307,7 +307,7 @@ void node::refuse(node_id other, const std::string& why) {
     return;
   link.refused = clock().now();
   if (std::exchange(link.problem, why) != why) // Log once, not for each attempt.
-    options_.log->error("rejected node {} at {}: {}", link.name, to_string(link.address), why);
+    options_.log->error("cannot work with node {} at {}: {}", link.name, to_string(link.address), why);
 }
 
 /// Exits the process if the peer has seen a later start of this node.
@@ -495,8 +495,9 @@ void node::check_majority() {
   if (has_quorum)
     options_.log->info("a majority is reachable");
   else
-    options_.log->error("no majority: {} of {} nodes with acceptors are reachable; commands cannot be performed",
-                        acceptors.size(), members.acceptors().size());
+    options_.log->error(
+      "no majority: {} of {} nodes with acceptors are connected to this node, counting itself; its clients get errors",
+      acceptors.size(), members.acceptors().size());
 }
 
 // -- status -------------------------------------------------------------------

@@ -147,7 +147,8 @@ std::string replaced_directory_error(const peer_identities::difference& x) {
   return fmt::format(
     "the data directory of node '{}' was wiped or replaced (token={:016x} expected={:016x}). The node has lost its "
     "promises and votes, so acknowledged writes could be lost if it took part. Put its original data directory back "
-    "unchanged, or replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} NAME",
+    "unchanged (not a backup), or replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} "
+    "NAME",
     x.node, x.reported, x.known, x.node);
 }
 

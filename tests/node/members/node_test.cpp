@@ -160,7 +160,7 @@ TEST_CASE_FIXTURE(fixture, "a node with a wiped directory gets no handles and do
     CHECK(brought.empty());
   }
   CHECK(role->count<peer>() == 0);
-  CHECK(has(logged.str(), "rejected node b at"));
+  CHECK(has(logged.str(), "cannot work with node b at"));
   CHECK(host->reported("node refused hello: the data directory of node 'b' was wiped or replaced"));
 }
 
