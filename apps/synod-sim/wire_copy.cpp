@@ -1,6 +1,7 @@
 #include "wire_copy.hpp"
 
 #include "synod/actors/node/transport/bounded_reader.hpp"
+#include "synod/actors/node/transport/message_writer.hpp"
 
 #include <caf/binary_serializer.hpp>
 #include <caf/proxy_registry.hpp>
@@ -46,7 +47,8 @@ caf::expected<wire_copy> wire_copy::of(caf::actor_system& system, const caf::mes
   wire_copy copy;
   caf::scoped_execution_unit unit{&system};
   caf::binary_serializer sink{&unit, copy.bytes_};
-  if (auto problem = content.save(sink))
+  message_writer writer{sink};
+  if (auto problem = content.save(writer))
     return problem;
   handle_finder finder{unit, copy.handles_};
   caf::message unused;

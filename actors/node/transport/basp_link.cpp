@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/transport/basp_codec.hpp"
 #include "synod/actors/node/transport/link_broker.hpp"
+#include "synod/actors/node/transport/message_writer.hpp"
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
@@ -98,7 +99,8 @@ caf::error basp_link::write(std::vector<char>& buffer, const caf::abstract_actor
   caf::error problem;
   auto payload = caf::make_callback([&](caf::serializer& sink) -> caf::error {
     problem = is_direct ? sink(envelope.stages) : sink(source, to.node(), envelope.stages);
-    return problem ? problem : problem = content.save(sink); // `sink(content)` would lose the error.
+    message_writer writer{sink};
+    return problem ? problem : problem = content.save(writer); // `writer(content)` would lose the error.
   });
   auto start = buffer.size();
   try {

@@ -4,6 +4,7 @@
 #include <caf/all.hpp>
 #include <caf/binary_deserializer.hpp>
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -57,14 +58,23 @@ protected:
   caf::error apply_impl(uint32_t& x) override { return note(in_.apply(x)); }
   caf::error apply_impl(int64_t& x) override { return note(in_.apply(x)); }
   caf::error apply_impl(uint64_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(float& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(double& x) override { return note(in_.apply(x)); }
+  caf::error apply_impl(float& x) override { return read_bits<uint32_t>(x); }
+  caf::error apply_impl(double& x) override { return read_bits<uint64_t>(x); }
   caf::error apply_impl(long double& x) override { return note(in_.apply(x)); }
   caf::error apply_impl(std::string& x) override { return note(in_.apply(x)); }
   caf::error apply_impl(std::u16string& x) override { return note(in_.apply(x)); }
   caf::error apply_impl(std::u32string& x) override { return note(in_.apply(x)); }
 
 private:
+  /// See `message_writer`.
+  template <class Bits, class Number>
+  caf::error read_bits(Number& number) {
+    Bits bits = 0;
+    auto problem = note(in_.apply(bits));
+    number = std::bit_cast<Number>(bits);
+    return problem;
+  }
+
   caf::error note(caf::error problem) {
     failed_ |= static_cast<bool>(problem);
     return problem;

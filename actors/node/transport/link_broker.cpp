@@ -1,6 +1,7 @@
 #include "synod/actors/node/transport/link_broker.hpp"
 
 #include "synod/actors/node/transport/bounded_reader.hpp"
+#include "synod/actors/node/transport/message_writer.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/recent_blocks.hpp"
 #include "synod/messages/roles.hpp"
@@ -44,6 +45,17 @@ bool apply_link_message(const caf::message& content, caf::abstract_actor* receiv
     return false;
   what == caf::link_atom::value ? linked->add_link(receiver) : linked->remove_link(receiver);
   return true;
+}
+
+/// CAF writes exit reasons without `message_writer`, so details with an infinity are converted to text first.
+void make_sendable(caf::actor_system& system, caf::error& reason) {
+  if (!reason)
+    return;
+  std::vector<char> bytes;
+  caf::binary_serializer sink{system, bytes};
+  message_writer writer{sink};
+  if (reason.context().save(writer) || !writer.all_finite())
+    reason = caf::error{reason.code(), reason.category(), caf::make_message(to_string(reason.context()))};
 }
 
 } // namespace
@@ -109,7 +121,10 @@ link_broker& link_broker::of(caf::actor_system& system) {
 }
 
 void link_broker::enqueue(caf::mailbox_element_ptr what, caf::execution_unit* unit) {
-  if (!is_blocking(what->sender) || what->content().match_elements<caf::down_msg>())
+  auto is_down = what->content().match_elements<caf::down_msg>();
+  if (is_down)
+    make_sendable(system(), what->content().get_mutable_as<caf::down_msg>(0).reason);
+  if (is_down || !is_blocking(what->sender))
     return basp_broker::enqueue(std::move(what), unit);
   static constexpr const char* why =
     "CAF's remote_lookup, remote_spawn and other blocking calls are refused; use synod::remote_actors";

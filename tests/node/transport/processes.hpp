@@ -57,7 +57,7 @@ struct test_process {
   /// An actor that sends back what it receives.
   caf::actor echo() {
     return system.spawn([](caf::event_based_actor*) -> caf::behavior {
-      return {[](const std::string& text) { return text; }, [](uint64_t x) { return x; }};
+      return {[](const std::string& text) { return text; }, [](uint64_t x) { return x; }, [](double x) { return x; }};
     });
   }
 

@@ -27,6 +27,15 @@ TEST_CASE_FIXTURE(fixture, "requests to another process are answered, many and l
     CHECK(ask<std::string>(self, served_proxy, std::string(size, 'x')).first.size() == size);
 }
 
+TEST_CASE_FIXTURE(fixture, "an infinite number can be sent in a message and in an exit reason") {
+  using limits = std::numeric_limits<double>;
+  self->monitor(served_proxy);
+  for (double number : {-1.5, limits::infinity(), limits::denorm_min()})
+    CHECK(ask<double>(self, served_proxy, number).first == number);
+  self->send_exit(served, caf::make_error(caf::sec::runtime_error, limits::infinity()));
+  CHECK(reason_of_end(self).find("inf") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
   constexpr uint64_t count = 20000;
   std::promise<bool> in_order;
