@@ -19,7 +19,7 @@ add_library(synod::messages ALIAS synod_messages)
 set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON)
 target_compile_features(synod_messages PUBLIC cxx_std_20)
 target_link_libraries(synod_messages PUBLIC CapnProto::capnp CapnProto::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
-target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # Named without a path of this checkout.
+target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # No absolute path, so that checkouts share the compiler cache.
 set_source_files_properties(precompiled.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON)
 synod_unity(synod_messages 13)
 

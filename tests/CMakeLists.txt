@@ -136,7 +136,7 @@ add_executable(unit-tests
 set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG_DIRECTORY="${PROJECT_SOURCE_DIR}/config"
   SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON)
 target_link_libraries(unit-tests PRIVATE mutants synod_ctl synod_bench doctest::doctest)
-# Optimizing the tests takes much longer than it saves. Other options need another precompiled header.
+# Optimizing the tests takes much longer than it saves. Because of -O0, they need their own precompiled header.
 target_compile_options(unit-tests PRIVATE -O0)
 target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp>)
 synod_unity(unit-tests 13)

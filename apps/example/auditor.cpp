@@ -13,7 +13,7 @@ namespace bank {
 namespace {
 
 using auditor_actor = synod::role_actor::extend<caf::reacts_to<synod::decision_atom, synod::message<synod::schema::Pvalue>,
-                                                               uint64_t>, // from replicas that it follows
+                                                               uint64_t>, // from the followed replicas
                                                 caf::reacts_to<synod::tick_atom>>;
 
 constexpr uint64_t window_bytes = 4u << 20; // in flight from each replica

@@ -314,7 +314,7 @@ void load::on_unreachable(const std::string& why) {
 }
 
 void load::on_lost(const std::string& why, const std::deque<sent>& unanswered) {
-  on_unreachable(why); // The load starts only with all connections.
+  on_unreachable(why); // A connection that is lost before the load starts fails the run.
   in_flight_ -= unanswered.size();
   if (phase_ == phase::filling && !unanswered.empty())
     return fail("--fill failed: a connection was lost with writes in flight");

@@ -83,7 +83,7 @@ private:
   void on_close(uint64_t id) override { events_->on_close(id); }
   void on_turn_end() override {
     events_->on_turn_end();
-    if (std::exchange(has_bytes_, false)) // Other nodes' gateways have turns, too.
+    if (std::exchange(has_bytes_, false)) // Ignores the turns of other nodes' gateways, which receive no load.
       stages_.gateways_turn_ends();
   }
 

@@ -13,11 +13,11 @@ namespace synod::bench {
 
 namespace {
 
-constexpr double ms = 1000; // microseconds
+constexpr double ms = 1000; // microseconds per millisecond
 
 struct share {
   const char* name;
-  double of; // 1: the maximum
+  double of; // the quantile, from 0 to 1
 };
 constexpr share shares[] = {{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p99.9", 0.999}, {"max", 1}};
 

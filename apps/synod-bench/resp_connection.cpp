@@ -132,7 +132,7 @@ void resp_connection::append(const command& x, clock::time_point due) {
 void resp_connection::flush() {
   if (writing_ || !socket_.loop || uv_is_closing(handle()))
     return;
-  if (tls_) { // All of `next_out_` leaves it below, so nothing is encrypted twice.
+  if (tls_) { // The code below empties `next_out_`, so nothing is encrypted twice.
     tls_->write(next_out_);
     next_out_.assign(tls_->output().begin(), tls_->output().end());
     tls_->output().clear();

@@ -28,7 +28,7 @@ constexpr std::chrono::seconds answer_limit{5};
 /// Returns whether every node has answered.
 bool all_reached(const std::vector<answer>& answers);
 
-/// Return the value of a status entry of a role, or `nullopt` if the node did not report it.
+/// Both functions return the value of a status entry of a role, or `nullopt` if the node did not report it.
 std::optional<int64_t> number_of(const answer& from, const std::string& role, const std::string& entry);
 std::optional<std::string> text_of(const answer& from, const std::string& role, const std::string& entry);
 /// Returns the status of a role, or `nullopt` if the node lacks the role or the role did not answer.

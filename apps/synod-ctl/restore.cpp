@@ -148,7 +148,7 @@ public:
     return {};
   }
 
-  /// Selects the latest valid snapshot. Prints a warning for each later one.
+  /// Selects the latest valid snapshot. Prints a warning for each later snapshot that is unusable.
   void find_snapshot(const std::vector<fs::path>& directories, const cluster& config, terminal_progress& shown) {
     std::vector<std::pair<slot_number, fs::path>> all;
     for (auto& each : directories)
@@ -267,7 +267,7 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
     return failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", *options.failed_slot));
   surviving_slots::options log{config.nodes.front().id, config.decided.latest().number(), state.slot_out, options.failed_slot};
   if (auto first = slots.first(); first && !state.snapshot.empty())
-    log.first = state.slot_out = *first; // The gap after the snapshot may be huge, so the state moves on to its end.
+    log.first = state.slot_out = *first; // Skips a gap after the snapshot, which may be too large to fill.
   if (auto lost = slots.end() - log.first - slots.size(); lost > max_lost_slots)
     return failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
   state.decided = [&](const restore_context::append& append) {

@@ -19,7 +19,7 @@ int restore_backup(const cluster& file, const std::string& only, const std::file
 struct survivor_options {
   std::vector<std::filesystem::path> directories; ///< of stopped nodes of one cluster
   bool past_gaps = false;                         ///< continue after slots that no log has, instead of refusing
-  std::optional<uint64_t> failed_slot;            ///< its commands count as failed
+  std::optional<uint64_t> failed_slot;            ///< the commands of this slot count as failed
 };
 
 /// After the loss of a majority of disks: creates the data directory of a new cluster whose only member is `node`, from the

@@ -30,7 +30,7 @@ struct operation {
   std::vector<std::vector<std::string>> commands; ///< one command, or all commands of the transaction
   std::optional<bool> reads;                      ///< user's workload only: whether the command is read-only
   std::set<std::string> valid_replies;            ///< user's workload only: the valid replies to this read
-  /// For a transaction with WATCH: the value that GET returned for the key of the first command after WATCH.
+  /// For a transaction with WATCH: the reply to the GET that followed WATCH. That GET reads the key of the first command.
   std::optional<std::string> expects;
   /// The keys that a transaction watches. The other fields describe the GET that was sent together with WATCH.
   struct watch {

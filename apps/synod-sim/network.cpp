@@ -11,7 +11,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds min_silence{3000}; // until a peer counts as lost (actors/node/transport/link_socket.hpp)
+constexpr milliseconds min_silence{3000}; // until a peer counts as lost; models `link_socket::max_unacknowledged`
 constexpr milliseconds max_silence{3700};
 
 /// Returns whether this is a client message, which needs ordered and reliable delivery.
@@ -342,7 +342,7 @@ void network::carry(packet x) {
     send(std::move(x));
 }
 
-/// Checks the types of the message, and serializes it if it is chosen for that. Returns false if it cannot travel.
+/// Checks the types of every message, and serializes some (see the class comment). Returns false if a real link would refuse it.
 bool network::serialize(packet& x, bool is_protocol) {
   auto chosen = !is_protocol || sampling_.chance(10'000);
   for (size_t i = 0; i < x.content.size(); ++i)

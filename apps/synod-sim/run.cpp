@@ -213,7 +213,7 @@ private:
     auto performed = slots_performed();
     while (!run_until(time_.now() + liveness_limit, [this] { return steady_->describe_pending().empty(); })) {
       auto before = std::exchange(performed, slots_performed());
-      if (before != performed) // With a WINDOW of one slot it takes long to catch up.
+      if (before != performed) // Progress extends the limit, because catching up is slow with a WINDOW of one slot.
         continue;
       if (auto now = latest().latest(); now.number() > members.number()) {
         // Another configuration was decided just before all nodes stopped, and its majority may be missing.

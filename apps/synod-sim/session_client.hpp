@@ -59,7 +59,7 @@ private:
   std::vector<role> roles_; // only the client actor
   std::map<uint64_t, request> in_flight_;
   uint64_t last_request_id_ = 0;
-  bool final_write_pending_ = false; // the final write is pending
+  bool final_write_pending_ = false;
 };
 
 } // namespace synod::simulation

@@ -12,7 +12,7 @@ run_options shrink(const run_options& failing, const outcome& first, const regis
       best = candidate;
   };
   if (first.what == outcome::kind::broken) {
-    // Fix the faults and clients that the run had, and drop the time after the violation.
+    // Use the failed run's faults and clients instead of drawing them, and drop the time after the violation.
     try_with([&](auto& x) {
       x.faults = fault_set{first.faults};
       x.draws_faults = false;

@@ -169,7 +169,7 @@ void simulated_host::start_roles() {
     return;
   hello_.emplace(config_, description_.id, directory_.token(), known_);
   spawn_node_stub();
-  if (context_.drawn.options.user_workload) // No built-in role uses it.
+  if (context_.drawn.options.user_workload) // Only users' roles need the actor directory.
     spawn_directory();
   for (auto& role_name : description_.roles) {
     context_.time.as(main_, [&] {

@@ -10,8 +10,8 @@ namespace synod::simulation {
 
 namespace {
 
-/// CAF has no hook for handles, but it asks for a proxy for each actor of another node. So the actor system has another node id
-/// while this object exists.
+/// Collects the actor handles in a message while it is deserialized. CAF has no hook for handles, but requests a proxy for each
+/// remote actor. This object therefore changes the system's node id temporarily, so that all actors look remote.
 class handle_finder : private caf::proxy_registry::backend {
 public:
   handle_finder(caf::execution_unit& unit, std::vector<caf::strong_actor_ptr>& handles)
@@ -25,7 +25,7 @@ private:
   void swap_node() { const_cast<caf::node_id&>(system_.node()).swap(other_node_); }
   void set_last_hop(caf::node_id*) override {}
   caf::strong_actor_ptr make_proxy(caf::node_id, caf::actor_id id) override {
-    if (auto actor = system_.registry().get(id)) // Serializing a handle has put it there.
+    if (auto actor = system_.registry().get(id)) // Serializing a handle has registered its actor.
       handles_.push_back(actor);
     return nullptr;
   }

@@ -21,7 +21,7 @@ struct fixture : acceptor_fixture {
     options.set("segment-size", int64_t{64 << 10});
     options.set("disk-reserve", reserve_bytes);
     end(caf::actor_cast<caf::actor>(subject));
-    storage.platter.erase(); // The first log has large segments.
+    storage.platter.erase(); // The base fixture has created a log with large segments.
     storage.plug();
     start();
   }

@@ -22,7 +22,7 @@ struct truncation_fixture : fixture {
     config = described;
     options.set("segment-size", int64_t{64 << 10});
     end(caf::actor_cast<caf::actor>(subject));
-    storage.platter.erase(); // The first log has large segments.
+    storage.platter.erase(); // The base fixture has created a log with large segments.
     storage.plug();
     start();
   }

@@ -199,7 +199,7 @@ struct releasing_fixture : fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(releasing_fixture, "released segments are reused, and the carried state survives them") {
+TEST_CASE_FIXTURE(releasing_fixture, "released segments are reused, and the promise and first kept slot survive") {
   ballot promised{7, 1, 1};
   uint64_t fourth = 0;
   size_t before = 0;

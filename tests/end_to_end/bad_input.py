@@ -393,7 +393,7 @@ def limits_of_clients():
 
         def five_are_served():
             c = cluster.client("a")
-            with contextlib.suppress(OSError, ReplyError):  # The connection of wait_for_service may still count.
+            with contextlib.suppress(OSError, ReplyError):  # The connection of wait_for_service may still count against max-clients.
                 c("PING")
                 clients.append(c)
             return len(clients) == 5

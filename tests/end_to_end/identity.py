@@ -198,7 +198,7 @@ def address_of_another_node():
             text = f.read()
         cluster.config += ".wrong"
         with open(cluster.config, "w") as f:
-            f.write(text.replace("127.0.0.1:%d" % cluster.address["b"], "127.1:%d" % cluster.address["c"]))  # A host name
+            f.write(text.replace("127.0.0.1:%d" % cluster.address["b"], "127.1:%d" % cluster.address["c"]))  # c's address, spelled differently
         cluster.start("a")
         wait_until(lambda: "it is node 'c'" in cluster.refusal("a", "b"), "node a does not report which node it has reached")
         cluster.wait_for_service(["a", "c"])

@@ -29,7 +29,7 @@ def change(cluster, *args, **options):
 
 
 def change_when_connected(cluster, *args):
-    """After a start a node refuses changes until it has connected to a majority."""
+    """Retries a change, because a node that has just started refuses changes until it has connected to a majority."""
     def changed():
         status, out, err = ctl(cluster, *args)
         check(status == 0 or "are reachable" in err, "%s: %s%s" % (" ".join(args), out, err))

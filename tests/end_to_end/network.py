@@ -82,7 +82,7 @@ with Hosts() as hosts:
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
     hosts.command("a", "SET", "n", "0")
-    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)  # The cut must not separate them.
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)  # The cut could hit a remote replica.
     hosts.cut(victim, other)
     slow = 0
     for i in range(1, 31):
@@ -95,7 +95,7 @@ with Hosts() as hosts:
     wait_for(hosts, victim, 30)
     print("network: the active leader cut from one other host only")
 
-# The leader keeps its lead only while the third node receives its pongs. The default intervals are too short for a busy machine.
+# The leader stays active only while the third node receives its pongs. The default intervals are too short for a busy machine.
 with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as hosts:
     for name in HOSTS:
         wait_for(hosts, name, 60)

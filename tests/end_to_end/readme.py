@@ -16,7 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/gateway/README.md", "apps/example/README.md"
 PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "apps/compare/README.md", "tests/README.md"]
 
-# The sections whose commands have run. These need a build or a bare system, so other tests run them.
+# The sections whose commands are tested. blocks() adds those that run here; other tests run the ones listed below.
 covered = {
     ("README.md", "Two commands"),  # tests/package/check-source and .ci/run
     ("README.md", "Three hosts"),  # tests/package/check

@@ -64,7 +64,7 @@ def check_data(client, prefix, count):
 
 
 class FirstTwo(Cluster):
-    """Nodes a and c start first. Both are needed for each slot then, so node c has them all."""
+    """Starts node b last. Until then every quorum includes node c, so c misses none of the first slots."""
 
     def __enter__(self):
         try:

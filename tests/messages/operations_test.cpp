@@ -75,9 +75,9 @@ TEST_CASE_FIXTURE(fixture, "all kinds of operations are read as they were packed
   CHECK_FALSE(reader.next());
 }
 
-TEST_CASE_FIXTURE(fixture, "a SET of 64 bytes takes 20 bytes more than its texts, at most") {
+TEST_CASE_FIXTURE(fixture, "a packed SET takes 5 bytes more than its name, key and value") {
   subject.command({"SET", "key:000000012345", std::string(64, 'x')});
-  CHECK(packed().size_bytes() < 3 + 16 + 64 + 20 + 48); // of the message
+  CHECK(packed().size_bytes() < 3 + 16 + 64 + 20 + 48); // Includes the overhead of the message.
   CHECK(subject.size_bytes() == 3 + 16 + 64 + 5);
 }
 

@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(fixture, "the leader is not asked for a gap that may just be i
   CHECK_FALSE(on_tick(200, 10'000).leader);
 }
 
-TEST_CASE_FIXTURE(fixture, "a stranded replica needs no second snapshot after it has installed one") {
+TEST_CASE_FIXTURE(fixture, "a replica that makes no progress for long needs a snapshot, but no second one after it") {
   for (int i = 0; i < 20; ++i) {
     on_tick(1, 300);
     now += milliseconds{1000};

@@ -42,7 +42,7 @@ TEST_CASE_FIXTURE(fixture, "a client whose acks were lost gets one answer per se
   CHECK(subject.can_send_answers(one.ptr(), now));
 }
 
-TEST_CASE_FIXTURE(fixture, "a client gets no results from eight times the limit, and no refusals from ten times") {
+TEST_CASE_FIXTURE(fixture, "results stop at 8 times a client's limit of unacknowledged bytes, and refusals at 10 times") {
   subject.sent(one.ptr(), 8000, now);
   CHECK_FALSE(subject.can_send_responses(one.ptr()));
   CHECK(subject.can_send_refusals(one.ptr()));

@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(fixture, "an early request is queued when its turn comes") {
   CHECK(take() == cids{2});
 }
 
-TEST_CASE_FIXTURE(fixture, "while turns are not known, any request of a session may be the first") {
+TEST_CASE_FIXTURE(fixture, "while a session's next cid is unknown, any of its requests may be queued first") {
   add(commands(3), true, false);
   add(commands(5), true, false);
   CHECK(take() == cids{3});
@@ -165,7 +165,7 @@ TEST_CASE_FIXTURE(fixture, "a request that was decided before its turn is queued
   CHECK(take(5) == cids{1, 2, 3});
 }
 
-TEST_CASE_FIXTURE(fixture, "a request that was decided before its turn waits, and one that was forwarded is dropped") {
+TEST_CASE_FIXTURE(fixture, "a request that was decided too early waits if a client sent it, and is dropped if forwarded") {
   add(commands(2), true, false);
   forward(commands(2, 80), false);
   take(3);
@@ -286,7 +286,7 @@ TEST_CASE_FIXTURE(fixture, "a forwarded request that a client repeats here count
   subject.queue_all(true);
   CHECK(take() == cids{1});
   forward(commands(1, 80));
-  CHECK(add(commands(1, 80), false) == outcome::refused); // The table may not take it over for the client.
+  CHECK(add(commands(1, 80), false) == outcome::refused); // While new requests are refused, so is this one.
   CHECK(subject.queued() == 1);
 }
 

@@ -1,6 +1,6 @@
 // Runs the simulator with each mutant until a check fails, and prints the seed.
 // Usage: find-mutants [--seeds mutants.md] [NAME ...]
-//        find-mutants --table                   writes mutants.md
+//        find-mutants --table                   prints the content of mutants.md
 //        find-mutants --run NAME [OPTION ...]   runs synod-sim with that mutant
 #include "simulation/mutants.hpp"
 

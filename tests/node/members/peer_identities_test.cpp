@@ -75,7 +75,7 @@ TEST_CASE("a history contains its own starts and records, but no later ones") {
   CHECK(x.contains({5, 100}));
   CHECK(x.contains({6, 200}));
   CHECK(x.contains({7, 250}));
-  CHECK_FALSE(x.contains({6, 201})); // The copy was made in that start.
+  CHECK_FALSE(x.contains({6, 201})); // In this history, start 6 wrote no record after 200.
   CHECK_FALSE(x.contains({7, 251}));
   CHECK_FALSE(x.contains({8, 0}));
   x.starts.clear();

@@ -227,7 +227,7 @@ TEST_CASE_FIXTURE(fixture, "checking a directory writes no file") {
   CHECK(files->list("/data")->size() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a disk error makes the directory unusable, not wrong") {
+TEST_CASE_FIXTURE(fixture, "a disk error is reported as fault::unusable, not as fault::wrong_directory") {
   REQUIRE(!open());
   files = on.plug();
   on.behaviour().error_per_million = 1'000'000;

@@ -4,7 +4,7 @@
 
 namespace synod::bulk_queue_test {
 
-TEST_CASE("a bulk queue knows a sender while its bytes are queued, and forgets it although the queue is never empty") {
+TEST_CASE("a bulk queue tracks senders with queued bytes, and forgets earlier senders even if it never becomes empty") {
   bulk_queue subject;
   auto add_piece_of = [&](char sender) {
     subject.buffer().insert(subject.buffer().end(), bulk_queue::piece_bytes, sender);

@@ -225,7 +225,7 @@ TEST_CASE("a process that pauses receives everything, in order") {
       CHECK(static_cast<uint8_t>(payload.back()) == received++);
 }
 
-TEST_CASE("messages of users' roles are limited, and only other senders overtake them") {
+TEST_CASE("unsent messages of users' roles are limited, and only messages of other senders overtake them") {
   bare_peer subject;
   auto published = subject.accept();
   caf::scoped_actor user{subject.process.system}, built_in{subject.process.system};
@@ -234,7 +234,7 @@ TEST_CASE("messages of users' roles are limited, and only other senders overtake
   CHECK(text_of(ask<uint64_t>(user, published, uint64_t{1}).second).starts_with("the link has 16 MiB of unsent messages"));
   user->send(published, hello_with(0));
   built_in->send(published, hello_with(0));
-  CHECK(ask<uint64_t>(user, published, uint64_t{1}).second); // The loop has handled both.
+  CHECK(ask<uint64_t>(user, published, uint64_t{1}).second); // Waits until both hellos are queued.
   size_t bytes_before = 0;
   for (auto next = subject.receive(); next.first.source_actor != built_in->id(); next = subject.receive()) {
     CHECK(next.first.source_actor != user->id());

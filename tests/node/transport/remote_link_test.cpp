@@ -27,7 +27,7 @@ TEST_CASE_FIXTURE(fixture, "requests to another process are answered, many and l
     CHECK(ask<std::string>(self, served_proxy, std::string(size, 'x')).first.size() == size);
 }
 
-TEST_CASE_FIXTURE(fixture, "an infinite number can be sent in a message and in an exit reason") {
+TEST_CASE_FIXTURE(fixture, "floating-point infinity can be sent in a message and in an exit reason") {
   using limits = std::numeric_limits<double>;
   self->monitor(served_proxy);
   for (double number : {-1.5, limits::infinity(), limits::denorm_min()})
@@ -61,7 +61,7 @@ TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
 
 TEST_CASE_FIXTURE(fixture, "an actor that has ended is reported, and requests to it are refused") {
   self->monitor(served_proxy);
-  for (uint64_t i : {1, 2}) // Then the other process knows of the monitor.
+  for (uint64_t i : {1, 2}) // After two round trips, the other process has registered the monitor.
     REQUIRE(ask<uint64_t>(self, served_proxy, i).first == i);
   end(served);
   CHECK(reason_of_end(self) == "user shutdown");
@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(fixture, "when a connection ends, its actors end with the reas
   self->send(remote_closes, uint64_t{1});
   response.receive([](uint64_t) { FAIL("answered"); },
                    [](const caf::error& why) { CHECK(why == caf::sec::request_receiver_down); });
-  auto reason = reason_of_end(self); // If something was in flight, the system reports more.
+  auto reason = reason_of_end(self); // With bytes in flight, the kernel may report a reset or a broken pipe.
   CHECK((reason == "the peer closed the connection" || reason == "connection reset by peer" || reason == "broken pipe"));
   for (auto& each : {silent, closes})
     end(each);
@@ -192,13 +192,13 @@ TEST_CASE_FIXTURE(fixture, "the end of a blocking actor is reported to another p
   {
     caf::scoped_actor blocking{right.system};
     self->monitor(connect(left, right, blocking));
-    for (uint64_t i : {1, 2}) // Then the other process knows of the monitor.
+    for (uint64_t i : {1, 2}) // After two round trips, the other process has registered the monitor.
       REQUIRE(ask<uint64_t>(self, served_proxy, i).first == i);
   }
   CHECK(reason_of_end(self) != "no end");
 }
 
-TEST_CASE("CAF's ports are refused") {
+TEST_CASE("CAF's publish and remote_actor are refused") {
   test_process subject;
   auto actor = subject.echo();
   auto published = subject.system.middleman().publish(actor, 0);

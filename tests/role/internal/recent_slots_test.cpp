@@ -15,7 +15,7 @@ TEST_CASE("a slot's entry is overwritten by the slot that is max_entries higher"
   CHECK(*subject.find(2) == 20);
   CHECK(subject.find(3) == nullptr);
   CHECK(subject.find(0) == nullptr);
-  CHECK(*subject.at(max_entries + 1) == 0); // A new one.
+  CHECK(*subject.at(max_entries + 1) == 0); // The entry was reset.
   CHECK(subject.find(1) == nullptr);
   CHECK(subject.at(1) == nullptr);
   CHECK(*subject.find(2) == 20);
