@@ -43,7 +43,7 @@ struct Identity {
   id @3 :UInt32;             # the node id, as used in votes, ballots and messages
   token @4 :UInt64;          # random id of this data directory; never 0
   holds @5 :List(Text);      # the directory's entries at the last start; the directory is incomplete if one is missing
-  agreement @6 :Text;        # the settings of the cluster file that must never change, one per line
+  agreement @6 :Text;        # the shared settings, one per line; only the members may change
 }
 
 struct KnownNodes {

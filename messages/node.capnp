@@ -45,7 +45,7 @@ struct Change {
     }
     moveLeader @8 :Void;     # make the receiver's leader active; does not change the configuration
   }
-  configuration @9 :UInt64;  # from ChangeState, because the node may have restarted since then
+  configuration @9 :UInt64;  # copied from the last ChangeState, so that a restarted node can resume the change
 }
 
 struct ChangeState {

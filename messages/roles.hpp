@@ -38,7 +38,7 @@ struct adopted {
   ballot promised;
   uint64_t configuration = 0;    ///< number of the latest configuration that the scout knew
   slot_number first_slot = 1;    ///< start of the requested range
-  slot_number decided_below = 1; ///< the highest value that an acceptor reported
+  slot_number decided_below = 1; ///< all lower slots are decided; the maximum of the acceptors' reports
   slot_number first_kept = 1;    ///< lower slots are decided, but an acceptor has truncated their pvalues
   pvalue_map pvalues;
 };
@@ -217,13 +217,13 @@ using node_actor =
   caf::typed_actor<caf::replies_to<message<schema::Hello>, std::vector<caf::strong_actor_ptr>>::with<
                      message<schema::Hello>, std::vector<caf::strong_actor_ptr>>, // from the node at the other end
                    caf::reacts_to<message<schema::Performed>>,                    // from its replica; from a node that joins
-                   caf::reacts_to<message<schema::Durable>>,                      // from its replica; to a node that was removed
+                   caf::reacts_to<message<schema::Durable>>,                      // from its replica or another node
                    caf::replies_to<message<schema::Change>>::with<message<schema::ChangeState>>, // from synod-ctl
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
-                   caf::reacts_to<message<schema::AskSnapshot>>,                    // from synod-ctl, to its replica: a backup
-                   caf::reacts_to<tick_atom, uint32_t>,                             // to itself: connect to that node
-                   caf::reacts_to<io_completed>,                                    // from the disk
-                   caf::replies_to<status_atom>::with<message<schema::NodeStatus>>, // from synod-ctl
+                   caf::reacts_to<message<schema::AskSnapshot>>, // from synod-ctl, to its replica: a backup
+                   caf::reacts_to<tick_atom, uint32_t>,          // from itself: connect to that node; own id: timer
+                   caf::reacts_to<io_completed>,                 // from the disk
+                   caf::replies_to<status_atom>::with<message<schema::NodeStatus>>,            // from synod-ctl
                    caf::replies_to<explain_atom, uint64_t>::with<message<schema::NodeStatus>>, // from synod-ctl, with a slot
                    caf::replies_to<caf::get_atom>::with<message<schema::Hello>>>; // from a node that joins, from synod-ctl
 

@@ -21,7 +21,7 @@ violation_handler set_violation_handler(violation_handler handler);
 [[noreturn]] void fail_invariant(std::string_view invariant, const std::string& details);
 
 /// Calls `fail_invariant` if `holds` is false, because continuing could corrupt the replicated state. messages/protocol.md lists
-/// the names of invariants; A1 to R5 are the paper's. `details` and `args` are formatted only after a violation.
+/// the protocol's invariants; A1 to R5 are the paper's. `details` and `args` are formatted only after a violation.
 template <class... Ts>
 void check_invariant(bool holds, std::string_view invariant, fmt::format_string<const Ts&...> details, const Ts&... args) {
   if (!holds) [[unlikely]]

@@ -12,8 +12,9 @@
 namespace synod {
 
 /// Makes a role survive stray messages. Call it in `make_behavior`; `spawn_role` does that for you. The role then ignores
-/// messages without a handler, errors that it did not request, and exit messages of other actors. Only `anon_send_exit` stops it.
-/// An exception from one of its handlers stops the process with the reason, because a node must not run without one of its roles.
+/// messages without a handler, errors that are not responses to its requests, and exit messages of other actors. Only
+/// `anon_send_exit` stops it. An exception from one of its handlers stops the process with the reason, because a node must not
+/// run without one of its roles.
 void install_error_handlers(caf::scheduled_actor& self, environment_ptr environment);
 
 /// Makes an exception in a role's child actor, such as a scout, stop the process.

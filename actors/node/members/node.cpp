@@ -473,7 +473,7 @@ void node::store_records() {
     is_storing_records_ = true;
     auto done = [this] { is_storing_records_ = false; };
     options_.files->submit(disk::lane::background, std::move(work),
-                           when_stored(done, done)); // The next change writes them again.
+                           when_stored(done, done)); // If the disk is full, the next new record causes a retry.
   }
 }
 

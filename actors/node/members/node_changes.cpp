@@ -125,7 +125,7 @@ std::string node::quorum_problem(const configuration& next, const node_set& reac
   return why.empty() ? why : "no majority would be left: " + why;
 }
 
-/// Applies the rule of the cluster file to new addresses. Returns why one is refused, or an empty string.
+/// A cluster without a secret may use only loopback addresses. Returns why a new address is refused, or an empty string.
 std::string node::exposed_address(const configuration& next) const {
   if (!config_->secrets.empty())
     return {};

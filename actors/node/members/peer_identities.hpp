@@ -27,8 +27,9 @@ struct directory_history {
   std::vector<start> starts; ///< the most recent starts, oldest first
   uint64_t record = 0;       ///< the last record of the log that is known to be durable
 
-  /// Returns whether another node can have seen this directory in that start, with `seen.record` durable. Only the last starts
-  /// are recorded: an unknown start is accepted if `seen.record` is older than all of them.
+  /// Returns whether this history includes the start `seen.number`, and the log reached `seen.record` before the next start. Once
+  /// `starts` is full, an unknown start may have been dropped. It is then accepted if `seen.record` is at most the oldest start's
+  /// record.
   bool contains(start seen) const;
 };
 
@@ -80,7 +81,8 @@ public:
   void remembered(const tokens& reported);
   /// Calls `remember`, runs its job and calls `remembered`. Blocks.
   caf::error remember_now(disk& files, const tokens& reported);
-  /// Notes the last durable record of that node's log in that start; ignored unless it is the latest start that this node knows.
+  /// Notes `latest.record` as the last durable record of the peer's log. Does nothing unless `latest.number` is the peer's latest
+  /// known start.
   void note_record(const std::string& node, directory_history::start latest);
   /// Returns a disk job that stores the noted records, or null if none has changed.
   std::function<caf::error()> remember_records(disk& files);

@@ -9,7 +9,7 @@
 
 namespace synod {
 
-/// The most access that a file may grant to every user of this host.
+/// The highest permission that a file's mode may grant to "others". A file that grants more is refused.
 enum class others_may { write, read, nothing };
 
 /// Returns the content of a regular file of at most 1 MiB, or an error that starts with its path. Follows symbolic links.

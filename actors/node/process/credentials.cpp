@@ -92,7 +92,7 @@ caf::error credentials::load_users() {
 
 caf::error credentials::load_client_tls() {
   auto& files = *config_->resp_tls;
-  for (auto* each : {&files.certificate, &files.key, &files.client_authorities}) // OpenSSL would wait for a pipe.
+  for (auto* each : {&files.certificate, &files.key, &files.client_authorities}) // OpenSSL would block on a named pipe.
     if (auto content = read_config_file(*each, each == &files.key ? others_may::nothing : others_may::read);
         !content && !each->empty())
       return content.error();

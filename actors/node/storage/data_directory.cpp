@@ -46,7 +46,7 @@ bool is_foreign(const std::string& name) {
   return name != data_directory::identity_file && name != former_lock_file && !is_ignored_entry(name);
 }
 
-/// All other required entries are folders of roles.
+/// Returns whether a required entry is a file. All others are folders of roles.
 bool is_file(const std::string& name) {
   return name == data_directory::incarnation_file || name == peer_identities::file_name || name == membership::file_name;
 }

@@ -47,7 +47,7 @@ public:
   };
 
   static constexpr uint32_t format_version = 6;
-  static constexpr uint32_t oldest_format_version = 5; ///< without the history of starts; a start brings it up to date
+  static constexpr uint32_t oldest_format_version = 5; ///< lacks the history of starts; upgraded when the node starts
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
 

@@ -14,7 +14,8 @@ namespace basp = caf::io::basp;
 
 namespace {
 
-/// No role waits for a decision to continue with the protocol, so this host serves its own clients first.
+/// Returns whether sending may be delayed by a few turns. Only decisions may, so that this host can reply to its own clients
+/// first.
 bool may_wait(const caf::type_erased_tuple& frequent) {
   return frequent.size() > 1 && frequent.get_as<caf::atom_value>(0) == decision_atom::value;
 }
@@ -161,7 +162,8 @@ std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_p
   return good ? std::optional{size} : std::nullopt;
 }
 
-/// Returns false if the broker has to handle the frame. It also handles the first message of each sender, and creates its proxy.
+/// Returns false if the broker has to handle the frame. This includes each sender's first message, because only the broker
+/// creates proxies.
 bool basp_link::deliver_frequent(const header& frame, std::string_view payload) {
   if (frame.operation != basp::message_type::direct_message || frame.flags != 0
       || frame.operation_data != caf::make_message_id().integer_value())

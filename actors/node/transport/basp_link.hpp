@@ -17,8 +17,8 @@ class link_broker;
 /// Writes messages as frames of CAF's protocol (BASP), splits received bytes into frames for the `link_broker`, and remembers the
 /// requests in flight. Used in the loop's thread only.
 ///
-/// Bounds: a frame above `max_frame_bytes` is not sent, and closes the link if it is received. Up to `max_requests` requests fail
-/// at once when the link closes; further ones fail at their timeout.
+/// Bounds: a frame above `max_frame_bytes` is not sent, and closes the link if it is received. The link tracks up to
+/// `max_requests` requests, and fails them as soon as it closes. Untracked requests fail at their timeout.
 class basp_link : public link_socket {
 public:
   static constexpr size_t max_frame_bytes = message_limit_bytes + (1u << 20); ///< Synod's largest message and its envelope
@@ -50,7 +50,7 @@ public:
   bool is_new() const { return heartbeats_ * heartbeat <= handshake_timeout; }
   recent_blocks& received() { return received_; }
   void forget_request(caf::actor_id sender, caf::message_id response) { requests_.erase({sender, response.integer_value()}); }
-  /// Calls `then` of the constructor, once.
+  /// Passes the peer's published actor, or null on failure, to the constructor's `then`. Later calls do nothing.
   void connected(const caf::strong_actor_ptr& other);
   caf::io::connection_handle connection() const { return caf::io::connection_handle::from_int(handle); }
 

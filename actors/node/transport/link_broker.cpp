@@ -64,8 +64,8 @@ void make_sendable(caf::actor_system& system, caf::error& reason) {
 
 class link_broker::proxy : public caf::forwarding_actor_proxy {
 public:
-  /// `direct` is the link to the actor's process, or null if a third process relays. The proxy counts towards the limit of
-  /// `named`.
+  /// `direct` is the link to the actor's process, or null if a third process relays. `named` is the link that delivered the
+  /// handle, or null. The proxy counts towards that link's `max_proxies`.
   proxy(caf::actor_config& config, link_broker& broker, link_ptr direct, link_ptr named)
     : forwarding_actor_proxy{config, caf::actor_cast<caf::actor>(caf::strong_actor_ptr{broker.ctrl()})},
       loop_{broker.loop_},
@@ -300,7 +300,7 @@ bool link_broker::on_handshake(link& from, header& frame, std::string_view paylo
       return false;
     auto earlier = link_to(node);
     if (earlier && earlier->connects && earlier->is_new() && system().node() < node) {
-      from.end({}); // Both have connected at the same time. The other process gives up its connection.
+      from.end({}); // Both processes connected at the same time. Keep the connection that the lower CAF node id opened.
       return true;
     }
     if (earlier)
@@ -324,7 +324,7 @@ void link_broker::finalize_handshake(const caf::node_id& node, caf::actor_id pub
 bool link_broker::forward(link& from, header& frame, std::string_view payload) {
   std::vector<char> copy{payload.begin(), payload.end()};
   auto state = instance.handle(&loop_.unit(), from.connection(), frame, &copy);
-  if (state == caf::io::basp::redundant_connection) // The two processes are connected already, or are one.
+  if (state == caf::io::basp::redundant_connection) // A link exists already, or the peer is this process.
     from.end({});
   return !requires_shutdown(state) || !from.is_open();
 }
@@ -349,7 +349,7 @@ bool link_broker::on_monitor(link& from, header& frame, std::string_view payload
   return forward(from, frame, payload);
 }
 
-/// An actor of the other process has ended. Its earlier messages were delivered.
+/// Handles or relays the report that a remote actor has stopped. The actor's earlier messages were already delivered.
 bool link_broker::on_down(link& from, header& frame, std::string_view payload) {
   caf::node_id source, to;
   caf::error reason;
@@ -396,11 +396,12 @@ void link_broker::deliver(link& from, const header& frame, caf::strong_actor_ptr
   std::vector<caf::strong_actor_ptr> stages;
   caf::message content;
   auto problem = source(stages);
-  if (!problem) { // Also without a receiver, because later messages may repeat a part of this one.
+  if (!problem) { // Read even if the receiver is gone, because later messages may refer to this pvalue by number.
     block_transfer repeated{from.received()};
     problem = source.read(content);
   }
-  // Names would reach CAF's own servers. CAF's streams are not offered: their mailboxes trust the type of each message.
+  // Drop frames for named receivers, which would reach CAF's internal actors. Also drop stream messages, because CAF does not
+  // check their types.
   auto is_offered = !frame.has(header::named_receiver_flag) && (number.is_normal_message() || number.is_urgent_message());
   auto receiver = is_offered ? system().registry().get(frame.dest_actor) : nullptr;
   if (!receiver)

@@ -25,12 +25,12 @@ class bounded_reader;
 /// are delivered when they are read. This class also adds what BASP lacks: limits, errors for lost requests, and
 /// the reason for which a connection has ended.
 ///
-/// CAF replaces this part of its library in version 3. To be checked with another version than 0.17.6: the order of the handshake
+/// CAF replaces this part of its library in version 3. When upgrading from CAF 0.17.6, check the order of the handshake
 /// (`on_handshake`), what `instance::handle` does with each type of frame, and which functions CAF's broker calls from other
 /// threads.
 ///
-/// Bounds: a connection beyond `max_links` is refused. A process that names more than `max_proxies` actors or third processes is
-/// disconnected.
+/// Bounds: a connection beyond `max_links` is refused. A peer is disconnected if its frames create `max_proxies` live proxies, or
+/// raise the number of indirectly reachable processes above that limit.
 class link_broker : public caf::io::basp_broker {
 public:
   static constexpr size_t max_links = 1000;
@@ -62,7 +62,7 @@ private:
   caf::strong_actor_ptr make_proxy(caf::node_id node, caf::actor_id id) override;
   void finalize_handshake(const caf::node_id& node, caf::actor_id published, std::set<std::string>&) override;
   void purge_state(const caf::node_id& node) override;
-  /// CAF would start an actor for each process that was ever connected.
+  /// These overrides are empty, because CAF would start an actor for each process that was ever connected.
   void learned_new_node_directly(const caf::node_id&, bool) override {}
   void learned_new_node_indirectly(const caf::node_id&) override {}
   buffer_type& get_buffer(caf::io::connection_handle handle) override;

@@ -164,8 +164,9 @@ int link_socket::descriptor() const {
   return socket;
 }
 
-/// Counts heartbeats, because time during which this process was suspended says nothing about the other host. The kernel's limit,
-/// TCP_USER_TIMEOUT, counts from the first lost packet that is still missing, so it would end connections that are only slow.
+/// Returns whether the peer's host has acknowledged nothing for `max_unacknowledged`. Counts timer ticks, because time during
+/// which this process was suspended says nothing about the other host. The kernel's limit, TCP_USER_TIMEOUT, counts from the
+/// first lost packet that is still missing, so it would end connections that are only slow.
 bool link_socket::is_stalled() {
   auto now = acknowledged_on(descriptor());
   auto progress = now.bytes != std::exchange(acknowledged_, now.bytes) || now.all;

@@ -73,7 +73,7 @@ protected:
   virtual void release_buffers() = 0;
   /// Called every `heartbeat`. `idle`: nothing was sent since the last one.
   virtual void on_heartbeat(bool idle) = 0;
-  /// Called once.
+  /// Called once, when the connection closes. `why` is the argument of `end`.
   virtual void on_end(const std::string& why) = 0;
 
 private:

@@ -10,8 +10,8 @@
 
 /// CAF's remote actors over connections that Synod has opened and checked (link_handshake.hpp). An actor of another process is
 /// used like a local one: handles to it can be sent in messages, monitored and linked. Each pair of processes has one connection.
-/// When it ends, all actors that were reached over it count as ended, with the reason, and requests to them are refused with
-/// caf::sec::request_receiver_down.
+/// When the connection closes, monitors of its remote actors receive a down message with the reason. Requests to these actors
+/// fail with caf::sec::request_receiver_down.
 namespace synod::remote_link {
 
 using when_connected = std::function<void(const caf::strong_actor_ptr& other)>;

@@ -241,7 +241,7 @@ void client_session::lose_session(recipient& to, uint64_t refused_from_cid, std:
   next_sent_ = sent_bytes_ = 0;
   refused_ = false;
   if (session_ != 0)
-    replaces_ = std::exchange(session_, 0); // Without an open session, the earlier one still needs replacing.
+    replaces_ = std::exchange(session_, 0); // If no session was open, `replaces_` must keep the one lost earlier.
   first_waiting_cid_ = next_cid_ = 1;
   opening_pauses_ = {first_pause, last_pause};
 }

@@ -25,10 +25,10 @@ struct ticket {
 /// Why an operation has no reply.
 enum class session_failure : uint8_t {
   not_sent,          ///< not performed: could not be sent within the timeout
-  refused,           ///< not performed: the replica's queue was full, or `why`
+  refused,           ///< not performed: `why` has the reason, or is empty if the replica's queue was full
   too_many_sessions, ///< not performed: the replicas' session limit is reached
   timed_out,         ///< perhaps performed: it was sent, and no reply came within the timeout
-  session_lost,      ///< perhaps performed before the session was lost; it will not be performed later
+  session_lost,      ///< perhaps performed, but never after an operation of the next session
   not_read,          ///< a read was not answered within the timeout
   read_refused,      ///< a read was not answered: too many wait at the replica
 };

@@ -17,7 +17,8 @@ caf::error write_message(disk& files, const std::filesystem::path& path, const b
 /// Each half of the file is a multiple of `copy_unit_bytes` and holds one copy. A copy consists of an XXH3 checksum and a word
 /// count (8 bytes each, little-endian), the words, and zeros. One copy is synced before the other one is written. After a
 /// crash, the first intact copy is therefore at least as new as the last completed write. One bad block loses nothing. If the
-/// message outgrows its half, or the file has another format, the file is replaced atomically, with space to grow.
+/// message outgrows its half, or the file has another format, the file is replaced atomically, with space to grow. If two copies
+/// would exceed `durable_message_limit_bytes`, this function calls `write_message`, which stores only one.
 ///
 /// A reader may see a message that a killed process wrote but did not sync. Write the message again before relying on it.
 caf::error write_in_place(disk& files, const std::filesystem::path& path, const block_ptr& content);
