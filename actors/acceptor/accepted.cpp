@@ -12,7 +12,7 @@ void accepted_pvalues::accept(const message<schema::Pvalue>& pvalue, record_numb
   auto& x = entries_[slot];
   check_invariant(under >= x.under, "A3", "slot {} was accepted with ballot <{},{}.{}>, and now with the lower ballot <{},{}.{}>",
                   slot, x.under.round, x.under.leader, x.under.incarnation, under.round, under.leader,
-                  under.incarnation); // to_string would run for every slot.
+                  under.incarnation); // to_string would slow every accept.
   evict(x);
   x = {under, record, where, pvalue};
   cached_bytes_ += pvalue.size_bytes();

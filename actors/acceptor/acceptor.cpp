@@ -537,7 +537,7 @@ void acceptor::update_disk_state() {
   report_disk_state();
 }
 
-/// Any of these messages may be lost: a full disk is reported on every tick, and the report expires at the leader.
+/// A lost report is harmless, because a full disk is reported on every tick, and reports expire at the leader.
 void acceptor::report_disk_state() {
   if (leader_)
     send_p2b({leader_, replies_.durable_ballot(), {}, 0});

@@ -26,9 +26,10 @@ namespace synod {
 /// The actor never blocks on the disk. During a write, it answers requests that need no disk and queues records for the next
 /// write. A failed write or read stops the process.
 ///
-/// A full disk is not a failure. The acceptor reports it to the leader, which then sends no new slots. Clients' reads may wait
-/// for the slots in flight, so pvalues are still accepted while the existing segments have space. When these segments are full,
-/// pvalues get no vote. Promises and log truncation continue in reserved space, and requests of replicas are still answered.
+/// A full disk is not a failure. The acceptor reports it to the leader, which then sends it no new slots. Clients' reads may wait
+/// for the slots in flight, so pvalues are still accepted while the existing segments have space. Once the last segment is half
+/// full, pvalues get no vote. Promises and log truncation continue in reserved space, and requests of replicas are still
+/// answered.
 ///
 /// During a lease (`granted_lease`), a higher ballot of another leader gets neither promise nor vote. The acceptor remembers the
 /// highest such ballot, notifies the lease holder, and stops renewing the lease. The waiting p1a is answered when the lease is
@@ -99,7 +100,7 @@ private:
 
   // -- retransmissions and obstacles
 
-  /// Returns the log record behind an earlier vote for this ballot and slot, or `nullopt` if the vote is new.
+  /// Returns the log record of an earlier vote for this ballot and slot, or `nullopt` if the vote is new.
   std::optional<record_number> earlier_vote(const vote_request& p2a) const;
   void repeat_vote(const vote_request& p2a, record_number record);
   std::optional<obstacle> cannot_promise_now(ballot requested) const;

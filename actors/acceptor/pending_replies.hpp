@@ -78,7 +78,7 @@ public:
   void refuse(const requester& leader, ballot requested, uint64_t ack_offset);
   /// Queues a p2b that only acknowledges the bytes of a p2a. It neither votes nor preempts, so the leader retries.
   void decline(const requester& leader, uint64_t ack_offset);
-  /// Call when a log write starts. Later votes are not merged with the votes of that write, because this would delay those.
+  /// Call when a log write starts. Later votes get their own p2b, so that they do not delay the votes of this write.
   void on_write_started() { next_write_index_ = votes_.size(); }
 
   // -- pages

@@ -78,8 +78,8 @@ caf::error surviving_slots::for_each(slot_number first, const visitor& visit) co
   return caf::none;
 }
 
-/// After a change of leader, commands may be decided after commands with higher cids. Replicas skip the higher ones at first, and
-/// they are decided again.
+/// Finds commands that were decided after commands with higher cids, as happens after a change of leader. Such late commands must
+/// not count as lost.
 caf::error surviving_slots::find_late_commands() {
   std::unordered_map<uint64_t, uint64_t> ends;
   return for_each(first_, [&](slot_number slot, const message<schema::Pvalue>& pvalue) {
@@ -149,7 +149,7 @@ void surviving_slots::flag_lost_predecessors(schema::Commands::Builder target, s
     if (late != late_.end() && std::any_of(late->second.begin(), late->second.end(), [&](auto& each) {
           return each.slot > slot && each.first_cid < first && each.end_cid > next;
         }))
-      return; // The missing commands follow, and then these again.
+      return; // The predecessors are not lost: a later slot contains them.
     target.getOperations().setLost(is_lost(session / max_requests) && next == 0 ? schema::Operations::Lost::SESSION
                                                                                 : schema::Operations::Lost::COMMANDS);
   }

@@ -32,7 +32,7 @@ enum class client_fault : uint8_t {
 ///
 /// Replicas keep a bounded amount of results for retries (replica/sessions.hpp). If a retry needs a result that was not kept, the
 /// reply is "ERR the command was performed, its result is no longer kept". With the default `max_in_flight`, that can happen to
-/// results of more than 8 KiB.
+/// results of more than about 7.5 KiB.
 ///
 /// Bounds: `session.outstanding_limit_bytes` of operations, and as many bytes of queries. Further requests fail with
 /// `not_performed`.
@@ -45,7 +45,7 @@ public:
     std::chrono::milliseconds replica_timeout{1000};
     std::chrono::milliseconds lifetime = std::chrono::hours{1}; ///< `session-lifetime` of [replica]
     size_t outstanding_limit_bytes = 16u << 20;                 ///< at most `waiting-limit` of [replica]
-    size_t max_in_flight = 128;                                 ///< operations; one request may have more
+    size_t max_in_flight = 128;                                 ///< operations; a single request may exceed this
   };
   struct options {
     node_id local_node = 0; ///< the replica on this node is preferred; 0 means no preference

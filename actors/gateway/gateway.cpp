@@ -184,8 +184,8 @@ void gateway::count_unread(uint64_t id, client_entry& x) {
     x.state.note_used(clock().now());
   auto unread = unsent + x.state.waiting_bytes();
   unread_bytes_ += unread - std::exchange(x.unread_bytes, unread);
-  // A client may have as much as all clients together leave free. A quarter of the limit is reserved for replies to commands that
-  // started before the pause.
+  // Pause a client whose unread bytes exceed the unused part of the shared budget. A quarter of the limit is reserved for replies
+  // to commands that started before the pause.
   auto has_too_many = unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3;
   auto paused = has_too_many || (unsent > 0 && x.state.awaits_login());
   if (paused && !x.state.paused())

@@ -81,7 +81,7 @@ void gateway::note_answer(bool to_probe) {
 }
 
 /// Sends a probe (a read of the gateway's own) while commands wait and nothing is answered. Probes distinguish a lost majority
-/// from a cluster that can only read, for example because disks are full. Only probes can detect that a majority is back, because
+/// from a cluster that can only read, for example because disks are full. Probes also detect that a majority is back, because
 /// the commands of clients are refused until then.
 void gateway::probe_majority(time_point now, bool timed_out) {
   constexpr std::chrono::milliseconds interval{500};

@@ -183,7 +183,7 @@ void all_commands(local_context& caller, arguments, resp::writer out) {
 }
 
 void command_info(local_context& caller, arguments args, resp::writer out) {
-  constexpr size_t max_names = 512; // Other clients wait meanwhile.
+  constexpr size_t max_names = 512; // Limits how long this command blocks other clients.
   if (args.size() == 2)
     return all_commands(caller, args, out);
   if (args.size() - 2 > max_names)
@@ -202,7 +202,7 @@ void command_count(local_context& caller, arguments, resp::writer out) {
 
 /// Replies with the settings whose names match one of the patterns. A setting that is named in full keeps the client's spelling.
 void config_get(local_context& caller, arguments args, resp::writer out) {
-  uint64_t pattern_bytes_left = 1u << 20; // Other clients wait meanwhile.
+  uint64_t pattern_bytes_left = 1u << 20; // Limits how long matching blocks other clients.
   std::map<const setting*, std::string_view> matching;
   for (auto each : args.subspan(2)) {
     auto pattern = redis::lower_case(each);

@@ -50,8 +50,8 @@ void leader::on_lease(const message<schema::Lease>& answer) {
 }
 
 // Before the expiry, no other leader's ballot is adopted for an undecided slot. The exception is a later configuration that this
-// leader does not know. That is safe: the slot that decided it is below the lease limit, and a replica that performs this slot
-// repeats its reads.
+// leader does not know. That is safe: the slot that decided it is below the published slot limit, and a replica that performs
+// this slot repeats its reads.
 lease::time leader::holds_lease_until(const active& leading) const {
   auto& members = peers_->members;
   if (!leading.lease.enabled() || leading.configuration != members.latest().number())

@@ -60,7 +60,7 @@ public:
   void on_planned(ballot by);
   /// Shrinks the timeout for time in which a leader was active.
   void on_quiet_time(milliseconds elapsed);
-  /// Returns true if `node` has the watched leader. The caller should then ping all other leaders.
+  /// Returns true if the watched leader runs on `node`. The caller should then ping all other leaders.
   bool on_disconnected(node_id node);
   void on_connected(node_id node, time_point now);
 

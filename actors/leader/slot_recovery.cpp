@@ -25,7 +25,7 @@ std::vector<std::pair<slot_number, message<schema::Pvalue>>> slot_recovery::fini
                                                                                    const decided_slots& decided) {
   in_progress_ = false;
   std::vector<std::pair<slot_number, message<schema::Pvalue>>> proposals;
-  // Skip truncated slots. They are decided, although no acceptor may report a pvalue (section 4.2).
+  // Skip truncated slots. They are decided, even if no acceptor reports a pvalue (section 4.2).
   for (auto slot = std::max(result.first_slot, result.first_kept); slot < end_; ++slot) {
     auto found = result.pvalues.find(slot);
     auto accepted = found != result.pvalues.end();

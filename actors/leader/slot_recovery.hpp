@@ -37,9 +37,9 @@ public:
   /// Restarts the timeout. Call when an acceptor answers the scout.
   void answered(time_point now) { answered_ = now; }
 
-  /// Returns the slots to propose again with their pvalues, in ascending order. A slot that the quorum has not accepted gets a
-  /// null pvalue, which means a no-op. Such a slot must be decided, because reads wait for it if any acceptor has accepted it.
-  /// Slots below `adopted_from` were decided before the leader became active, so they never get a no-op.
+  /// Returns the slots to propose again with their pvalues, in ascending order. A slot for which no acceptor reported a pvalue
+  /// gets a null pvalue, which means a no-op. The no-op is needed because reads may wait for the slot if an acceptor outside the
+  /// quorum has accepted it. Slots below `adopted_from` were decided before the leader became active, so they never get a no-op.
   std::vector<std::pair<slot_number, message<schema::Pvalue>>> finish(adopted result, slot_number adopted_from,
                                                                       const decided_slots& decided);
 

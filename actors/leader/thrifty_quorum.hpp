@@ -33,7 +33,8 @@ public:
   static constexpr std::chrono::milliseconds max_measurement{60'000};
   static constexpr std::chrono::seconds choice_lifetime{30};
   static constexpr uint64_t min_votes = 64; // for a valid measurement
-  // The mean latency may exceed the baseline by 100 %, clamped to this range. Needing a deferred vote adds up to `max_delay`.
+  // The tolerated increase of the mean latency equals the baseline, clamped to this range. The range is below `max_delay` in
+  // order to detect slots that wait for a deferred acceptor's vote.
   static constexpr duration min_slowdown{5'000};
   static constexpr duration max_slowdown = max_delay / 2;
   static constexpr int max_slow_updates = 5; // consecutive; tolerates a short disk stall

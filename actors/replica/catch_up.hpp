@@ -93,7 +93,7 @@ private:
   slot_number slot_out_ = 0;   // at the last tick or Learn
   std::optional<time_point> lagging_since_;
   backoff retry_;
-  uint32_t stranded_ = 0;        // consecutive attempts without a connected quorum; the maximum after many without progress
+  uint32_t stranded_ = 0;        // consecutive attempts without a quorum; jumps to `max_stranded` after many failed attempts
   uint32_t failed_attempts_ = 0; // since the last progress
   bool asked_leader_ = false;
   slot_number leader_asked_below_ = 0; // end of the range that the leader decides for one request

@@ -14,7 +14,7 @@ namespace synod {
 
 namespace {
 
-// Reading ahead stops at this number of arguments. An operation with as many frees its buffer after use.
+// Reading ahead stops at this number of arguments. An operation with that many arguments frees its buffer after use.
 constexpr size_t max_read_ahead_arguments = 4096;
 
 constexpr const char* restore_hint =

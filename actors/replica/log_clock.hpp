@@ -24,8 +24,8 @@ public:
 
   /// Raises the clock to the log time of a performed batch.
   void on_log_time(int64_t log_time, time_point now);
-  /// Sets cluster time as the interval between the median wall clocks, one of which may be wrong. Log time inside this interval
-  /// is not corrected.
+  /// Sets cluster time as the interval between the two middle wall clocks, one of which may be wrong. Log time inside this
+  /// interval is not corrected.
   void on_cluster_time(int64_t at_least, int64_t at_most, time_point now);
 
   bool has_cluster_time() const { return cluster_.has_value(); }

@@ -82,7 +82,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
   for (auto& each : batch)
     bytes += each.size_bytes() + pointer_bytes;
   builder<schema::Pvalue> pvalue{bytes};
-  write(current.active, pvalue->initBallot()); // With its own ballot in place, the leader need not copy the message.
+  write(current.active, pvalue->initBallot()); // Saves the leader from copying the message to set its ballot.
   pvalue->setSlot(slot_in_);
   pvalue->setDecidedBelow(current.performed.slot_out()); // R2
   pvalue->setConfiguration(current.performed.members().for_slot(slot_in_).number());

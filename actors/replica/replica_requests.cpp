@@ -5,7 +5,7 @@ namespace synod {
 
 namespace {
 
-/// Requests from the same process have bypassed the checks of the transport.
+/// Repeats the transport's size checks, because requests from the same process bypass the transport.
 bool is_too_large(const message<schema::Request>& x) {
   return x.size_bytes() > request_limit_bytes
          || (x->isCommands() && x->getCommands().getOperations().getCount() > max_operations);

@@ -14,9 +14,9 @@ namespace synod {
 
 /// Decides when to take a snapshot, writes it while commands continue, and removes old ones (PMMC section 4.2).
 ///
-/// A snapshot is due after `after_bytes` of performed values, or a quarter of the last snapshot's size if that is more. Up to 25
-/// % of jitter keeps replicas from writing at the same time. Two snapshots are kept, and only the older one counts as durable. If
-/// the newer one is damaged, the log after the older one therefore still exists.
+/// A snapshot is due after `after_bytes` of performed values, or a quarter of the last snapshot's size if that is more. Jitter of
+/// up to a quarter keeps replicas from writing at the same time. Two snapshots are kept, and only the older one counts as
+/// durable. If the newer one is damaged, the log after the older one therefore still exists.
 ///
 /// The class returns disk jobs, one at a time, and the caller reports their results. A failed snapshot is retried with backoff;
 /// the failure only delays log truncation.

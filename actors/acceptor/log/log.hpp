@@ -20,8 +20,8 @@ namespace synod {
 ///
 /// If the disk is too full for a new segment, the caller retries later. Meanwhile `has_space` rations the existing segments.
 ///
-/// Bounds: the queue holds only records whose replies are pending. One segment is prepared ahead, and `max_free` are kept for
-/// reuse.
+/// Bounds: the queue holds only truncation records and records whose replies are pending. One segment is prepared ahead, and
+/// `max_free` are kept for reuse.
 class write_ahead_log {
 public:
   static constexpr uint64_t max_free = 8; ///< segments
@@ -52,7 +52,7 @@ public:
   /// Returns the appended records, or `nullopt` if there are none, if a write is in flight, or if their segment is not prepared.
   std::optional<disk::records> next_write();
   void written();
-  /// Returns the preparation of the next segment, or `nullopt` if it is prepared or in flight.
+  /// Returns the preparation of the next segment, or `nullopt` if it is done, in flight, or waits for `try_segment_again`.
   std::optional<disk_work> next_segment();
   void segment_prepared();
   /// Reports that the preparation failed because the disk is full. It is repeated after `try_segment_again`.

@@ -13,8 +13,9 @@ std::string at(size_t offset) {
   return "offset " + std::to_string(offset) + ": ";
 }
 
-/// Classifies a possible record header after the end of the log. `unfinished` was written before the missing record was durable,
-/// and `later` afterwards. This cheap test precedes the checksum, because any bytes in a value may resemble a header.
+/// Classifies a possible record header after the end of the log. `missing` is the number after the last valid record. An
+/// `unfinished` header was written before that record was durable, and a `later` one afterwards. This cheap test precedes the
+/// checksum, because any bytes in a value may resemble a header.
 enum class header_class { nothing, unfinished, later };
 
 header_class classify_header(std::span<const std::byte> bytes, record_number missing) {
