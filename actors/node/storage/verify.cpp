@@ -1,5 +1,6 @@
 #include "synod/actors/node/storage/verify.hpp"
 
+#include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
@@ -45,6 +46,8 @@ void verify_rest(disk& files, const fs::path& directory, const std::function<voi
     on_finding(found ? finding{incarnation, fmt::format("started {} times", (*found)->getNumber())}
                      : finding{incarnation, text_of(found.error()), true});
   }
+  if (auto problem = membership{}.read(files, directory))
+    on_finding({membership::file_name, text_of(problem), true});
   if (has(peer_identities::file_name)) {
     auto found = read_message<schema::KnownNodes>(files, directory / peer_identities::file_name);
     on_finding(found ? finding{peer_identities::file_name, fmt::format("{} other nodes are known", (*found)->getNodes().size())}

@@ -112,6 +112,12 @@ TEST_CASE_FIXTURE(fixture, "verify reports every damaged part, with file and off
   CHECK(problems[1].find("is damaged") != std::string::npos);
 }
 
+TEST_CASE_FIXTURE(fixture, "verify reports damaged configurations") {
+  std::ofstream{path / "configurations"} << std::string(64, 'x');
+  CHECK_FALSE(verify());
+  CHECK(all.find("configurations: is damaged") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(fixture, "verify reports an unfinished write, but not as damage") {
   auto log = path / "acceptor" / "000000000001.log";
   opened_log opened{files, {path / "acceptor", "test", "a", 64 << 10, 7}};
