@@ -96,7 +96,7 @@ private:
 class standard_error_sink : public spdlog::sinks::base_sink<std::mutex> {
 protected:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    if (dropped_ > 0 && !put(fmt::format("\n({} log lines were dropped: standard error was not writable)\n", dropped_))) {
+    if (dropped_ > 0 && !report_dropped(message.logger_name)) {
       ++dropped_;
       return;
     }
@@ -107,6 +107,14 @@ protected:
   void flush_() override {}
 
 private:
+  bool report_dropped(spdlog::string_view_t node) {
+    auto text = fmt::format("{} log lines were dropped: standard error was not writable", dropped_);
+    spdlog::memory_buf_t line;
+    line.push_back('\n'); // The previous line may be incomplete.
+    formatter_->format({node, spdlog::level::warn, text}, line);
+    return put({line.data(), line.size()});
+  }
+
   bool put(std::string line) {
     if (line.size() > max_bytes) {
       auto end = max_bytes - truncation_marker.size() - 1;
