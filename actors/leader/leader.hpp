@@ -158,7 +158,8 @@ private:
   // -- forwarding and flow control --------------------------------------------
 
   void forward_proposal(const message<schema::Pvalue>& proposal);
-  /// Returns the leader to which the current message should be forwarded, or null if the message must be dropped.
+  /// Returns the leader to which the current message should be forwarded, or null if no active leader is connected or the message
+  /// was already forwarded once.
   const peers<leader_actor>::entry* forwarding_target();
   void note_ack_offset(uint64_t ack_offset);
   void on_received(const message<schema::Received>& received);
