@@ -37,6 +37,18 @@ struct bare_peer {
     add({message_type::server_handshake, 0, 0, version, 0, 0}, node, std::vector<std::string>{"generic-caf-app"}, published,
         std::set<std::string>{});
   }
+  static constexpr uint32_t placeholder = 0x23232323; // "####"
+  /// Repeats the only added frame, each time with another number for `placeholder`. Serializing each frame could take so long
+  /// that the link times out.
+  void repeat(uint32_t count) {
+    std::string frame{bytes.begin(), bytes.end()};
+    auto* number = &frame.at(frame.find("####"));
+    bytes.resize(count * frame.size());
+    for (uint32_t i = 1; i <= count; ++i) {
+      std::memcpy(number, &i, sizeof i);
+      std::memcpy(&bytes[(i - 1) * frame.size()], frame.data(), frame.size());
+    }
+  }
   /// Sends the added frames from another thread, because the process may stop reading.
   void send() {
     sender = std::jthread{[to = socket, all = std::exchange(bytes, {})] {
@@ -175,8 +187,8 @@ TEST_CASE("a message with an excessive size or depth is dropped, and the link st
 TEST_CASE("a peer that sends too many actor handles is disconnected") {
   bare_peer subject;
   auto published = subject.accept();
-  for (caf::actor_id sender = 1; sender <= link_broker::max_proxies + 1; ++sender)
-    subject.add(message_from(sender + 10), uint8_t{0});
+  subject.add(message_from(bare_peer::placeholder), uint8_t{0});
+  subject.repeat(link_broker::max_proxies + 1);
   CHECK(end_after_sending(subject, published) == "the peer sent too many actor handles");
 }
 
@@ -185,9 +197,10 @@ TEST_CASE("a peer that relays monitors for too many processes is disconnected") 
   auto published = subject.accept();
   auto watched = subject.process.echo();
   subject.process.system.registry().put(watched.id(), caf::actor_cast<caf::strong_actor_ptr>(watched));
-  for (uint32_t process = 1; process <= link_broker::max_proxies + 1; ++process)
-    subject.add({message_type::monitor_message, 0, 0, 0, 0, watched.id()},
-                caf::make_node_id(process, caf::node_id::default_data::host_id_type{{2}}), subject.process.system.node());
+  subject.add({message_type::monitor_message, 0, 0, 0, 0, watched.id()},
+              caf::make_node_id(bare_peer::placeholder, caf::node_id::default_data::host_id_type{{2}}),
+              subject.process.system.node());
+  subject.repeat(link_broker::max_proxies + 1);
   CHECK(end_after_sending(subject, published) == "the peer sent too many actor handles");
   end(watched);
 }
