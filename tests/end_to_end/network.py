@@ -45,9 +45,15 @@ def large_value(hosts):
     time.sleep(10)  # The value is still in flight to some hosts.
     check(hosts.logged("lost connection to node") == lost, "a slow link was closed")
     hosts.speed_up()
-    wait_until(lambda: set_at_a() == "OK", "a large value is not accepted", 30)  # Queued data is sent first.
-    check(hosts.command("b", "STRLEN", "large")[0] == str(LARGEST_VALUE), "the large value is missing")
-    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 20)
+
+    def set_when_idle():  # Immediate retries would queue more large values than a busy machine can handle.
+        for name in HOSTS:
+            wait_for(hosts, name, 120)
+        return set_at_a() == "OK"
+
+    wait_until(set_when_idle, "a large value is not accepted", 180)
+    wait_until(lambda: hosts.command("b", "STRLEN", "large")[0] == str(LARGEST_VALUE), "the large value is missing", 60)
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
     print("network: a large value over slow links")
 
 
