@@ -101,6 +101,7 @@ TEST_CASE_FIXTURE(fixture, "a torn tail is zeroed, so that it cannot be mistaken
   // Tear records 4 to 9, too. Otherwise they would prove that record 3 was durable.
   for (auto i = 4; i <= 9; ++i)
     overwrite(end + static_cast<size_t>(i - 3) * record_bytes(numbered(1)) + 16, std::string(8, '\1'));
+  overwrite(end + 2 * disk::block_bytes, "remains"); // Rewriting the last record already zeroes the rest of its block.
   replayed();
   CHECK(!failure);
   auto after = bytes();
@@ -111,6 +112,7 @@ TEST_CASE_FIXTURE(fixture, "a torn tail is also zeroed in a log that was once cl
   write(1, 2, true);
   write(3, 5);
   auto end = offset_of(5);
+  overwrite(end + 2 * disk::block_bytes, "remains");
   overwrite(end + 40, "torn");
   CHECK(replayed() == numbers(1, 4));
   CHECK(bytes().find_first_not_of('\0', end) == std::string::npos);
