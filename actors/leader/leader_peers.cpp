@@ -31,12 +31,13 @@ void leader::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   send_acks(*this, acks_, options_.node);
   auto now = clock().now();
-  if (auto late = now - last_tick_ - tick_interval; last_tick_ != time_point{} && late > tick_interval)
+  auto late = last_tick_ == time_point{} ? time_point::duration{0} : now - last_tick_ - tick_interval;
+  if (late > tick_interval)
     leadership_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
-  if (last_tick_ != time_point{} && now - last_tick_ > tick_interval + options_.leading.min_timeout)
+  if (late > options_.leading.min_timeout)
     environment_->log().warn(
       "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands",
-      (now - last_tick_ - tick_interval) / std::chrono::milliseconds{1});
+      late / std::chrono::milliseconds{1});
   last_tick_ = now;
   if (leads() || leadership_.watched_is_alive(now))
     leadership_.on_quiet_time(tick_interval);

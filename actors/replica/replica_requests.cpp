@@ -117,14 +117,7 @@ void replica::refuse(const request& x, const caf::strong_actor_ptr& client, cons
 void replica::report_request(event_kind kind, const request& x, const char* reason, const char* subject) const {
   if (!events_.enabled())
     return;
-  auto report = [&](event_reporter::fields fields) {
-    if (kind == event_kind::ignored)
-      events_.ignored(subject, reason, fields);
-    else if (kind == event_kind::refused)
-      events_.refused(subject, reason, fields);
-    else
-      events_.delayed(subject, reason, fields);
-  };
+  auto report = [&](event_reporter::fields fields) { events_.report(kind, subject, reason, fields); };
   if (x->isCommands())
     report({{"session", x->getCommands().getSession()}, {"cid", x->getCommands().getFirstCid()}, {"bytes", x.size_bytes()}});
   else if (x->isOpen())

@@ -73,11 +73,12 @@ public:
   void delayed(const char* message, const char* reason, fields x = {}) const { report(event_kind::delayed, message, reason, x); }
   void changed(const char* state, const char* reason, fields x = {}) const { report(event_kind::changed, state, reason, x); }
 
-private:
   void report(event_kind kind, const char* subject, const char* reason, fields x) const {
     if (enabled()) [[unlikely]]
       deliver(kind, subject, reason, x);
   }
+
+private:
   void deliver(event_kind kind, const char* subject, const char* reason, fields x) const;
 
   environment* host_; // null if it wants no events
