@@ -112,6 +112,7 @@ void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset
 }
 
 void acceptor::promise(ballot to) {
+  report_lease_expiry();
   events_.changed("at a higher ballot", "promised to a leader",
                   {{"leader", node_ref{to.leader}}, {"ballot", to}, {"previous", ballot_}});
   ballot_ = to;
@@ -244,6 +245,7 @@ void acceptor::withhold_vote(const vote_request& p2a, obstacle reason) {
 // -- leases -------------------------------------------------------------------
 
 void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
+  report_lease_expiry();
   auto by = ballot_of(request->getBallot());
   if (request->getGivesUp())
     return release_lease(by);
@@ -275,6 +277,11 @@ void acceptor::release_lease(ballot by) {
   else
     events_.ignored("lease release", "this ballot does not hold the lease", {{"ballot", by}, {"lease", lease_.holder()}});
   retry_blocked_ballot();
+}
+
+void acceptor::report_lease_expiry() {
+  if (events_.enabled() && lease_.enabled() && lease_.take_expiry(environment_->boot_clock()))
+    events_.changed("free of the lease", "the lease expired", {{"ballot", lease_.holder()}});
 }
 
 void acceptor::send_lease(const caf::strong_actor_ptr& to, int64_t requested_at, ballot waiting_ballot) {
@@ -547,6 +554,7 @@ void acceptor::report_disk_state() {
 
 void acceptor::on_tick() {
   delayed_send(this, disk_check_interval, tick_atom_v);
+  report_lease_expiry();
   measure_disk_space();
   if (log_->lacks_segment() && segment_backoff_.due(clock().now())) {
     log_->try_segment_again();

@@ -119,6 +119,7 @@ private:
 
   void on_ask_lease(const message<schema::AskLease>& request);
   void release_lease(ballot by);
+  void report_lease_expiry();
   void send_lease(const caf::strong_actor_ptr& to, int64_t requested_at, ballot waiting_ballot);
   bool lease_forbids(ballot requested) const;
   /// Returns false if a higher ballot is already waiting.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace synod {
 
@@ -41,6 +42,9 @@ public:
     return is_holder;
   }
 
+  /// Returns true once for each lease that has expired without a release.
+  bool take_expiry(time now) { return until_ != time::min() && now >= until_ && std::exchange(last_expiry_, until_) != until_; }
+
   /// Returns whether the lease forbids promising `requested` now.
   bool forbids(ballot requested, time now) const { return now < until_ && requested.leader != to_.leader; }
   time left(time now) const { return std::max(time{0}, std::max(until_, now) - now); }
@@ -50,6 +54,7 @@ private:
   std::chrono::milliseconds length_;
   ballot to_;
   time until_ = time::min();
+  time last_expiry_ = time::min(); // returned by `take_expiry`
 };
 
 } // namespace synod

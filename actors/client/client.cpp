@@ -59,7 +59,8 @@ client::client(caf::actor_config& config, environment_ptr environment, options x
               .lifetime = x.session.lifetime,
               .outstanding_limit_bytes = x.session.outstanding_limit_bytes,
               .max_in_flight = x.session.max_in_flight,
-              .seed = environment_->random()}},
+              .seed = environment_->random()},
+             events_},
     replicas_{x.session.outstanding_limit_bytes},
     replica_timeout_{x.session.replica_timeout} {}
 
@@ -153,6 +154,8 @@ void client::deliver(ticket origin, schema::Reply::Reader reply) {
 void client::fail(ticket origin, session_failure what, std::string_view why) {
   if (auto failed = pending_.extract(origin.connection))
     refuse(failed.mapped().to, fault_of(what), text_of(what, why));
+  else
+    events_.ignored("failure of an operation", "no request waits for it", {{"request", origin.connection}});
 }
 
 void client::on_opened(const message<schema::Opened>& opened) {
@@ -161,14 +164,7 @@ void client::on_opened(const message<schema::Opened>& opened) {
     request_answered_ = std::min(request_answered_, now - options_.session.replica_timeout);
   else
     request_answered_ = now;
-  auto previous = session_.session();
   session_.on_opened(opened, now, *this);
-  if (session_.session() != previous)
-    events_.changed("in a session", "a replica opened it", {{"session", session_.session()}});
-  else if (opened->isSession() || previous != 0)
-    events_.ignored("opened", "it answers an earlier request");
-  else
-    events_.delayed("opening a session", opened->isBehind() ? "the replica is lagging" : "the replica refused it");
   flush();
 }
 
@@ -176,12 +172,8 @@ void client::on_responses(const message<schema::Responses>& responses) {
   note_ack_offset(responses->getAckOffset());
   if (responses->getAnswered() > 0 || responses->getSessionEnded())
     note_answer(request_answered_);
-  if (responses->getSession() != session_.session())
-    events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
-  else if (!session_.on_responses(responses, clock().now(), *this))
+  if (!session_.on_responses(responses, clock().now(), *this))
     events_.changed("without a session", "the replicas ended it", {{"session", responses->getSession()}});
-  else if (responses->getRefused())
-    events_.delayed("request", "the replica refused it, so it will be sent again", {{"cid", responses->getFirstCid()}});
   flush();
 }
 
@@ -189,8 +181,6 @@ void client::on_answers(const message<schema::Answers>& answers) {
   note_ack_offset(answers->getAckOffset());
   if (answers->getAnswered() > 0)
     note_answer(query_answered_);
-  if (answers->getRefused())
-    events_.delayed("query", "the replica refused it, so it will be sent again", {{"query", answers->getNumber()}});
   session_.on_answers(answers, clock().now(), *this);
 }
 

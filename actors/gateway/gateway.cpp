@@ -50,7 +50,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
     session_{{.timeout = options_.request_timeout,
               .lifetime = options_.session_lifetime,
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
-              .seed = environment_->random()}} {
+              .seed = environment_->random()},
+             events_} {
   sockets_->events(this);
 }
 
@@ -334,14 +335,7 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
     note_answer();
     lagging_backoff_.reset();
   }
-  auto previous = session_.session();
   session_.on_opened(opened, clock().now(), *this);
-  if (session_.session() != previous)
-    events_.changed("in a session", "a replica opened it", {{"session", session_.session()}});
-  else if (opened->isSession())
-    events_.ignored("opened", "it answers an earlier request", {{"session", opened->getSession()}});
-  else if (previous == 0)
-    events_.delayed("opening a session", opened->isTooMany() ? "there are too many sessions" : "the replica refused it");
   flush();
 }
 
@@ -349,8 +343,6 @@ void gateway::on_responses(const message<schema::Responses>& responses) {
   note_ack_offset(responses->getAckOffset());
   if (responses->getAnswered() > 0)
     note_answer();
-  if (responses->getSession() != session_.session())
-    return events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
   if (session_.on_responses(responses, clock().now(), *this))
     return;
   auto* cause = responses->getRefused()        ? "the replica refused a write because of full disks or overload"
@@ -367,7 +359,10 @@ void gateway::on_answers(const message<schema::Answers>& answers) {
   note_ack_offset(answers->getAckOffset());
   if (answers->getAnswered() > 0)
     note_answer(answers->getNumber() == probe_number);
-  session_.on_answers(answers, clock().now(), *this);
+  if (answers->getNumber() != probe_number)
+    session_.on_answers(answers, clock().now(), *this);
+  else if (answers->getRefused())
+    events_.delayed("probe", "the replica refused it");
 }
 
 /// Flow control: the replica limits its unacknowledged bytes, so the gateway must return ack offsets. 0 means none.

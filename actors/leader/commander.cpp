@@ -58,6 +58,8 @@ void commander::on_p2b(const vote& x) {
   }
   if (pvalue_->getSlot() < peers_->members.first_slot())
     return events_.ignored("p2b", "the slot is decided and precedes all known configurations", {{"slot", pvalue_->getSlot()}});
+  if (events_.enabled() && answered_.contains(x.acceptor))
+    events_.ignored("p2b", "the vote is a duplicate", {{"acceptor", node_ref{x.acceptor}}, {"slot", pvalue_->getSlot()}});
   answered_.insert(x.acceptor);
   if (!members().quorum(phase::accept).satisfied_by(answered_))
     return;

@@ -324,15 +324,18 @@ void leader::on_performed(const message<schema::Performed>& report) {
     transfer_.set_local_progress(below);
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
-    return;
+    return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});
   configured_below_ = std::max(configured_below_, below + options_.window);
   if (auto* leading = std::get_if<active>(&state_))
     leading->decided.insert_below(below); // R2
   else
     skip_decided(below);
-  if (list[list.size() - 1].getConfiguration().getNumber() > peers_->members.latest().number())
+  if (list[list.size() - 1].getConfiguration().getNumber() > peers_->members.latest().number()) {
     if (auto members = configurations_of(report->getConfigurations()); !members.empty())
       reconfigure(members);
+    else
+      events_.ignored("configurations", "the list in a progress report is invalid", {{"replica", node_ref{report->getNode()}}});
+  }
 }
 
 // A candidate needs no promises from a configuration whose slots are all decided. Those acceptors may have left the cluster.
@@ -399,10 +402,15 @@ void leader::note_ack_offset(uint64_t ack_offset) {
 
 // Received: a replica acknowledges decisions, or a leader acknowledges forwarded proposals.
 void leader::on_received(const message<schema::Received>& received) {
-  if (leaders_.has(current_sender()))
-    leaders_.received(received->getNode(), received->getAckOffset());
+  auto node = received->getNode();
+  auto ack_offset = received->getAckOffset();
+  auto from_leader = leaders_.has(current_sender());
+  if (events_.enabled() && !(from_leader ? leaders_.awaits(node, ack_offset) : peers_->replicas.awaits(node, ack_offset)))
+    events_.ignored("Received", "it acknowledges no bytes in flight", {{"node", node_ref{node}}, {"ack_offset", ack_offset}});
+  if (from_leader)
+    leaders_.received(node, ack_offset);
   else
-    peers_->replicas.received(received->getNode(), received->getAckOffset());
+    peers_->replicas.received(node, ack_offset);
 }
 
 void leader::on_send_blocked(const send_blocked& blocked) {

@@ -104,6 +104,7 @@ private:
     running_scout recovery_scout;
     synod::lease lease;
     bool lease_logged = false;
+    bool lease_was_held = false;             // at the last `report_lease_end`
     message<schema::Leased> published_lease; // last sent to the local replica, or null
     time_point last_heartbeat{};
     time_point decided_at{};  // time of the latest decision
@@ -202,6 +203,7 @@ private:
 
   void ask_for_lease(active& leading);
   void give_up_lease(active& leading);
+  void report_lease_end(active& leading);
   void send_ask_lease(int64_t asked, bool gives_up);
   void on_lease(const message<schema::Lease>& answer);
   /// Returns when the lease expires without renewal, or 0 if there is no lease.

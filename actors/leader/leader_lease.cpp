@@ -24,6 +24,14 @@ void leader::give_up_lease(active& leading) {
   send_ask_lease(0, true);
 }
 
+void leader::report_lease_end(active& leading) {
+  auto held = events_.enabled() && leading.lease.enabled() && holds_lease(leading);
+  if (!std::exchange(leading.lease_was_held, held) || held)
+    return;
+  auto reconfigured = leading.configuration != peers_->members.latest().number();
+  events_.changed("without a lease", reconfigured ? "the configuration changed" : "the lease expired", {{"ballot", ballot_}});
+}
+
 void leader::send_ask_lease(int64_t asked, bool gives_up) {
   builder<schema::AskLease> request;
   write(ballot_, request->initBallot());
@@ -41,7 +49,9 @@ void leader::on_lease(const message<schema::Lease>& answer) {
     return events_.ignored("Lease", "its ballot is not active", {{"acceptor", node_ref{answer->getAcceptor()}}});
   if (auto waits = ballot_of(answer->getWaits()); waits != ballot{})
     return on_preempted(waits);
-  leading->lease.granted(answer->getAcceptor(), lease::time{answer->getAsked()}, environment_->boot_clock());
+  report_lease_end(*leading); // The grant would hide an expiry since the last tick.
+  if (!leading->lease.granted(answer->getAcceptor(), lease::time{answer->getAsked()}, environment_->boot_clock()))
+    events_.ignored("Lease", "its request time is in the future", {{"acceptor", node_ref{answer->getAcceptor()}}});
   publish_lease(*leading);
   if (!leading->lease_logged && holds_lease(*leading)) {
     leading->lease_logged = true;
@@ -63,6 +73,7 @@ lease::time leader::holds_lease_until(const active& leading) const {
 // Every slot that may be decided is below the free slot. While the leader cannot decide its proposals, reads would wait for them
 // indefinitely. The lease is then withheld, so that the replica asks the acceptors.
 void leader::publish_lease(active& leading) {
+  report_lease_end(leading);
   auto until = leading.blocking.empty() && !stalled(leading) ? holds_lease_until(leading) : lease::time{0};
   send_leased(leading, until > environment_->boot_clock() ? until : lease::time{0}, leading.free_slot());
 }

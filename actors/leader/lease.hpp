@@ -34,12 +34,13 @@ public:
   bool due(time now) const { return enabled() && (!asked_ || now - *asked_ >= held_for_ / 4); }
   void asked(time now) { asked_ = now; }
 
-  /// Records a grant for the request that was sent at time `asked`.
-  void granted(node_id acceptor, time asked, time now) {
+  /// Records a grant for the request that was sent at time `asked`. Returns false if that time is in the future.
+  bool granted(node_id acceptor, time asked, time now) {
     if (asked > now)
-      return; // This leader cannot have sent the request.
+      return false; // This leader cannot have sent the request.
     auto& known = granted_.try_emplace(acceptor, asked).first->second;
     known = std::max(known, asked);
+    return true;
   }
 
   /// Returns how long the leader relies on a grant.

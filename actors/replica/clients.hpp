@@ -80,13 +80,14 @@ public:
     return {known->second.sent += bytes, fresh};
   }
 
-  /// Records that the client has received everything up to `ack_offset`. Ignores old and impossible offsets.
-  void received(const client& handle, uint64_t ack_offset, time_point now) {
+  /// Records that the client has received everything up to `ack_offset`. Returns false for an old or impossible offset.
+  bool received(const client& handle, uint64_t ack_offset, time_point now) {
     auto known = all_.find(handle);
     if (known == all_.end() || ack_offset > known->second.sent || ack_offset <= known->second.received)
-      return;
+      return false;
     known->second.received = ack_offset;
     known->second.last_ack = now;
+    return true;
   }
 
   void forget(const caf::actor_addr& ended) {

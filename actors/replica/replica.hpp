@@ -189,6 +189,7 @@ private:
   void on_query(const message<schema::Query>& x);
   void on_highest(const message<schema::Highest>& answer);
   void on_leased(const message<schema::Leased>& lease);
+  void report_lease_expiry();
   void refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason);
   void serve_reads();
   void answer(read_rounds::read x);
@@ -277,6 +278,7 @@ private:
   std::optional<uint64_t> reported_configuration_; // to all connected leaders
   slot_number reported_slot_out_ = 0;              // to leaders and the node actor; 0 forces a report
   bool reported_lagging_ = false;
+  std::chrono::nanoseconds lease_until_{0}; // for events only; 0 without a lease
   backoff repeat_performed_{report_interval, report_interval};
   node_actor node_;
   performed_history history_;

@@ -32,6 +32,9 @@ void replica::ask(const catch_up::plan& what) {
 void replica::on_learned(const message<schema::Learned>& answer) {
   auto before = slot_out();
   auto from = before;
+  if (events_.enabled() && answer->getAccepted().size() > 0 && answer->getNextSlot() <= before)
+    events_.ignored("learned pvalues", "their slots were already performed",
+                    {{"acceptor", node_ref{answer->getAcceptor()}}, {"slot_out", before}});
   for (auto chosen = catch_up_.on_learned(answer); !chosen.empty();) {
     for (auto& pvalue : chosen) {
       if (decisions_.has(slot_out()) && !decisions_.can_store(pvalue, slot_out()))

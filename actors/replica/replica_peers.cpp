@@ -53,14 +53,24 @@ void replica::on_received(const message<schema::Received>& received) {
   auto& from = current_sender();
   if (!from)
     return events_.ignored("Received", "it has no sender");
+  auto node = received->getNode();
+  auto ack_offset = received->getAckOffset();
+  auto report_stale = [&] {
+    events_.ignored("Received", "it acknowledges no bytes in flight", {{"node", node_ref{node}}, {"ack_offset", ack_offset}});
+  };
   if (leaders_.has(from)) {
-    if (leaders_.received(received->getNode(), received->getAckOffset()) && proposes())
+    if (events_.enabled() && !leaders_.awaits(node, ack_offset))
+      report_stale();
+    if (leaders_.received(node, ack_offset) && proposes())
       send_proposals(proposer_.unsent());
   } else if (replicas_.has(from)) {
-    if (replicas_.received(received->getNode(), received->getAckOffset()))
+    if (events_.enabled() && !replicas_.awaits(node, ack_offset))
+      report_stale();
+    if (replicas_.received(node, ack_offset))
       send_requests();
   } else {
-    clients_.received(from, received->getAckOffset(), clock().now());
+    if (!clients_.received(from, ack_offset, clock().now()))
+      report_stale();
     perform_decided();
     serve_held(from);
   }

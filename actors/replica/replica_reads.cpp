@@ -50,10 +50,29 @@ void replica::on_leased(const message<schema::Leased>& lease) {
   if (!local || caf::actor_cast<caf::strong_actor_ptr>(local->handle) != current_sender())
     return events_.ignored("Leased", "the sender is not the local leader");
   reads_.on_leased(lease);
+  if (!events_.enabled())
+    return;
+  report_lease_expiry();
+  std::chrono::nanoseconds until{lease->getUntil()};
+  if (until.count() > 0 && until <= environment_->boot_clock())
+    return events_.ignored("Leased", "it arrived after the end of the lease");
+  auto had_lease = std::exchange(lease_until_, until).count() > 0;
+  if (had_lease && until.count() == 0)
+    events_.changed("reading without a lease", "the leader withdrew the lease");
+  else if (!had_lease && until.count() > 0)
+    events_.changed("reading with a lease", "the local leader holds one");
+}
+
+void replica::report_lease_expiry() {
+  if (lease_until_.count() == 0 || environment_->boot_clock() < lease_until_)
+    return;
+  lease_until_ = {};
+  events_.changed("reading without a lease", "the lease expired");
 }
 
 /// Starts or retries a read round if one is due, and answers the queries that are ready.
 void replica::serve_reads() {
+  report_lease_expiry();
   auto now = clock().now();
   auto ask = [this, now] {
     if (reads_.may_be_leased())

@@ -63,6 +63,8 @@ class event_reporter {
 public:
   using fields = std::initializer_list<event_field>;
 
+  /// Creates a reporter that discards all events.
+  event_reporter() = default;
   /// `role` must be a string literal.
   event_reporter(environment& host, const char* role);
 
@@ -81,8 +83,8 @@ public:
 private:
   void deliver(event_kind kind, const char* subject, const char* reason, fields x) const;
 
-  environment* host_; // null if it wants no events
-  const char* role_;
+  environment* host_ = nullptr; // null if it wants no events
+  const char* role_ = "";
 };
 
 } // namespace synod

@@ -37,10 +37,15 @@ public:
     return true;
   }
 
+  /// Returns whether `ack_offset` acknowledges bytes in flight. `received` ignores all other offsets.
+  bool awaits(uint64_t ack_offset) const {
+    return ack_offset > received_.load(std::memory_order_relaxed) && ack_offset <= sent_.load(std::memory_order_relaxed);
+  }
+
   /// Records an acknowledgement. Returns true, once, if `admit` has rejected a message and there is credit again. The caller
   /// should then resume sending.
   bool received(uint64_t ack_offset) {
-    if (ack_offset > received_.load(std::memory_order_relaxed) && ack_offset <= sent_.load(std::memory_order_relaxed)) {
+    if (awaits(ack_offset)) {
       received_.store(ack_offset, std::memory_order_relaxed);
       probe_pause_.store(first_pause, std::memory_order_relaxed);
     }

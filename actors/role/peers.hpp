@@ -76,6 +76,12 @@ public:
     return all;
   }
 
+  /// Returns whether `ack_offset` acknowledges bytes in flight to `node`.
+  bool awaits(node_id node, uint64_t ack_offset) const {
+    auto* found = find(node);
+    return found && found->flow->awaits(ack_offset);
+  }
+
   /// Records an acknowledgement from `node`. Returns whether blocked sending can resume (see `flow_control::received`).
   bool received(node_id node, uint64_t ack_offset) const {
     auto* found = find(node);

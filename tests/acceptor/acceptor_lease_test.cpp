@@ -86,6 +86,10 @@ TEST_CASE_FIXTURE(fixture, "a lease expires by the boot clock, not by the timer"
   host->boot_time += milliseconds{500};
   pass(milliseconds{500});
   CHECK(was_promised(high));
+  CHECK(host->reported("acceptor is now free of the lease: the lease expired"));
+  host->events.clear();
+  wait(milliseconds{1500});
+  CHECK_FALSE(host->reported("the lease expired"));
 }
 
 TEST_CASE_FIXTURE(fixture, "during a lease, another leader's p2a gets no vote, and the holder is notified") {

@@ -130,6 +130,7 @@ TEST_CASE_FIXTURE(fixture, "a client sends the same request to the next replica 
   CHECK(outcome->replies == std::vector<std::string>{"late"});
   respond(a, 7, 1, "again");
   CHECK(outcome->replies.size() == 1);
+  CHECK(host->reported("client ignored responses: their operations were already answered; cid=1"));
 }
 
 TEST_CASE_FIXTURE(fixture, "queries need no session") {
@@ -141,11 +142,16 @@ TEST_CASE_FIXTURE(fixture, "queries need no session") {
   built->setAnswered(1);
   built->setAckOffset(500);
   built->initReplies(1)[0].setStatus("v");
-  b.send(subject, built.finish());
+  auto answers = built.finish();
+  b.send(subject, answers);
   in.pass(50ms);
   CHECK(outcome->replies == std::vector<std::string>{"v"});
   auto [received] = b->take<message<schema::Received>>();
   CHECK(received->getAckOffset() == 500);
+  CHECK_FALSE(host->reported("ignored"));
+  b.send(subject, answers);
+  in.run();
+  CHECK(host->reported("client ignored answers: their query was answered"));
   CHECK_FALSE(b->has<message<schema::Request>>());
 }
 

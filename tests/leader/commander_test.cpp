@@ -150,6 +150,13 @@ TEST_CASE_FIXTURE(leader_fixture, "flow control limits the decisions for a repli
   replicas[0].send(subject, received.finish());
   run();
   CHECK(decide(11, 20) == 3);
+  CHECK_FALSE(outside->reported("ignored Received"));
+  builder<schema::Received> stale;
+  stale->setNode(0);
+  stale->setAckOffset(1);
+  replicas[0].send(subject, stale.finish());
+  run();
+  CHECK(outside->reported("leader ignored Received: it acknowledges no bytes in flight"));
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a commander uses the new handles of an acceptor and a replica that reconnect") {

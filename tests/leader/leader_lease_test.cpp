@@ -98,8 +98,13 @@ TEST_CASE_FIXTURE(fixture, "an active leader renews its lease as long as accepto
     wait(milliseconds{300});
     CHECK(holds());
   }
+  CHECK_FALSE(outside->reported("the lease expired"));
   wait(milliseconds{1000});
   CHECK_FALSE(holds());
+  CHECK(outside->reported("leader is now without a lease: the lease expired"));
+  outside->events.clear();
+  wait(milliseconds{1500});
+  CHECK_FALSE(outside->reported("the lease expired"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a lease expires while the host is suspended") {

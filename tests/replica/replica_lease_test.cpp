@@ -58,6 +58,10 @@ TEST_CASE_FIXTURE(fixture, "a replica asks acceptors once the lease has expired 
   send_highest(1, 1);
   CHECK(client->has<message<schema::Answers>>());
   CHECK(number("leased read rounds") == 0);
+  CHECK(outside->reported("replica is now reading without a lease: the lease expired"));
+  outside->events.clear();
+  pass(milliseconds{1500});
+  CHECK_FALSE(outside->reported("the lease expired"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica does not use a released lease") {

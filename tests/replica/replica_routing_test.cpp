@@ -167,6 +167,13 @@ TEST_CASE_FIXTURE(replica_fixture, "an ack from the proposing replica releases w
     REQUIRE(cids.size() > before);
   }
   CHECK(cids == std::vector<uint64_t>{1, 2, 3, 4, 5});
+  CHECK_FALSE(outside->reported("ignored Received"));
+  builder<schema::Received> stale;
+  stale->setNode(1);
+  stale->setAckOffset(1);
+  other.send(subject, stale.finish());
+  run();
+  CHECK(outside->reported("replica ignored Received: it acknowledges no bytes in flight"));
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "an ack from a remote leader releases waiting proposals at once, in slot order") {

@@ -52,15 +52,22 @@ message<schema::Request> client_session::open_request(time_point now) {
 
 void client_session::on_opened(const message<schema::Opened>& opened, time_point now, recipient& to) {
   if (open_number_ == 0 || opened->getNumber() != open_number_)
-    return;
+    return events_.ignored("opened", "it answers an earlier request", {{"session_request", opened->getNumber()}});
+  if (!opened->isSession())
+    events_.delayed("opening a session", opened->isTooMany()  ? "there are too many sessions"
+                                         : opened->isBehind() ? "the replica is lagging"
+                                                              : "the replica refused it");
   if (opened->isTooMany())
     return fail_unsent(session_failure::too_many_sessions, {}, to);
   if (opened->isRefused() && opened->getWhy().size() > 0) // Without a reason, the refusal is temporary.
     return fail_unsent(session_failure::refused, opened->getWhy().cStr(), to);
-  if (!opened->isSession() || opened->getSession() == 0)
+  if (!opened->isSession())
     return;
+  if (opened->getSession() == 0)
+    return events_.ignored("opened", "0 is not a valid session");
   check_invariant(session_ == 0, "one session", "session {} is opened while {} is in use", opened->getSession(), session_);
   session_ = opened->getSession();
+  events_.changed("in a session", "a replica opened it", {{"session", session_}});
   open_number_ = 0;
   last_used_ = now;
 }
@@ -73,25 +80,32 @@ void client_session::fail_unsent(session_failure failure, std::string_view why, 
 }
 
 bool client_session::on_responses(const message<schema::Responses>& responses, time_point now, recipient& to) {
-  if (session_ == 0 || responses->getSession() != session_)
+  if (session_ == 0 || responses->getSession() != session_) {
+    events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
     return true;
+  }
   auto replies = responses->getReplies();
   auto first = responses->getFirstCid();
   auto answered = std::min<uint64_t>(responses->getAnswered(), replies.size());
   if (responses->getRefused() && options_.keep_results) {
+    events_.delayed("request", "the replica refused it, so it will be sent again", {{"cid", first}});
     if (!std::exchange(refused_, true))
       request_pauses_.tried(now);
     return true;
   }
   auto in_order = first <= first_waiting_cid_ && answered <= next_cid_ - std::min(first, next_cid_);
-  if (!in_order && options_.keep_results && !responses->getSessionEnded())
+  if (!in_order && options_.keep_results && !responses->getSessionEnded()) {
+    events_.ignored("responses", "they are out of order", {{"cid", first}, {"expected_cid", first_waiting_cid_}});
     return true; // From the previous replica. The current one will send all replies.
+  }
   if (responses->getSessionEnded() || responses->getRefused() || !in_order) {
     auto refused_from = responses->getRefused() && first >= first_waiting_cid_ ? first : UINT64_MAX;
     lose_session(to, refused_from, responses->getWhy().cStr());
     return false;
   }
   request_pauses_.reset();
+  if (answered > 0 && first + answered <= first_waiting_cid_)
+    events_.ignored("responses", "their operations were already answered", {{"cid", first}});
   for (auto end = first + answered; first_waiting_cid_ < end;) {
     auto& front = submissions_.front();
     auto origin = front.next();
@@ -156,11 +170,13 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
 void client_session::on_answers(const message<schema::Answers>& answers, time_point now, recipient& to) {
   auto found = queries_.find(answers->getNumber());
   if (found == queries_.end())
-    return;
+    return events_.ignored("answers", "their query was answered, has failed, or was sent again",
+                           {{"query", answers->getNumber()}});
   auto& x = found->second;
   if (answers->getRefused()) {
     if (!options_.keep_results)
       return fail_query(found, session_failure::read_refused, to);
+    events_.delayed("query", "the replica refused it, so it will be sent again", {{"query", found->first}});
     if (refused_reads_.empty())
       read_pauses_.tried(now);
     refused_reads_.push_back(found->first);
@@ -170,8 +186,10 @@ void client_session::on_answers(const message<schema::Answers>& answers, time_po
   auto replies = answers->getReplies();
   auto first = answers->getFirst();
   if (first > x.received)
-    return; // An earlier message was lost, so the query will time out.
+    return events_.ignored("answers", "earlier answers were lost, so the query will time out", {{"query", found->first}});
   x.received = std::max(x.received, first + std::min(answers->getAnswered(), replies.size()));
+  if (answers->getAnswered() > 0 && x.received <= x.answered)
+    events_.ignored("answers", "their operations were already answered", {{"query", found->first}});
   while (x.answered < x.received && x.complete < x.submissions.size()) {
     auto& next = x.submissions[x.complete];
     auto origin = next.next();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/events.hpp"
 #include "synod/actors/role/internal/operation_buffer.hpp"
 
 #include <chrono>
@@ -73,7 +74,8 @@ public:
     uint64_t seed = 0;               ///< for the random numbers that identify open requests
   };
 
-  explicit client_session(options opts) : options_{opts}, random_{opts.seed} {}
+  /// The session reports ignored replies and delayed requests to `events`, its owner's reporter.
+  explicit client_session(options opts, event_reporter events = {}) : options_{opts}, events_{events}, random_{opts.seed} {}
 
   // -- submission
   // Each function queues the operations that `pack` writes to an `operation_writer`, or returns false if a limit is reached. The
@@ -190,6 +192,7 @@ private:
   static constexpr std::chrono::milliseconds last_pause{1000};
 
   options options_;
+  event_reporter events_;
   bool has_replica_ = false;
   uint64_t submitted_ = 0;
   uint64_t timed_out_ = 0;
