@@ -136,7 +136,7 @@ private:
   void flush();
   /// Returns the backoff for the local replica. The first pause is long enough to try two other replicas.
   backoff make_local_backoff() const { return {2 * options_.request_timeout, 10 * options_.request_timeout}; }
-  std::string name_of_node(node_id id) const;
+  std::string name_of_node(node_id id) const { return name_or_id(id, options_.config.get()); }
   void choose_replica(time_point now);
   void lose_replica(const char* why);
   void leave_replica(const char* why, time_point now);

@@ -22,11 +22,6 @@ void gateway::on_peer(const peer& x) {
   flush();
 }
 
-std::string gateway::name_of_node(node_id id) const {
-  auto* described = options_.config ? options_.config->find(id) : nullptr;
-  return described ? described->name : std::to_string(id);
-}
-
 void gateway::lose_replica(const char* why) {
   replica_ = nullptr;
   events_.changed("without a replica", why, {{"replica", node_ref{replica_node_}}});

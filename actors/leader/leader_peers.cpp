@@ -186,10 +186,7 @@ uint64_t leader::max_unacknowledged_bytes() const {
 }
 
 std::string leader::node_name(node_id id) const {
-  for (auto* members : {&peers_->members.latest(), &peers_->members.for_slot(decided_below_), &options_.members.latest()})
-    if (auto* known = members->find(id))
-      return known->name;
-  return std::to_string(id);
+  return name_or_id(id, &peers_->members.latest(), &peers_->members.for_slot(decided_below_), &options_.members.latest());
 }
 
 } // namespace synod

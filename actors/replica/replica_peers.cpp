@@ -150,8 +150,7 @@ bool replica::gets_progress_reports(const peers<leader_actor>::entry& x) const {
 
 std::string replica::name_of(node_id node) const {
   auto& members = execution_->members();
-  auto* found = members.empty() ? nullptr : members.latest().find(node);
-  return found ? found->name : std::to_string(node);
+  return name_or_id(node, members.empty() ? nullptr : &members.latest());
 }
 
 message<schema::RoleStatus> replica::status() const {

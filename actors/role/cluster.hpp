@@ -84,4 +84,12 @@ struct cluster {
   configurations initial_members() const { return decided.empty() ? members() : first_members; }
 };
 
+/// Returns the node's name from the first `cluster` or `configuration` that has it, or else its id. Skips null pointers.
+std::string name_or_id(node_id id, const auto*... sources) {
+  for (auto* source : {sources...})
+    if (auto* described = source ? source->find(id) : nullptr)
+      return described->name;
+  return std::to_string(id);
+}
+
 } // namespace synod

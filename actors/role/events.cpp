@@ -12,10 +12,7 @@ struct field_printer {
   std::string operator()(std::integral auto number) const { return std::to_string(number); }
   std::string operator()(std::string_view text) const { return std::string{text}; }
   std::string operator()(ballot x) const { return to_string(x); }
-  std::string operator()(node_ref x) const {
-    auto* node = names ? names->find(x.id) : nullptr;
-    return node ? node->name : std::to_string(x.id);
-  }
+  std::string operator()(node_ref x) const { return name_or_id(x.id, names); }
 
   const cluster* names;
 };
