@@ -105,9 +105,14 @@ caf::error surviving_slots::restore(const options& opts, const append& to, const
     if (auto failure = find_late_commands())
       return failure;
   }
+  uint64_t bytes = 0, total_bytes = 0;
+  for (auto each = slots_.lower_bound(opts.first); each != slots_.end(); ++each)
+    total_bytes += each->second.where.bytes;
   return for_each(opts.first, [&](slot_number slot, const message<schema::Pvalue>& pvalue) {
-    if (writing)
-      writing(slot + 1 - opts.first, end() - opts.first);
+    if (writing && pvalue) {
+      bytes += slots_.at(slot).where.bytes;
+      writing(bytes, total_bytes);
+    }
     return to(restored(slot, pvalue, opts));
   });
 }

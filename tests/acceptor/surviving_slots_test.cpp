@@ -82,6 +82,16 @@ TEST_CASE_FIXTURE(fixture, "each slot gets the pvalue with the highest ballot in
   CHECK(perform() == "23");
 }
 
+TEST_CASE_FIXTURE(fixture, "a restore reports its progress in bytes") {
+  write("a", {opening(1, 5), appending(3, opened_at(1), 1, {std::string(1000, 'v')})});
+  std::pair<uint64_t, uint64_t> last;
+  auto discard = [](const message<schema::Pvalue>&) { return caf::error{}; };
+  auto note = [&](uint64_t done_bytes, uint64_t total_bytes) { last = {done_bytes, total_bytes}; };
+  REQUIRE(!subject.restore({9, 1, 1, {}}, discard, note));
+  CHECK(last.first > 1000);
+  CHECK(last.first == last.second);
+}
+
 TEST_CASE_FIXTURE(fixture, "after a gap, a session continues with its next surviving command") {
   auto session = opened_at(1);
   write("a",

@@ -9,8 +9,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import BIN, Client, Cluster, check, free_ports
 
@@ -47,9 +47,10 @@ def abort_connections(port, seconds=SECONDS):
 
 
 def start_threads(*calls):
-    threads = [threading.Thread(target=f, args=args) for f, *args in calls]
-    for t in threads:
-        t.start()
+    """Returns one future for each call. Its `result()` waits for the thread and raises the thread's exception."""
+    pool = ThreadPoolExecutor(len(calls))
+    threads = [pool.submit(*call) for call in calls]
+    pool.shutdown(wait=False)
     return threads
 
 
@@ -65,7 +66,7 @@ def processes():
         ports = cluster.resp
         threads = start_threads((load, ports["a"], 20, 1), (load, ports["b"], 20, 16), (abort_connections, ports["c"]), (poll_status, cluster))
         for t in threads:
-            t.join()
+            t.result()
         # Break and restore links under load: suspend and resume one node, kill and restart another.
         threads = start_threads((load, ports["a"], 10, 4, 2 * SECONDS))
         cluster.signal("b", signal.SIGSTOP)
@@ -74,13 +75,13 @@ def processes():
         cluster.kill("c")
         cluster.start("c")
         for t in threads:
-            t.join()
+            t.result()
         cluster.wait_for_service(limit=60)
         threads = start_threads((load, ports["a"], 10, 4, 2))
         for name in "cba":
             check(cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly under load" % name)
         for t in threads:
-            t.join()
+            t.result()
 
 
 def one_process():
@@ -93,7 +94,7 @@ def one_process():
         while isinstance(Client(port, timeout=60).pipeline([["SET", "waits", "1"]])[0], Exception):
             pass  # No leader yet.
         for t in start_threads((load, port, 20, 1), (load, port + 1, 20, 16), (abort_connections, port + 2)):
-            t.join()
+            t.result()
     finally:
         dev.terminate()
         check(dev.wait(60) == 0, "synod-dev did not stop cleanly")
