@@ -38,8 +38,8 @@ inline void write(ballot source, schema::Ballot::Builder target) {
   target.setIncarnation(source.incarnation);
 }
 
-inline std::string to_string(ballot x) {
-  return "<" + std::to_string(x.round) + "," + std::to_string(x.leader) + "." + std::to_string(x.incarnation) + ">";
+inline std::string to_string(ballot value) {
+  return "<" + std::to_string(value.round) + "," + std::to_string(value.leader) + "." + std::to_string(value.incarnation) + ">";
 }
 
 } // namespace synod

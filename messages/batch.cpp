@@ -14,14 +14,14 @@ bool same_value(schema::Batch::Reader a, schema::Batch::Reader b) {
   return capnp::AnyStruct::Reader{a} == capnp::AnyStruct::Reader{b};
 }
 
-message<schema::Request> copy_of(schema::Request::Reader x) {
-  builder<schema::Request> copy{x.totalSize().wordCount * sizeof(capnp::word) + 64};
-  if (x.isCommands())
-    copy->setCommands(x.getCommands());
-  else if (x.isConfiguration())
-    copy->setConfiguration(x.getConfiguration());
+message<schema::Request> copy_of(schema::Request::Reader source) {
+  builder<schema::Request> copy{source.totalSize().wordCount * sizeof(capnp::word) + 64};
+  if (source.isCommands())
+    copy->setCommands(source.getCommands());
+  else if (source.isConfiguration())
+    copy->setConfiguration(source.getConfiguration());
   else
-    copy->setOpen(x.getOpen());
+    copy->setOpen(source.getOpen());
   return copy.finish();
 }
 

@@ -29,6 +29,6 @@ uint64_t fingerprint(schema::Batch::Reader value);
 bool same_value(schema::Batch::Reader a, schema::Batch::Reader b);
 
 /// Copies a request from a batch into a separate message.
-message<schema::Request> copy_of(schema::Request::Reader x);
+message<schema::Request> copy_of(schema::Request::Reader source);
 
 } // namespace synod

@@ -56,25 +56,25 @@ std::string refusal_of(const configuration& next, const configuration& current) 
   return {};
 }
 
-configuration configuration_of(schema::Configuration::Reader x) {
+configuration configuration_of(schema::Configuration::Reader source) {
   std::vector<member> nodes;
-  for (auto each : x.getNodes()) {
+  for (auto each : source.getNodes()) {
     member node{each.getId(), each.getName().cStr(), each.getHost().cStr(), each.getPort(), {}, each.getSince(), each.getToken()};
     for (auto role : each.getRoles())
       node.roles.emplace_back(role.cStr());
     nodes.push_back(std::move(node));
   }
   node_set removed;
-  for (auto each : x.getRemoved())
+  for (auto each : source.getRemoved())
     removed.insert(each);
-  return {x.getNumber(), std::move(nodes), std::move(removed)};
+  return {source.getNumber(), std::move(nodes), std::move(removed)};
 }
 
-void write(const configuration& x, schema::Configuration::Builder to) {
-  to.setNumber(x.number());
-  auto list = to.initNodes(static_cast<unsigned>(x.nodes().size()));
+void write(const configuration& source, schema::Configuration::Builder to) {
+  to.setNumber(source.number());
+  auto list = to.initNodes(static_cast<unsigned>(source.nodes().size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    auto& node = x.nodes()[i];
+    auto& node = source.nodes()[i];
     list[i].setId(node.id);
     list[i].setName(node.name);
     list[i].setHost(node.host);
@@ -85,9 +85,9 @@ void write(const configuration& x, schema::Configuration::Builder to) {
     list[i].setSince(node.since);
     list[i].setToken(node.token);
   }
-  auto removed = to.initRemoved(static_cast<unsigned>(x.removed().size()));
+  auto removed = to.initRemoved(static_cast<unsigned>(source.removed().size()));
   unsigned i = 0;
-  for (auto each : x.removed())
+  for (auto each : source.removed())
     removed.set(i++, each);
 }
 
@@ -125,9 +125,9 @@ void configurations::add(configuration next, slot_number from) {
     all_.erase(all_.begin());
 }
 
-configurations configurations_of(schema::Configurations::Reader x) {
+configurations configurations_of(schema::Configurations::Reader source) {
   configurations found;
-  for (auto each : x.getList()) {
+  for (auto each : source.getList()) {
     auto encoded = each.getConfiguration();
     if (encoded.getNodes().size() > configuration::max_nodes || encoded.getRemoved().size() > configuration::max_removed)
       return {};
@@ -140,11 +140,11 @@ configurations configurations_of(schema::Configurations::Reader x) {
   return found;
 }
 
-void write(const configurations& x, schema::Configurations::Builder to) {
-  auto list = to.initList(static_cast<unsigned>(x.all_.size()));
+void write(const configurations& source, schema::Configurations::Builder to) {
+  auto list = to.initList(static_cast<unsigned>(source.all_.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    list[i].setFirstSlot(x.all_[i].from);
-    write(x.all_[i].config, list[i].initConfiguration());
+    list[i].setFirstSlot(source.all_[i].from);
+    write(source.all_[i].config, list[i].initConfiguration());
   }
 }
 

@@ -129,7 +129,9 @@ public:
   const node_set& acceptors() const { return acceptors_; }
 
   /// The result refers to this configuration and must not outlive it.
-  synod::quorum quorum(phase which) const { return {acceptors_, which == phase::promise ? promises_needed_ : accepts_needed_}; }
+  synod::quorum quorum(phase of_phase) const {
+    return {acceptors_, of_phase == phase::promise ? promises_needed_ : accepts_needed_};
+  }
 
   /// Returns how many replicas need a durable snapshot of a slot before the slot may be truncated (PMMC section 4.2). The number
   /// equals a majority of the acceptors, so that a snapshot survives all tolerated failures, but is at most the number of
@@ -154,8 +156,8 @@ private:
 /// Returns why `next` cannot follow `current`, or an empty string if it can.
 std::string refusal_of(const configuration& next, const configuration& current);
 
-configuration configuration_of(schema::Configuration::Reader x);
-void write(const configuration& x, schema::Configuration::Builder to);
+configuration configuration_of(schema::Configuration::Reader source);
+void write(const configuration& source, schema::Configuration::Builder to);
 
 /// Maps slots to the configurations that apply to them. All code that counts votes gets its quorum here.
 ///
@@ -172,7 +174,7 @@ public:
   bool empty() const { return all_.empty(); }
   /// Returns the configuration that applies to `slot`, or the oldest one for a slot before `first_slot()`. Requires `!empty()`.
   const configuration& for_slot(slot_number slot) const;
-  synod::quorum quorum(phase which, slot_number slot) const { return for_slot(slot).quorum(which); }
+  synod::quorum quorum(phase of_phase, slot_number slot) const { return for_slot(slot).quorum(of_phase); }
   /// Returns the first slot whose configuration is known.
   slot_number first_slot() const { return all_.empty() ? no_end : all_.front().from; }
 
@@ -200,8 +202,8 @@ public:
   bool operator==(const configurations&) const = default;
 
 private:
-  friend configurations configurations_of(schema::Configurations::Reader x);
-  friend void write(const configurations& x, schema::Configurations::Builder to);
+  friend configurations configurations_of(schema::Configurations::Reader source);
+  friend void write(const configurations& source, schema::Configurations::Builder to);
 
   struct entry {
     slot_number from;
@@ -224,7 +226,7 @@ private:
 };
 
 /// Returns the decoded list, or an empty list if the configurations are not consecutive or exceed the limits.
-configurations configurations_of(schema::Configurations::Reader x);
-void write(const configurations& x, schema::Configurations::Builder to);
+configurations configurations_of(schema::Configurations::Reader source);
+void write(const configurations& source, schema::Configurations::Builder to);
 
 } // namespace synod

@@ -165,8 +165,8 @@ caf::error inspect(caf::deserializer& source, message<S>& x) {
 }
 
 template <class S>
-std::string to_string(const message<S>& x) {
-  return x ? kj::str(*x).cStr() : "null";
+std::string to_string(const message<S>& printed) {
+  return printed ? kj::str(*printed).cStr() : "null";
 }
 
 } // namespace synod

@@ -149,29 +149,29 @@ public:
   void clear() { drop_front({count_, bytes_.size()}); }
 
 private:
-  void begin(operation::kind what) {
+  void begin(operation::kind operation_kind) {
     ++count_;
     text_budget_ = operation::max_texts;
-    bytes_ += static_cast<char>(what);
+    bytes_ += static_cast<char>(operation_kind);
   }
-  void number(size_t x) {
-    for (; x >= 0x80; x >>= 7)
-      bytes_ += static_cast<char>(x | 0x80);
-    bytes_ += static_cast<char>(x);
+  void number(size_t value) {
+    for (; value >= 0x80; value >>= 7)
+      bytes_ += static_cast<char>(value | 0x80);
+    bytes_ += static_cast<char>(value);
   }
-  void count(size_t x) {
-    if (x > text_budget_)
+  void count(size_t value) {
+    if (value > text_budget_)
       throw std::length_error{"an operation has too many texts"};
-    text_budget_ -= x;
-    number(x);
+    text_budget_ -= value;
+    number(value);
   }
-  void text(std::string_view x) {
-    number(x.size());
-    bytes_ += x;
+  void text(std::string_view value) {
+    number(value.size());
+    bytes_ += value;
   }
-  void fixed_uint64(uint64_t x) {
-    for (int i = 0; i < 8; ++i, x >>= 8)
-      bytes_ += static_cast<char>(x);
+  void fixed_uint64(uint64_t value) {
+    for (int i = 0; i < 8; ++i, value >>= 8)
+      bytes_ += static_cast<char>(value);
   }
   template <class Texts>
   void list(const Texts& texts) {

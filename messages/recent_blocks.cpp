@@ -6,17 +6,17 @@ namespace synod {
 
 thread_local block_transfer* block_transfer::current = nullptr;
 
-void recent_blocks::add(uint64_t number, block_ptr x) {
-  bytes_ += x->size_bytes();
-  blocks_.emplace_front(number, std::move(x));
+void recent_blocks::add(uint64_t number, block_ptr content) {
+  bytes_ += content->size_bytes();
+  blocks_.emplace_front(number, std::move(content));
   while (blocks_.size() > max_blocks || bytes_ > max_bytes) {
     bytes_ -= blocks_.back().second->size_bytes();
     blocks_.pop_back();
   }
 }
 
-std::optional<uint64_t> recent_blocks::number_of(const block& x) const {
-  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& each) { return each.second.get() == &x; });
+std::optional<uint64_t> recent_blocks::number_of(const block& content) const {
+  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& each) { return each.second.get() == &content; });
   return found == blocks_.end() ? std::nullopt : std::optional{found->first};
 }
 

@@ -24,9 +24,9 @@ public:
   static constexpr size_t max_bytes = 4u << 20;
   static constexpr size_t max_block_bytes = 2u << 20;
 
-  void add(uint64_t number, block_ptr x);
+  void add(uint64_t number, block_ptr content);
   /// Returns the number of the block, compared by address, or `nullopt` if it is not kept.
-  std::optional<uint64_t> number_of(const block& x) const;
+  std::optional<uint64_t> number_of(const block& content) const;
   /// Returns the block, or null if it is not kept.
   block_ptr at(uint64_t number) const;
   uint64_t next_number() const { return blocks_.empty() ? 1 : blocks_.front().first + 1; }

@@ -40,18 +40,18 @@ void accepted_pvalues::durable(record_number record) {
   evict_oldest_values();
 }
 
-void accepted_pvalues::evict(entry& x) {
-  if (!x.pvalue)
+void accepted_pvalues::evict(entry& cached) {
+  if (!cached.pvalue)
     return;
-  auto bytes = x.pvalue.size_bytes();
+  auto bytes = cached.pvalue.size_bytes();
   check_invariant(cached_bytes_ >= bytes, "byte counters", "cached_bytes={} cannot be reduced by {}", cached_bytes_, bytes);
   cached_bytes_ -= bytes;
-  if (x.record > durable_) {
+  if (cached.record > durable_) {
     check_invariant(not_durable_bytes_ >= bytes, "byte counters", "not_durable_bytes={} cannot be reduced by {}",
                     not_durable_bytes_, bytes);
     not_durable_bytes_ -= bytes;
   }
-  x.pvalue = {};
+  cached.pvalue = {};
 }
 
 void accepted_pvalues::evict_oldest_values() {

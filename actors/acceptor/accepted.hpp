@@ -95,7 +95,7 @@ private:
   };
 
   page gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes, bool all) const;
-  void evict(entry& x);
+  void evict(entry& cached);
   void evict_oldest_values();
 
   std::map<slot_number, entry> entries_;

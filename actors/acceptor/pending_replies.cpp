@@ -64,21 +64,21 @@ bool pending_replies::is_pending(const requester& from, const request_key& key) 
   return std::any_of(pages_.begin(), pages_.end(), [&](auto& x) { return x.outgoing.to == from && x.outgoing.key == key; });
 }
 
-std::optional<const char*> pending_replies::hold(page_reply x, record_number record, std::optional<read>& needed_read) {
-  auto earlier = std::find_if(pages_.begin(), pages_.end(), [&](auto& each) { return each.outgoing.to == x.to; });
+std::optional<const char*> pending_replies::hold(page_reply pending, record_number record, std::optional<read>& needed_read) {
+  auto earlier = std::find_if(pages_.begin(), pages_.end(), [&](auto& each) { return each.outgoing.to == pending.to; });
   if (earlier == pages_.end() && pages_.size() >= max_pages)
     return "too many replies are pending";
   if (earlier != pages_.end() && earlier->read > 0)
     return "a disk read for the same sender is in flight";
   std::vector<record_position> missing;
-  for (auto& each : x.content.items)
-    if (x.key.with_values && !each.pvalue)
+  for (auto& each : pending.content.items)
+    if (pending.key.with_values && !each.pvalue)
       missing.push_back(each.where);
   if (!missing.empty() && reads_.size() >= max_reads)
     return "too many disk reads are in flight";
   if (earlier != pages_.end())
     pages_.erase(earlier);
-  auto& held = pages_.emplace_back(pending_page{record, 0, std::move(x)});
+  auto& held = pages_.emplace_back(pending_page{record, 0, std::move(pending)});
   if (!missing.empty()) {
     held.read = next_read_++;
     reads_.push_back({held.read, std::make_shared<std::vector<block_ptr>>()});
@@ -100,9 +100,9 @@ void pending_replies::values_read(uint64_t number) {
     }
 }
 
-void pending_replies::fill(page_reply& x, const std::vector<block_ptr>& values) {
+void pending_replies::fill(page_reply& pending, const std::vector<block_ptr>& values) {
   auto next = values.begin();
-  for (auto& each : x.content.items)
+  for (auto& each : pending.content.items)
     if (!each.pvalue) {
       check_invariant(next != values.end(), "log", "the disk read returned no value for slot {}", each.slot);
       each.pvalue = message<schema::Pvalue>{*next++};

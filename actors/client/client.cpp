@@ -15,8 +15,8 @@ constexpr std::chrono::milliseconds max_replica_timeout{5000};
 constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // Leaves space for the request's other fields.
 constexpr auto category = caf::atom("synod");
 
-client_fault fault_of(session_failure x) {
-  switch (x) {
+client_fault fault_of(session_failure failure) {
+  switch (failure) {
     case session_failure::timed_out:
     case session_failure::session_lost:
       return client_fault::outcome_unknown;
@@ -28,8 +28,8 @@ client_fault fault_of(session_failure x) {
   }
 }
 
-std::string text_of(session_failure what, std::string_view why) {
-  switch (what) {
+std::string text_of(session_failure failure, std::string_view why) {
+  switch (failure) {
     case session_failure::too_many_sessions:
       return "cannot open a session: the replicas have reached the maximum number of sessions";
     case session_failure::session_lost:
@@ -51,18 +51,18 @@ bool is_allowed(schema::Operations::Reader operations) {
 
 } // namespace
 
-client::client(caf::actor_config& config, environment_ptr environment, options x)
+client::client(caf::actor_config& config, environment_ptr environment, options opts)
   : session_actor::base{config},
     environment_{std::move(environment)},
-    options_{x},
+    options_{opts},
     session_{{.keep_results = true,
-              .lifetime = x.session.lifetime,
-              .outstanding_limit_bytes = x.session.outstanding_limit_bytes,
-              .max_in_flight = x.session.max_in_flight,
+              .lifetime = opts.session.lifetime,
+              .outstanding_limit_bytes = opts.session.outstanding_limit_bytes,
+              .max_in_flight = opts.session.max_in_flight,
               .seed = environment_->random()},
              events_},
-    replicas_{x.session.outstanding_limit_bytes},
-    replica_timeout_{x.session.replica_timeout} {}
+    replicas_{opts.session.outstanding_limit_bytes},
+    replica_timeout_{opts.session.replica_timeout} {}
 
 client::behavior_type client::make_behavior() {
   install_child_error_handlers(*this, environment_);
@@ -91,27 +91,27 @@ void client::on_exit() {
 
 // -- operations -------------------------------------------------------------------
 
-client::answer_promise client::on_request(const operations& x, bool is_query) {
+client::answer_promise client::on_request(const operations& requested, bool is_query) {
   auto promise = make_response_promise<message<schema::Replies>>();
-  auto why = refusal_of(x, is_query ? session_.read_bytes() : session_.outstanding_bytes());
+  auto why = refusal_of(requested, is_query ? session_.read_bytes() : session_.outstanding_bytes());
   if (!why.empty()) {
     refuse(promise, client_fault::not_performed, why);
     return promise;
   }
-  if (x->getCount() == 0) {
+  if (requested->getCount() == 0) {
     builder<schema::Replies> none;
     promise.deliver(none.finish());
     return promise;
   }
   auto now = clock().now();
-  auto pack = [&](auto& to) { to.append(*x); };
+  auto pack = [&](auto& to) { to.append(*requested); };
   const ticket origin{++last_request_, 0};
   if (is_query && !session_.has_pending_reads())
     query_answered_ = now;
   if (!is_query && session_.waiting() == 0)
     request_answered_ = now;
   if (is_query ? session_.read_alone(origin, now, pack) : session_.submit(origin, now, pack))
-    pending_.emplace(origin.connection, pending_request{promise, x->getCount()});
+    pending_.emplace(origin.connection, pending_request{promise, requested->getCount()});
   else
     refuse(promise, client_fault::not_performed, "too many operations are in flight");
   flush();
@@ -124,13 +124,13 @@ void client::refuse(answer_promise& promise, client_fault fault, const std::stri
 }
 
 /// Returns the reason to refuse the operations, or an empty string if they may be submitted.
-std::string client::refusal_of(const operations& x, size_t outstanding_bytes) const {
+std::string client::refusal_of(const operations& requested, size_t outstanding_bytes) const {
   auto limit = options_.session.outstanding_limit_bytes;
-  if (x->getCount() > max_operations || x.size_bytes() > std::min(max_operations_bytes, limit))
+  if (requested->getCount() > max_operations || requested.size_bytes() > std::min(max_operations_bytes, limit))
     return "the request exceeds the maximum size or number of operations";
-  if (outstanding_bytes + x.size_bytes() > limit)
+  if (outstanding_bytes + requested.size_bytes() > limit)
     return "too many operations are in flight";
-  return is_allowed(*x) ? "" : "the operations are malformed or contain a close or a keep-alive";
+  return is_allowed(*requested) ? "" : "the operations are malformed or contain a close or a keep-alive";
 }
 
 void client::deliver(ticket origin, schema::Reply::Reader reply) {
@@ -151,9 +151,9 @@ void client::deliver(ticket origin, schema::Reply::Reader reply) {
   done.to.deliver(done.replies->finish());
 }
 
-void client::fail(ticket origin, session_failure what, std::string_view why) {
+void client::fail(ticket origin, session_failure failure, std::string_view why) {
   if (auto failed = pending_.extract(origin.connection))
-    refuse(failed.mapped().to, fault_of(what), text_of(what, why));
+    refuse(failed.mapped().to, fault_of(failure), text_of(failure, why));
   else
     events_.ignored("failure of an operation", "no request waits for it", {{"request", origin.connection}});
 }
@@ -202,17 +202,17 @@ void client::flush() {
     send(to->handle, *query);
 }
 
-void client::on_peer(const peer& x) {
-  if (x.role != "replica")
+void client::on_peer(const peer& change) {
+  if (change.role != "replica")
     return; // The node announces every role.
-  replicas_.renew(x);
-  auto is_local = x.node == options_.local_node && x.handle;
-  if (replica_node_ && *replica_node_ != x.node && !is_local)
+  replicas_.renew(change);
+  auto is_local = change.node == options_.local_node && change.handle;
+  if (replica_node_ && *replica_node_ != change.node && !is_local)
     return; // The change does not affect the current replica.
   if (is_local)
     replica_node_.reset();
   choose_replica();
-  use_replica(x.handle ? "a replica has connected" : "the connection to a replica was lost");
+  use_replica(change.handle ? "a replica has connected" : "the connection to a replica was lost");
 }
 
 /// Sends all unanswered operations to the chosen replica.
@@ -288,12 +288,12 @@ message<schema::Operations> command(arguments words) {
   return packed(one);
 }
 
-caf::error client_error(client_fault what, const std::string& why) {
-  return {static_cast<uint8_t>(what), category, caf::make_message(why)};
+caf::error client_error(client_fault fault, const std::string& why) {
+  return {static_cast<uint8_t>(fault), category, caf::make_message(why)};
 }
 
-std::optional<client_fault> fault_of(const caf::error& x) {
-  return x && x.category() == category ? std::optional{static_cast<client_fault>(x.code())} : std::nullopt;
+std::optional<client_fault> fault_of(const caf::error& failure) {
+  return failure && failure.category() == category ? std::optional{static_cast<client_fault>(failure.code())} : std::nullopt;
 }
 
 } // namespace synod

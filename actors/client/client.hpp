@@ -52,7 +52,7 @@ public:
     session_options session{};
   };
 
-  client(caf::actor_config& config, environment_ptr environment, options x);
+  client(caf::actor_config& config, environment_ptr environment, options opts);
 
   behavior_type make_behavior() override;
   void on_exit() override;
@@ -73,12 +73,12 @@ private:
 
   // recipient
   void deliver(ticket origin, schema::Reply::Reader reply) override;
-  void fail(ticket origin, session_failure what, std::string_view why) override;
+  void fail(ticket origin, session_failure failure, std::string_view why) override;
 
-  answer_promise on_request(const operations& x, bool is_query);
-  std::string refusal_of(const operations& x, size_t outstanding_bytes) const;
+  answer_promise on_request(const operations& requested, bool is_query);
+  std::string refusal_of(const operations& requested, size_t outstanding_bytes) const;
   void refuse(answer_promise& promise, client_fault fault, const std::string& reason);
-  void on_peer(const peer& x);
+  void on_peer(const peer& change);
   void on_opened(const message<schema::Opened>& opened);
   void on_responses(const message<schema::Responses>& responses);
   void on_answers(const message<schema::Answers>& answers);
@@ -115,8 +115,8 @@ inline message<schema::Operations> command(std::initializer_list<std::string_vie
 }
 
 /// Returns an error with the category "synod" and the fault as its code.
-caf::error client_error(client_fault what, const std::string& why);
+caf::error client_error(client_fault fault, const std::string& why);
 /// Returns the fault of a `client_error`, or `nullopt` for any other error, such as a request timeout.
-std::optional<client_fault> fault_of(const caf::error& x);
+std::optional<client_fault> fault_of(const caf::error& failure);
 
 } // namespace synod

@@ -120,10 +120,10 @@ private:
   void perform_locally(const gateway_command& command, arguments args, resp::writer out);
 
   ticket next_ticket() const { return {client_.id, next_ticket_}; }
-  void begin_pending(kind what, bool as_read);
+  void begin_pending(kind reply_kind, bool as_read);
   pending_reply* find_unanswered(uint64_t ticket);
-  void write_reply(pending_reply& x, schema::Reply::Reader reply);
-  void end_pending(pending_reply& x, std::string bytes);
+  void write_reply(pending_reply& awaited, schema::Reply::Reader reply);
+  void end_pending(pending_reply& awaited, std::string bytes);
   void note_reply_size(size_t bytes);
   std::string exec_reply(schema::Reply::Reader reply, int version);
   void enqueue_reply(std::string bytes);
@@ -131,7 +131,7 @@ private:
   void reply_status(std::string_view text);
   /// Returns a writer for a local reply, limited to `reply_limit_bytes`.
   resp::writer writer_to(std::string& out) const { return {out, client_.version, reply_limit_bytes}; }
-  static resp::writer writer_to(std::string& out, const pending_reply& x) { return {out, x.version}; }
+  static resp::writer writer_to(std::string& out, const pending_reply& awaited) { return {out, awaited.version}; }
 
   client_state client_;
   gateway_services& services_;

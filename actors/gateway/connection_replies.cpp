@@ -26,9 +26,9 @@ std::string whole_info(std::string text, schema::Reply::Reader machine_reply) {
 
 // -- replies ------------------------------------------------------------------
 
-void connection::begin_pending(kind what, bool as_read) {
+void connection::begin_pending(kind reply_kind, bool as_read) {
   waits_for_session_ = false;
-  pending_.push_back({next_ticket_++, what, client_.version, as_read, false, {}});
+  pending_.push_back({next_ticket_++, reply_kind, client_.version, as_read, false, {}});
   ++(as_read ? reads_in_flight_ : logged_in_flight_);
 }
 
@@ -45,29 +45,29 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
     write_reply(*x, reply);
 }
 
-void connection::write_reply(pending_reply& x, schema::Reply::Reader reply) {
-  if (x.what == kind::simple && &x == &pending_.front()) {
+void connection::write_reply(pending_reply& awaited, schema::Reply::Reader reply) {
+  if (awaited.what == kind::simple && &awaited == &pending_.front()) {
     // The common case writes directly to the output, which saves a copy.
     auto before = output_.size();
-    writer_to(output_, x).reply(reply);
+    writer_to(output_, awaited).reply(reply);
     note_reply_size(output_.size() - before);
-    return end_pending(x, {});
+    return end_pending(awaited, {});
   }
   std::string bytes;
-  if (x.what == kind::transaction) {
-    bytes = exec_reply(reply, x.version);
-  } else if (x.what == kind::info) {
-    writer_to(bytes, x).verbatim(whole_info(std::move(x.bytes), reply));
-  } else if (x.what == kind::versions && reply.isArray()) {
+  if (awaited.what == kind::transaction) {
+    bytes = exec_reply(reply, awaited.version);
+  } else if (awaited.what == kind::info) {
+    writer_to(bytes, awaited).verbatim(whole_info(std::move(awaited.bytes), reply));
+  } else if (awaited.what == kind::versions && reply.isArray()) {
     transaction_.watched(reply);
-    writer_to(bytes, x).status("OK");
+    writer_to(bytes, awaited).status("OK");
   } else {
-    if (x.what == kind::versions)
+    if (awaited.what == kind::versions)
       transaction_.watch_failed();
-    writer_to(bytes, x).reply(reply);
+    writer_to(bytes, awaited).reply(reply);
   }
   note_reply_size(bytes.size());
-  end_pending(x, std::move(bytes));
+  end_pending(awaited, std::move(bytes));
 }
 
 void connection::deliver_error(uint64_t ticket, std::string_view text) {
@@ -115,16 +115,16 @@ void connection::note_reply_size(size_t bytes) {
 }
 
 /// Completes a reply, and moves all complete replies at the front of the queue to the output.
-void connection::end_pending(pending_reply& x, std::string bytes) {
-  x.done = true;
-  clear_and_free(x.bytes);
-  x.bytes = std::move(bytes);
-  held_bytes_ += x.bytes.size();
-  if (x.what == kind::transaction)
+void connection::end_pending(pending_reply& awaited, std::string bytes) {
+  awaited.done = true;
+  clear_and_free(awaited.bytes);
+  awaited.bytes = std::move(bytes);
+  held_bytes_ += awaited.bytes.size();
+  if (awaited.what == kind::transaction)
     transaction_.end_execution();
-  auto& in_flight = x.as_read ? reads_in_flight_ : logged_in_flight_;
+  auto& in_flight = awaited.as_read ? reads_in_flight_ : logged_in_flight_;
   check_invariant(in_flight > 0, "commands under way", "connection {} has no command in flight but received reply {}", client_.id,
-                  x.ticket);
+                  awaited.ticket);
   --in_flight;
   while (!pending_.empty() && pending_.front().done) {
     held_bytes_ -= pending_.front().bytes.size();

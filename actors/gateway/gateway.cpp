@@ -14,8 +14,8 @@ constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unse
 constexpr const char* not_performed =
   "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
 
-std::string error_of(session_failure what, std::string_view why) {
-  switch (what) {
+std::string error_of(session_failure failure, std::string_view why) {
+  switch (failure) {
     case session_failure::not_sent:
       return "TRYAGAIN no majority answered within the time limit: the command was not performed";
     case session_failure::refused:
@@ -79,11 +79,11 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
   return result;
 }
 
-void gateway::on_exit_message(const caf::exit_msg& x) {
-  if (x.source != address()) // See `install_error_handlers`.
+void gateway::on_exit_message(const caf::exit_msg& exit_message) {
+  if (exit_message.source != address()) // See `install_error_handlers`.
     return events_.ignored("exit message", "another actor sent it");
-  if (x.reason != caf::exit_reason::normal)
-    return quit(x.reason);
+  if (exit_message.reason != caf::exit_reason::normal)
+    return quit(exit_message.reason);
   events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
   shutdown_deadline_ = clock().now() + shutdown_timeout;
   for (auto& [id, client] : clients_)
@@ -179,21 +179,21 @@ void gateway::on_close(uint64_t id) {
 }
 
 /// Counts the replies that the client has not read, and pauses the client while it has too many.
-void gateway::count_unread(uint64_t id, client_entry& x) {
+void gateway::count_unread(uint64_t id, client_entry& entry) {
   auto unsent = sockets_->unsent_bytes(id);
-  if (unsent < std::exchange(x.unsent_bytes, unsent)) // The client has read some.
-    x.state.note_used(clock().now());
-  auto unread = unsent + x.state.waiting_bytes();
-  unread_bytes_ += unread - std::exchange(x.unread_bytes, unread);
+  if (unsent < std::exchange(entry.unsent_bytes, unsent)) // The client has read some.
+    entry.state.note_used(clock().now());
+  auto unread = unsent + entry.state.waiting_bytes();
+  unread_bytes_ += unread - std::exchange(entry.unread_bytes, unread);
   // Pause a client whose unread bytes exceed the unused part of the shared budget. A quarter of the limit is reserved for replies
   // to commands that started before the pause.
   auto has_too_many = unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3;
-  auto paused = has_too_many || (unsent > 0 && x.state.awaits_login());
-  if (paused && !x.state.paused())
+  auto paused = has_too_many || (unsent > 0 && entry.state.awaits_login());
+  if (paused && !entry.state.paused())
     events_.delayed("commands", "the client is paused because of unread replies", {{"client", id}, {"unread_bytes", unread}});
-  else if (!paused && x.state.paused())
+  else if (!paused && entry.state.paused())
     events_.changed("serving a paused client again", "fewer replies are unread", {{"client", id}, {"unread_bytes", unread}});
-  x.state.pause(paused);
+  entry.state.pause(paused);
 }
 
 void gateway::limit_unread() {
@@ -205,8 +205,8 @@ void gateway::limit_unread() {
   }
 }
 
-void gateway::mark_dirty(client_entry& x, uint64_t id) {
-  if (!std::exchange(x.dirty, true))
+void gateway::mark_dirty(client_entry& entry, uint64_t id) {
+  if (!std::exchange(entry.dirty, true))
     dirty_.push_back(id);
 }
 
@@ -251,8 +251,8 @@ bool gateway::send_output(uint64_t id, connection& state) {
   return false;
 }
 
-void gateway::warn(std::string_view what, const std::string& client) {
-  if (auto line = warning_throttles_[what].line(std::string{what} + "; address=" + client, clock().now()))
+void gateway::warn(std::string_view warning, const std::string& client) {
+  if (auto line = warning_throttles_[warning].line(std::string{warning} + "; address=" + client, clock().now()))
     environment_->log().warn("gateway {}", *line);
 }
 
@@ -317,9 +317,9 @@ void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
   }
 }
 
-void gateway::fail(ticket origin, session_failure what, std::string_view why) {
+void gateway::fail(ticket origin, session_failure failure, std::string_view why) {
   if (auto found = clients_.find(origin.connection); found != clients_.end()) {
-    auto error = error_of(what, why);
+    auto error = error_of(failure, why);
     report_refused(origin.connection, error.c_str());
     found->second.state.deliver_error(origin.number, error);
     mark_dirty(found->second, origin.connection);

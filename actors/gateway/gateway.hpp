@@ -80,7 +80,7 @@ private:
   using time_point = connection::time_point;
 
   struct client_entry {
-    explicit client_entry(connection c) : state{std::move(c)} {}
+    explicit client_entry(connection accepted) : state{std::move(accepted)} {}
     connection state;
     bool dirty = false;                      // is in dirty_
     bool ended = false;                      // to be closed at the end of the turn
@@ -108,7 +108,7 @@ private:
   const command_table& commands() const override { return commands_; }
   time_point now() const override { return clock().now(); }
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
-  void warn(std::string_view what, const std::string& client) override;
+  void warn(std::string_view warning, const std::string& client) override;
   void report_refused(uint64_t client_id, const char* reason) override;
   void report_delayed(uint64_t client_id, const char* reason) override;
   std::string info(arguments sections) const override;
@@ -118,18 +118,18 @@ private:
 
   // recipient
   void deliver(ticket origin, schema::Reply::Reader reply) override;
-  void fail(ticket origin, session_failure what, std::string_view why) override;
+  void fail(ticket origin, session_failure failure, std::string_view why) override;
 
-  void on_exit_message(const caf::exit_msg& x);
+  void on_exit_message(const caf::exit_msg& exit_message);
   void exit_if_drained();
-  void on_peer(const peer& x);
+  void on_peer(const peer& change);
   void on_opened(const message<schema::Opened>& opened);
   void on_responses(const message<schema::Responses>& responses);
   void on_answers(const message<schema::Answers>& answers);
   void on_tick();
 
-  void mark_dirty(client_entry& x, uint64_t id);
-  void count_unread(uint64_t id, client_entry& x);
+  void mark_dirty(client_entry& entry, uint64_t id);
+  void count_unread(uint64_t id, client_entry& entry);
   void serve(uint64_t id);
   bool send_output(uint64_t id, connection& state);
   bool flush_when_full(bool accepted);

@@ -9,13 +9,13 @@
 
 namespace synod {
 
-void gateway::on_peer(const peer& x) {
-  if (x.role != "replica")
+void gateway::on_peer(const peer& change) {
+  if (change.role != "replica")
     return; // The node announces every role.
-  replicas_.renew(x);
-  if (x.node == options_.node)
+  replicas_.renew(change);
+  if (change.node == options_.node)
     local_backoff_ = make_local_backoff();
-  if (replica_ && x.node == replica_node_)
+  if (replica_ && change.node == replica_node_)
     lose_replica("the connection to the replica was lost");
   if (!replica_)
     choose_replica(clock().now());

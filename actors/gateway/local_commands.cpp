@@ -300,11 +300,11 @@ void subcommand_help(local_context& caller, arguments args, resp::writer out) {
   }
 }
 
-std::string problem_with_client_text(const std::string& what, std::string_view text) {
+std::string problem_with_client_text(const std::string& subject, std::string_view text) {
   if (text.size() > client_text_limit_bytes)
-    return "ERR " + what + " cannot be longer than " + std::to_string(client_text_limit_bytes) + " bytes.";
+    return "ERR " + subject + " cannot be longer than " + std::to_string(client_text_limit_bytes) + " bytes.";
   auto prints = std::all_of(text.begin(), text.end(), [](char x) { return x >= '!' && x <= '~'; });
-  return prints ? "" : "ERR " + what + " cannot contain spaces, newlines or special characters.";
+  return prints ? "" : "ERR " + subject + " cannot contain spaces, newlines or special characters.";
 }
 
 } // namespace synod

@@ -153,26 +153,26 @@ bool parser::split_inline(std::string_view line) {
 }
 
 /// Appends the quoted text at `i` to `word`, and moves `i` past it. Returns false unless a closing quote ends the word.
-bool parser::read_quoted(std::string_view line, size_t& i, std::string& word) {
-  auto quote = line[i++];
-  for (; i < line.size() && line[i] != '\0'; ++i) {
-    auto c = line[i];
+bool parser::read_quoted(std::string_view line, size_t& position, std::string& word) {
+  auto quote = line[position++];
+  for (; position < line.size() && line[position] != '\0'; ++position) {
+    auto c = line[position];
     if (c == quote) {
-      ++i;
-      return i == line.size() || line[i] == '\0' || blank(line[i]);
+      ++position;
+      return position == line.size() || line[position] == '\0' || blank(line[position]);
     }
-    auto escaped = c == '\\' && i + 1 < line.size() && (quote == '"' || line[i + 1] == '\'');
+    auto escaped = c == '\\' && position + 1 < line.size() && (quote == '"' || line[position + 1] == '\'');
     if (!escaped) {
       word += c;
-    } else if (quote == '"' && line[i + 1] == 'x' && i + 3 < line.size() && hex_digit(line[i + 2]) >= 0
-               && hex_digit(line[i + 3]) >= 0) {
-      word += static_cast<char>(hex_digit(line[i + 2]) * 16 + hex_digit(line[i + 3]));
-      i += 3;
+    } else if (quote == '"' && line[position + 1] == 'x' && position + 3 < line.size() && hex_digit(line[position + 2]) >= 0
+               && hex_digit(line[position + 3]) >= 0) {
+      word += static_cast<char>(hex_digit(line[position + 2]) * 16 + hex_digit(line[position + 3]));
+      position += 3;
     } else {
       constexpr std::string_view names = "nrtba", codes = "\n\r\t\b\a";
-      auto known = quote == '"' ? names.find(line[i + 1]) : std::string_view::npos;
-      word += known == std::string_view::npos ? line[i + 1] : codes[known];
-      ++i;
+      auto known = quote == '"' ? names.find(line[position + 1]) : std::string_view::npos;
+      word += known == std::string_view::npos ? line[position + 1] : codes[known];
+      ++position;
     }
   }
   return false;

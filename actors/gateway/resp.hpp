@@ -60,7 +60,7 @@ private:
   outcome read_length(char first, std::optional<int64_t>& number, const char* too_long);
   outcome fail(std::string text);
   bool split_inline(std::string_view line);
-  static bool read_quoted(std::string_view line, size_t& i, std::string& word);
+  static bool read_quoted(std::string_view line, size_t& position, std::string& word);
 
   limits limits_;
   std::string buffer_;
@@ -81,9 +81,9 @@ private:
 
 /// Clears a string or a vector and frees its memory. Assigning an empty container may keep the capacity.
 template <class T>
-void clear_and_free(T& x) {
-  x.clear();
-  x.shrink_to_fit();
+void clear_and_free(T& container) {
+  container.clear();
+  container.shrink_to_fit();
 }
 
 /// Appends replies to a buffer in the protocol version of a connection.

@@ -41,8 +41,8 @@ public:
   virtual const command_table& commands() const = 0;
   virtual client_state::time_point now() const = 0;
   virtual int64_t wall_clock_us() const = 0;
-  /// Logs a warning with the client's address, rate-limited for each `what`. `what` must be a string literal.
-  virtual void warn(std::string_view what, const std::string& client) = 0;
+  /// Logs a warning with the client's address, rate-limited for each `warning`. `warning` must be a string literal.
+  virtual void warn(std::string_view warning, const std::string& client) = 0;
   /// Report an event about a client's command. `reason` must not contain keys, values or passwords.
   virtual void report_refused(uint64_t client_id, const char* reason) = 0;
   virtual void report_delayed(uint64_t client_id, const char* reason) = 0;

@@ -73,10 +73,10 @@ void write(const std::optional<cluster_clock::interval>& from, schema::ClusterTi
   to.setAtMost(from->at_most);
 }
 
-std::optional<cluster_clock::interval> interval_of(schema::ClusterTime::Reader x) {
-  if (x.getAtLeast() <= 0 || x.getAtMost() < x.getAtLeast())
+std::optional<cluster_clock::interval> interval_of(schema::ClusterTime::Reader source) {
+  if (source.getAtLeast() <= 0 || source.getAtMost() < source.getAtLeast())
     return std::nullopt;
-  return cluster_clock::interval{bounded_time(x.getAtLeast()), bounded_time(x.getAtMost())};
+  return cluster_clock::interval{bounded_time(source.getAtLeast()), bounded_time(source.getAtMost())};
 }
 
 } // namespace synod

@@ -75,6 +75,6 @@ private:
 
 void write(const std::optional<cluster_clock::interval>& from, schema::ClusterTime::Builder to);
 /// Returns the interval, or `nullopt` if it is unset or invalid.
-std::optional<cluster_clock::interval> interval_of(schema::ClusterTime::Reader x);
+std::optional<cluster_clock::interval> interval_of(schema::ClusterTime::Reader source);
 
 } // namespace synod

@@ -50,21 +50,21 @@ void commander::send_p2a(const peers<acceptor_actor>::entry& to) {
 }
 
 // p2b: count the vote, and decide with a quorum. A different ballot preempts the leader.
-void commander::on_p2b(const vote& x) {
-  if (x.under != ballot_of(pvalue_->getBallot())) {
-    events_.changed("preempted", "an acceptor has another ballot", {{"acceptor", node_ref{x.acceptor}}, {"ballot", x.under}});
-    send(leader_, preempted{x.under});
+void commander::on_p2b(const vote& p2b) {
+  if (p2b.under != ballot_of(pvalue_->getBallot())) {
+    events_.changed("preempted", "an acceptor has another ballot", {{"acceptor", node_ref{p2b.acceptor}}, {"ballot", p2b.under}});
+    send(leader_, preempted{p2b.under});
     return quit();
   }
   if (pvalue_->getSlot() < peers_->members.first_slot())
     return events_.ignored("p2b", "the slot is decided and precedes all known configurations", {{"slot", pvalue_->getSlot()}});
-  if (events_.enabled() && answered_.contains(x.acceptor))
-    events_.ignored("p2b", "the vote is a duplicate", {{"acceptor", node_ref{x.acceptor}}, {"slot", pvalue_->getSlot()}});
-  answered_.insert(x.acceptor);
+  if (events_.enabled() && answered_.contains(p2b.acceptor))
+    events_.ignored("p2b", "the vote is a duplicate", {{"acceptor", node_ref{p2b.acceptor}}, {"slot", pvalue_->getSlot()}});
+  answered_.insert(p2b.acceptor);
   if (!members().quorum(phase::accept).satisfied_by(answered_))
     return;
   send_decision();
-  send(leader_, decided{pvalue_->getSlot(), x.under});
+  send(leader_, decided{pvalue_->getSlot(), p2b.under});
   quit();
 }
 
@@ -82,10 +82,10 @@ void commander::send_decision() {
 
 // -- flow control -------------------------------------------------------------
 
-void commander::on_credit(const credit& x) {
-  auto* to = peers_->acceptors.find(x.acceptor);
+void commander::on_credit(const credit& granted) {
+  auto* to = peers_->acceptors.find(granted.acceptor);
   if (!to)
-    return events_.ignored("credit", "the acceptor is disconnected", {{"acceptor", node_ref{x.acceptor}}});
+    return events_.ignored("credit", "the acceptor is disconnected", {{"acceptor", node_ref{granted.acceptor}}});
   send_p2a(*to);
 }
 

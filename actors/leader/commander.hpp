@@ -28,13 +28,13 @@ private:
 
   void send_p2a_except(const node_set& deferred);
   void send_p2a(const peers<acceptor_actor>::entry& to);
-  void on_p2b(const vote& x);
+  void on_p2b(const vote& p2b);
   void send_decision();
   const configuration& members() const { return peers_->members.for_slot(pvalue_->getSlot()); }
 
   // -- flow control -----------------------------------------------------------
 
-  void on_credit(const credit& x);
+  void on_credit(const credit& granted);
 
   event_reporter events_; // `install_child_error_handlers` keeps the environment alive
   leader_actor leader_;

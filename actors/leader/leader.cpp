@@ -13,9 +13,9 @@ namespace synod {
 
 namespace {
 
-peer_view_ptr empty_peer_view(const leader::options& x) {
-  return std::make_shared<peer_view>(
-    peer_view{peers<acceptor_actor>{x.peer_limit_bytes}, peers<replica_actor>{x.peer_limit_bytes}, x.members});
+peer_view_ptr empty_peer_view(const leader::options& settings) {
+  return std::make_shared<peer_view>(peer_view{peers<acceptor_actor>{settings.peer_limit_bytes},
+                                               peers<replica_actor>{settings.peer_limit_bytes}, settings.members});
 }
 
 } // namespace

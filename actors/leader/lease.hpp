@@ -25,8 +25,9 @@ public:
     int64_t drift_per_million = 0;
   };
 
-  explicit lease(terms x)
-    : length_{x.length}, held_for_{length_ * (million - x.drift_per_million) / (million + x.drift_per_million)} {}
+  explicit lease(terms leasing)
+    : length_{leasing.length},
+      held_for_{length_ * (million - leasing.drift_per_million) / (million + leasing.drift_per_million)} {}
 
   bool enabled() const { return length_.count() > 0; }
 

@@ -38,10 +38,10 @@ void decisions::skip_to(slot_number slot_out) {
   all_.erase(all_.begin(), end);
 }
 
-void decisions::subtract_bytes(const message<schema::Pvalue>& x) {
-  check_invariant(bytes_ >= x.size_bytes(), "bytes of decisions", "byte count underflow: counted={} removed={}", bytes_,
-                  x.size_bytes());
-  bytes_ -= x.size_bytes();
+void decisions::subtract_bytes(const message<schema::Pvalue>& pvalue) {
+  check_invariant(bytes_ >= pvalue.size_bytes(), "bytes of decisions", "byte count underflow: counted={} removed={}", bytes_,
+                  pvalue.size_bytes());
+  bytes_ -= pvalue.size_bytes();
 }
 
 } // namespace synod

@@ -39,7 +39,7 @@ public:
   size_t bytes() const { return bytes_; }
 
 private:
-  void subtract_bytes(const message<schema::Pvalue>& x);
+  void subtract_bytes(const message<schema::Pvalue>& pvalue);
 
   limits limits_;
   pvalue_map all_;

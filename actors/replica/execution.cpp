@@ -69,32 +69,32 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
 
 /// The configuration applies from slot + WINDOW on (section 2.1). It is skipped if the previous configuration does not apply yet,
 /// or if it is not a valid successor.
-void execution::perform_configuration(schema::Configuration::Reader x) {
+void execution::perform_configuration(schema::Configuration::Reader proposed) {
   auto& members = state_.members;
-  auto next = configuration_of(x);
+  auto next = configuration_of(proposed);
   if (state_.slot_out >= members.latest_from() && synod::refusal_of(next, members.latest()).empty())
     members.add(std::move(next), state_.slot_out + state_.window);
 }
 
 /// Closes the replaced session first, so that none of its commands is performed after a command of the new session.
-void execution::open(schema::Open::Reader x, uint64_t id, std::vector<outcome>& outcomes) {
+void execution::open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes) {
   auto& sessions = state_.sessions;
-  if (auto before = x.getReplaces(); sessions.known(before)) {
+  if (auto before = opening.getReplaces(); sessions.known(before)) {
     sessions.close(before);
     outcomes.push_back({outcome::kind::ended, before});
   }
-  auto opened = sessions.open(x.getNumber(), id, x.getKeepResults(), state_.log_time);
-  outcomes.push_back({outcome::kind::opened, opened.value_or(0), x.getNumber()});
+  auto opened = sessions.open(opening.getNumber(), id, opening.getKeepResults(), state_.log_time);
+  outcomes.push_back({outcome::kind::opened, opened.value_or(0), opening.getNumber()});
 }
 
 /// Performs commands from the session's next cid on. Skips duplicates, and commands whose predecessors are missing.
-void execution::perform_commands(schema::Commands::Reader x, replies& to, std::vector<outcome>& outcomes) {
+void execution::perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes) {
   using turn = session_table::turn;
   auto& sessions = state_.sessions;
-  auto session = x.getSession();
-  auto count = x.getOperations().getCount();
-  auto first = x.getFirstCid();
-  if (auto lost = x.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING)
+  auto session = commands.getSession();
+  auto count = commands.getOperations().getCount();
+  auto first = commands.getFirstCid();
+  if (auto lost = commands.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING)
     sessions.resume_after_loss(session, first, lost == schema::Operations::Lost::SESSION, state_.log_time);
   auto next = sessions.next_cid(session);
   auto skip = next > first ? static_cast<unsigned>(std::min<uint64_t>(next - first, count)) : 0u;
@@ -108,13 +108,13 @@ void execution::perform_commands(schema::Commands::Reader x, replies& to, std::v
   auto keep_results = sessions.keeps_results(session);
   auto cid = first + skip;
   if (!to.wanted(session)) {
-    for_each(x.getOperations(), skip, [&](auto& each) {
+    for_each(commands.getOperations(), skip, [&](auto& each) {
       apply(session, cid++, keep_results, each, reply{});
       return true;
     });
   } else {
     response_writer<commands_format> answers{{session, first}, skip, count - skip, to};
-    for_each(x.getOperations(), skip, [&](auto& each) {
+    for_each(commands.getOperations(), skip, [&](auto& each) {
       apply(session, cid++, keep_results, each, answers.next());
       return true;
     });
@@ -153,18 +153,18 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
   }
 }
 
-void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& x, reply answer) {
+void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply answer) {
   if (!state_.sessions.advance(session, state_.log_time)) // An earlier command of this request closed the session.
     return answer.error("ERR the session has ended");
   ++performed_;
   if (!keep_result)
-    return apply_operation(session, x, answer);
+    return apply_operation(session, requested, answer);
   // A result that is too large to keep is built only if a client waits here. All replicas measure it, so they keep the same
   // results.
   reply_budget budget{answer.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
   builder<schema::Reply> built;
   auto failed_before = state_.commands_failed;
-  apply_operation(session, x, reply{*built, budget});
+  apply_operation(session, requested, reply{*built, budget});
   if (budget.exceeded())
     return answer.error(commands_format::too_large);
   auto result = state_.commands_failed == failed_before ? built.finish() : compact_copy(built->asReader());
@@ -173,19 +173,19 @@ void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
     state_.sessions.keep(session, cid, std::move(result), rules_ == 0 ? session_table::former_results_limit : SIZE_MAX);
 }
 
-void execution::apply_operation(uint64_t session, const operation& x, reply answer) {
-  switch (x.what()) {
+void execution::apply_operation(uint64_t session, const operation& requested, reply answer) {
+  switch (requested.what()) {
     case operation::kind::command:
-      return apply_command(x.texts(), answer);
+      return apply_command(requested.texts(), answer);
     case operation::kind::transaction:
-      return apply_transaction(x, answer);
+      return apply_transaction(requested, answer);
     case operation::kind::close:
       answer.status("OK");
       return state_.sessions.close(session);
     case operation::kind::keep_alive:
       return answer.status("OK");
     case operation::kind::versions:
-      return write_versions(x.texts(), answer);
+      return write_versions(requested.texts(), answer);
   }
 }
 
@@ -196,13 +196,13 @@ void execution::write_versions(arguments keys, reply answer) const {
 }
 
 /// Applies all commands of the transaction, or none if a watched key has changed.
-void execution::apply_transaction(const operation& x, reply answer) {
-  for (auto& [key, version] : x.watched())
+void execution::apply_transaction(const operation& requested, reply answer) {
+  for (auto& [key, version] : requested.watched())
     if (state_.machine->version(key) != version)
       return answer.no_array();
-  answer.array(x.commands());
-  for (size_t i = 0; i < x.commands(); ++i)
-    apply_command(x.command(i), answer.element(i));
+  answer.array(requested.commands());
+  for (size_t i = 0; i < requested.commands(); ++i)
+    apply_command(requested.command(i), answer.element(i));
 }
 
 /// Returns the error for an unknown command or a wrong arity, or an empty string. Gateways check this too, but other clients may
@@ -274,25 +274,25 @@ unsigned execution::answer(schema::Query::Reader asked, unsigned first, reply_si
   return i;
 }
 
-void execution::answer_operation(const operation& x, reply answer) const {
-  if (x.what() == operation::kind::command) {
-    if (auto wrong = refusal_of(x.texts()); !wrong.empty())
+void execution::answer_operation(const operation& requested, reply answer) const {
+  if (requested.what() == operation::kind::command) {
+    if (auto wrong = refusal_of(requested.texts()); !wrong.empty())
       answer.error(wrong);
     else
-      succeeds(x.texts(), answer, [&] { state_.machine->query(x.texts(), answer); });
-  } else if (x.what() == operation::kind::versions) {
-    write_versions(x.texts(), answer);
+      succeeds(requested.texts(), answer, [&] { state_.machine->query(requested.texts(), answer); });
+  } else if (requested.what() == operation::kind::versions) {
+    write_versions(requested.texts(), answer);
   } else {
     answer.error("ERR only single commands can be read");
   }
 }
 
-bool execution::is_performed(schema::Request::Reader x) const {
-  if (x.isOpen())
-    return state_.sessions.opened_by(x.getOpen().getNumber()).has_value();
-  if (x.isConfiguration())
-    return x.getConfiguration().getNumber() <= state_.members.latest().number();
-  auto commands = x.getCommands();
+bool execution::is_performed(schema::Request::Reader asked) const {
+  if (asked.isOpen())
+    return state_.sessions.opened_by(asked.getOpen().getNumber()).has_value();
+  if (asked.isConfiguration())
+    return asked.getConfiguration().getNumber() <= state_.members.latest().number();
+  auto commands = asked.getCommands();
   auto last = commands.getFirstCid() + commands.getOperations().getCount() - 1;
   return state_.sessions.turn_of(commands.getSession(), last) == session_table::turn::performed;
 }

@@ -87,7 +87,7 @@ public:
   const configurations& members() const { return state_.members; }
 
   /// Returns whether the whole request was already performed, so that proposing it again would waste a slot.
-  bool is_performed(schema::Request::Reader x) const;
+  bool is_performed(schema::Request::Reader asked) const;
 
   /// Called with a description of each command that throws.
   std::function<void(const std::string& text)> on_failed;
@@ -97,25 +97,25 @@ public:
   uint64_t reads() const { return reads_; }
 
 private:
-  void perform_configuration(schema::Configuration::Reader x);
-  void open(schema::Open::Reader x, uint64_t id, std::vector<outcome>& outcomes);
-  void perform_commands(schema::Commands::Reader x, replies& to, std::vector<outcome>& outcomes);
+  void perform_configuration(schema::Configuration::Reader proposed);
+  void open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes);
+  void perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes);
   template <class Use>
   void for_each(schema::Operations::Reader all, unsigned first, Use use);
-  void apply(uint64_t session, uint64_t cid, bool keep_result, const operation& x, reply answer);
-  void apply_operation(uint64_t session, const operation& x, reply answer);
-  void apply_transaction(const operation& x, reply answer);
+  void apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply answer);
+  void apply_operation(uint64_t session, const operation& requested, reply answer);
+  void apply_transaction(const operation& requested, reply answer);
   std::string refusal_of(arguments command) const;
   void apply_command(arguments command, reply answer);
   template <class Perform>
   bool succeeds(arguments command, reply answer, Perform perform) const;
   void write_versions(arguments keys, reply answer) const;
-  void answer_operation(const operation& x, reply answer) const;
+  void answer_operation(const operation& requested, reply answer) const;
 
   replicated_state state_;
   struct text_hash {
     using is_transparent = void;
-    size_t operator()(std::string_view x) const { return std::hash<std::string_view>{}(x); }
+    size_t operator()(std::string_view text) const { return std::hash<std::string_view>{}(text); }
   };
   std::unordered_map<std::string, command_spec, text_hash, std::equal_to<>> commands_; // of the state machine
   uint16_t rules_ = 0;                                                                 // of the current batch

@@ -35,7 +35,9 @@ public:
   std::optional<int64_t> read(time_point now);
 
 private:
-  static int64_t us(time_point x) { return std::chrono::duration_cast<std::chrono::microseconds>(x.time_since_epoch()).count(); }
+  static int64_t us(time_point when) {
+    return std::chrono::duration_cast<std::chrono::microseconds>(when.time_since_epoch()).count();
+  }
 
   void advance(int64_t now_us);
 

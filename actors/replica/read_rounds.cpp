@@ -26,8 +26,8 @@ bool read_rounds::add(const message<schema::Query>& asked, const client& from) {
   return true;
 }
 
-bool read_rounds::complete(const asked_round& x, slot_number slot_out) const {
-  return members_.promised(slot_out, configurations::no_end, x.replied);
+bool read_rounds::complete(const asked_round& in_flight, slot_number slot_out) const {
+  return members_.promised(slot_out, configurations::no_end, in_flight.replied);
 }
 
 // -- asking -----------------------------------------------------------------------
@@ -162,18 +162,18 @@ std::optional<read_rounds::read> read_rounds::take(slot_number slot_out) {
   return next;
 }
 
-void read_rounds::done(const read& x) {
-  check_invariant(bytes_ >= x.asked.size_bytes(), "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
-                  x.asked.size_bytes());
-  bytes_ -= x.asked.size_bytes();
+void read_rounds::done(const read& query) {
+  check_invariant(bytes_ >= query.asked.size_bytes(), "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
+                  query.asked.size_bytes());
+  bytes_ -= query.asked.size_bytes();
 }
 
-void read_rounds::hold(read x) {
-  auto& queue = held_[x.from];
-  if (x.first > 0) // A partly answered query was at the front.
-    queue.push_front(std::move(x));
+void read_rounds::hold(read query) {
+  auto& queue = held_[query.from];
+  if (query.first > 0) // A partly answered query was at the front.
+    queue.push_front(std::move(query));
   else
-    queue.push_back(std::move(x));
+    queue.push_back(std::move(query));
 }
 
 std::vector<read_rounds::client> read_rounds::holding() const {

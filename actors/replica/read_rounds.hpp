@@ -66,9 +66,9 @@ public:
   /// Returns the next query that the state at `slot_out` can answer, or `nullopt` if there is none. Pass the query to `done` or
   /// `hold`; its bytes count until `done`.
   std::optional<read> take(slot_number slot_out);
-  void done(const read& x);
+  void done(const read& query);
   /// Keeps a query whose remaining answers are blocked by flow control.
-  void hold(read x);
+  void hold(read query);
   bool holds(const client& from) const { return held_.contains(from); }
   std::vector<client> holding() const;
   /// Removes and returns the client's oldest held query, or `nullopt` if there is none.
@@ -101,7 +101,7 @@ private:
     std::vector<read> reads;
   };
 
-  bool complete(const asked_round& x, slot_number slot_out) const;
+  bool complete(const asked_round& in_flight, slot_number slot_out) const;
   bool may_start_round(time_point now) const;
   node_set thrifty_quorum(const node_set& connected, slot_number slot_out) const;
   void ask_again();

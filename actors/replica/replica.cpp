@@ -92,31 +92,31 @@ void replica::on_exit() {
 // -- the paper's handlers (figure 1) ------------------------------------------
 
 // request: add it to `requests`, then propose.
-void replica::on_request(const request& x) {
-  if (x->isConfiguration())
-    return on_configuration(x);
+void replica::on_request(const request& asked) {
+  if (asked->isConfiguration())
+    return on_configuration(asked);
   auto client = current_sender();
   if (!client)
-    return report_request(event_kind::ignored, x, "it has no sender");
-  if (x->isCommands() && (x->getCommands().getOperations().getCount() == 0 || x->getCommands().getSession() == 0))
-    return report_request(event_kind::ignored, x, "it has no commands or no session");
-  if (answer_if_performed(x, client))
+    return report_request(event_kind::ignored, asked, "it has no sender");
+  if (asked->isCommands() && (asked->getCommands().getOperations().getCount() == 0 || asked->getCommands().getSession() == 0))
+    return report_request(event_kind::ignored, asked, "it has no commands or no session");
+  if (answer_if_performed(asked, client))
     return;
-  if (redirect_if_lagging(x, client))
-    return report_request(event_kind::refused, x, "this replica is lagging, so new sessions should use another one");
+  if (redirect_if_lagging(asked, client))
+    return report_request(event_kind::refused, asked, "this replica is lagging, so new sessions should use another one");
   // The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
-  auto* obstacle = cannot_accept_now(x, client);
+  auto* obstacle = cannot_accept_now(asked, client);
   auto queued_before = requests_.queued();
-  auto added = requests_.add(x, client, obstacle == nullptr, next_cids_known());
+  auto added = requests_.add(asked, client, obstacle == nullptr, next_cids_known());
   if (added == request_table::outcome::repeated)
-    return on_repeated(x, client);
+    return on_repeated(asked, client);
   if (added == request_table::outcome::refused)
-    return refuse(x, client, obstacle ? obstacle : requests_.refusal_reason());
+    return refuse(asked, client, obstacle ? obstacle : requests_.refusal_reason());
   auto is_early = requests_.queued() == queued_before;
   send_requests(); // Calls propose(), or forwards to the replica that proposes.
   if (events_.enabled())
     if (auto* reason = is_early ? "an earlier request of its session is missing" : cannot_send_requests_now())
-      report_request(event_kind::delayed, x, reason);
+      report_request(event_kind::delayed, asked, reason);
 }
 
 // propose(): while slot_in < slot_out + WINDOW, move a batch from `requests` to `proposals` and send it to the leader.

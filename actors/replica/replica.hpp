@@ -134,7 +134,7 @@ private:
 
   // -- the paper's handlers (figure 1)
 
-  void on_request(const request& x);
+  void on_request(const request& asked);
   void propose();
   void on_decision(const message<schema::Pvalue>& pvalue);
   void perform_decided();
@@ -165,36 +165,36 @@ private:
 
   // -- repeated, refused and forwarded requests
 
-  void on_configuration(const request& x);
-  void on_forward(const request& x);
+  void on_configuration(const request& asked);
+  void on_forward(const request& asked);
   /// Returns why a new request must be refused, or null. The reasons are full disks, an oversized request, and a client with too
   /// many unacknowledged replies. `request_table` has further limits.
-  const char* cannot_accept_now(const request& x, const caf::strong_actor_ptr& client);
-  void on_repeated(const request& x, const caf::strong_actor_ptr& client);
+  const char* cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client);
+  void on_repeated(const request& asked, const caf::strong_actor_ptr& client);
   bool next_cids_known() const;
   void send_requests();
-  bool forward(const request& x);
-  bool redirect_if_lagging(const request& x, const caf::strong_actor_ptr& client);
-  bool answer_if_performed(const request& x, const caf::strong_actor_ptr& client);
-  void refuse(const request& x, const caf::strong_actor_ptr& client, const char* reason);
+  bool forward(const request& asked);
+  bool redirect_if_lagging(const request& asked, const caf::strong_actor_ptr& client);
+  bool answer_if_performed(const request& asked, const caf::strong_actor_ptr& client);
+  void refuse(const request& asked, const caf::strong_actor_ptr& client, const char* reason);
   /// Builds the reply to an open request. `session` is 0 if the session table is full.
   static message<schema::Opened> opened_reply(uint64_t number, uint64_t session);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
   void resend_requests();
   const char* cannot_send_requests_now() const;
-  void report_request(event_kind kind, const request& x, const char* reason, const char* subject = "request") const;
+  void report_request(event_kind kind, const request& asked, const char* reason, const char* subject = "request") const;
 
   // -- reads
 
-  void on_query(const message<schema::Query>& x);
+  void on_query(const message<schema::Query>& query);
   void on_highest(const message<schema::Highest>& answer);
   void on_leased(const message<schema::Leased>& lease);
   void report_lease_expiry();
   void refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason);
   void serve_reads();
-  void answer(read_rounds::read x);
+  void answer(read_rounds::read query);
   void serve_held(const caf::strong_actor_ptr& client);
-  void hold(read_rounds::read x);
+  void hold(read_rounds::read query);
 
   // -- catching up
 
@@ -202,39 +202,39 @@ private:
   /// Returns the slot_out that this replica has to reach.
   slot_number target() const { return catch_up_.target(decisions_.all(), reads_.waits_for()); }
   slot_number missing_slots() const { return target() - std::min(target(), slot_out()); }
-  void ask(const catch_up::plan& what);
+  void ask(const catch_up::plan& plan);
 
   // -- snapshots
 
   void on_ask_snapshot(const message<schema::AskSnapshot>& asked);
   void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
   void take_snapshot();
-  void submit(disk_work x, std::function<void(const caf::error&)> then = {});
+  void submit(disk_work work, std::function<void(const caf::error&)> then = {});
   void on_copied(const caf::error& failure);
   void fetch_snapshot();
-  void install(snapshot_copy::restored x);
-  void dispose(replicated_state x);
+  void install(snapshot_copy::restored fetched);
+  void dispose(replicated_state obsolete);
   slot_number first_needed_slot();
   void report_durable();
 
   // -- peers and timer
 
-  void on_peer(const peer& x);
+  void on_peer(const peer& change);
   void on_follow(uint64_t window_bytes);
   void on_received(const message<schema::Received>& received);
-  void on_down(const caf::down_msg& x);
+  void on_down(const caf::down_msg& down);
   void on_tick();
   void report_performed();
-  bool gets_progress_reports(const peers<leader_actor>::entry& x) const;
+  bool gets_progress_reports(const peers<leader_actor>::entry& to) const;
 
   /// Sends a reply with an ack offset, and counts it for flow control.
   template <class Schema>
-  void send_to_client(const caf::strong_actor_ptr& client, builder<Schema>& what) {
-    auto [ack_offset, fresh] = clients_.sent(client, what.sizeInWords() * sizeof(capnp::word), clock().now());
+  void send_to_client(const caf::strong_actor_ptr& client, builder<Schema>& outgoing) {
+    auto [ack_offset, fresh] = clients_.sent(client, outgoing.sizeInWords() * sizeof(capnp::word), clock().now());
     if (fresh && !followers_.has(client)) // Otherwise it is monitored already.
       monitor(client);
-    what->setAckOffset(ack_offset);
-    send(caf::actor_cast<client_actor>(client), what.finish());
+    outgoing->setAckOffset(ack_offset);
+    send(caf::actor_cast<client_actor>(client), outgoing.finish());
   }
   void note_ack_offset(uint64_t ack_offset);
 

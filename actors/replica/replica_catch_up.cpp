@@ -3,8 +3,8 @@
 
 namespace synod {
 
-void replica::ask(const catch_up::plan& what) {
-  if (auto* leader = what.leader ? leader_to_ask() : nullptr) {
+void replica::ask(const catch_up::plan& plan) {
+  if (auto* leader = plan.leader ? leader_to_ask() : nullptr) {
     builder<schema::DecideAgain> again;
     again->setFirstSlot(slot_out());
     auto again_below = target();
@@ -12,10 +12,10 @@ void replica::ask(const catch_up::plan& what) {
     send(leader->handle, again.finish());
     events_.changed("catching up by DecideAgain", "the acceptors did not prove a value chosen",
                     {{"leader", node_ref{leader->node}}, {"slot_out", slot_out()}, {"target", again_below}});
-  } else if (what.leader && missing_slots() > 0) {
+  } else if (plan.leader && missing_slots() > 0) {
     events_.delayed("DecideAgain", "no leader is connected", {{"slot_out", slot_out()}});
   }
-  for (auto& each : what.acceptors)
+  for (auto& each : plan.acceptors)
     if (auto* to = acceptors_.find(each.acceptor)) {
       builder<schema::Learn> learn;
       learn->setFirstSlot(slot_out());

@@ -7,29 +7,29 @@ namespace synod {
 
 // -- peers and timer ----------------------------------------------------------
 
-void replica::on_peer(const peer& x) {
-  if (x.role == "replica")
-    x.handle ? rules_.on_connected(x.node, x.rules) : rules_.on_disconnected(x.node);
-  if (x.role == "leader") {
-    leaders_.renew(x);
+void replica::on_peer(const peer& change) {
+  if (change.role == "replica")
+    change.handle ? rules_.on_connected(change.node, change.rules) : rules_.on_disconnected(change.node);
+  if (change.role == "leader") {
+    leaders_.renew(change);
     reported_slot_out_ = 0; // Force a report to the new peer.
     reported_configuration_.reset();
     report_performed();
-  } else if (x.role == "node" && x.node == options_.node) {
-    node_ = caf::actor_cast<node_actor>(x.handle);
+  } else if (change.role == "node" && change.node == options_.node) {
+    node_ = caf::actor_cast<node_actor>(change.handle);
     reported_slot_out_ = 0;
     report_performed();
-  } else if (x.role == "acceptor") {
-    acceptors_.renew(x);
+  } else if (change.role == "acceptor") {
+    acceptors_.renew(change);
     connected_acceptors_ = acceptors_.nodes();
     reported_durable_ = {}; // Force a report to the new peer.
     report_durable();
-    ask(catch_up_.on_acceptor(x.node, slot_out(), connected_acceptors_));
+    ask(catch_up_.on_acceptor(change.node, slot_out(), connected_acceptors_));
     reads_.on_acceptor();
     serve_reads();
-  } else if (x.role == "replica" && x.node != options_.node) {
-    replicas_.renew(x);
-    if (x.handle && active_ && x.node == active_->leader) // Requests on the old connection may be lost.
+  } else if (change.role == "replica" && change.node != options_.node) {
+    replicas_.renew(change);
+    if (change.handle && active_ && change.node == active_->leader) // Requests on the old connection may be lost.
       resend_requests();
   }
 }
@@ -42,10 +42,10 @@ void replica::on_follow(uint64_t window_bytes) {
     events_.ignored("follow", from ? "there are too many followers" : "it has no sender", {{"followers", followers_.size()}});
 }
 
-void replica::on_down(const caf::down_msg& x) {
-  followers_.forget(x.source);
-  clients_.forget(x.source);
-  reads_.forget(x.source);
+void replica::on_down(const caf::down_msg& down) {
+  followers_.forget(down.source);
+  clients_.forget(down.source);
+  reads_.forget(down.source);
 }
 
 // Received: the sender acknowledges bytes. Send the messages that flow control has delayed.
@@ -142,8 +142,8 @@ void replica::report_performed() {
 }
 
 /// A leader gets progress reports from its local replica, or from all replicas if it has none.
-bool replica::gets_progress_reports(const peers<leader_actor>::entry& x) const {
-  return x.node == options_.node || !execution_->members().latest().replicas().contains(x.node);
+bool replica::gets_progress_reports(const peers<leader_actor>::entry& to) const {
+  return to.node == options_.node || !execution_->members().latest().replicas().contains(to.node);
 }
 
 // -- status -------------------------------------------------------------------

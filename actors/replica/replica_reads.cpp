@@ -16,14 +16,14 @@ private:
 };
 
 // Query: a read, which takes no slot (section 4.5).
-void replica::on_query(const message<schema::Query>& x) {
+void replica::on_query(const message<schema::Query>& query) {
   auto client = current_sender();
   if (!client)
-    return events_.ignored("Query", "it has no sender", {{"number", x->getNumber()}});
-  if (x->getOperations().getCount() > max_operations)
-    return refuse_query(x->getNumber(), client, "it has too many operations");
-  if (!reads_.add(x, client))
-    return refuse_query(x->getNumber(), client, "too many bytes of reads are waiting");
+    return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
+  if (query->getOperations().getCount() > max_operations)
+    return refuse_query(query->getNumber(), client, "it has too many operations");
+  if (!reads_.add(query, client))
+    return refuse_query(query->getNumber(), client, "too many bytes of reads are waiting");
   serve_reads();
 }
 
@@ -95,16 +95,16 @@ void replica::serve_reads() {
     wake_at(*next);
 }
 
-void replica::answer(read_rounds::read x) {
-  answer_sink sink{*this, x.from};
-  x.first = execution_->answer(*x.asked, x.first, sink);
-  x.first < x.asked->getOperations().getCount() ? hold(std::move(x)) : reads_.done(x);
+void replica::answer(read_rounds::read query) {
+  answer_sink sink{*this, query.from};
+  query.first = execution_->answer(*query.asked, query.first, sink);
+  query.first < query.asked->getOperations().getCount() ? hold(std::move(query)) : reads_.done(query);
 }
 
-void replica::hold(read_rounds::read x) {
+void replica::hold(read_rounds::read query) {
   events_.delayed("Query", "the client must acknowledge earlier replies first",
-                  {{"number", x.asked->getNumber()}, {"answered", x.first}});
-  reads_.hold(std::move(x));
+                  {{"number", query.asked->getNumber()}, {"answered", query.first}});
+  reads_.hold(std::move(query));
 }
 
 /// Answers a client's held queries while flow control allows.

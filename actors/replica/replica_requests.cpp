@@ -6,19 +6,19 @@ namespace synod {
 namespace {
 
 /// Repeats the transport's size checks, because requests from the same process bypass the transport.
-bool is_too_large(const message<schema::Request>& x) {
-  return x.size_bytes() > request_limit_bytes
-         || (x->isCommands() && x->getCommands().getOperations().getCount() > max_operations);
+bool is_too_large(const message<schema::Request>& asked) {
+  return asked.size_bytes() > request_limit_bytes
+         || (asked->isCommands() && asked->getCommands().getOperations().getCount() > max_operations);
 }
 
 } // namespace
 
 // -- repeated and refused requests --------------------------------------------
 
-const char* replica::cannot_accept_now(const request& x, const caf::strong_actor_ptr& client) {
+const char* replica::cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client) {
   if (full_.refuses_writes(clock().now()))
     return "the disks of too many acceptors are full";
-  if (is_too_large(x))
+  if (is_too_large(asked))
     return "it is too large";
   if (!clients_.can_send_responses(client))
     return "the client has too many unacknowledged bytes";
@@ -26,28 +26,28 @@ const char* replica::cannot_accept_now(const request& x, const caf::strong_actor
 }
 
 /// A request that is already in the table is answered once, to the client that sent it last.
-void replica::on_repeated(const request& x, const caf::strong_actor_ptr& client) {
-  if (x->isOpen() && full_.refuses_writes(clock().now()))
-    return refuse(x, client, "disks have become full since the first attempt");
-  report_request(event_kind::ignored, x, "it is already in progress");
+void replica::on_repeated(const request& asked, const caf::strong_actor_ptr& client) {
+  if (asked->isOpen() && full_.refuses_writes(clock().now()))
+    return refuse(asked, client, "disks have become full since the first attempt");
+  report_request(event_kind::ignored, asked, "it is already in progress");
 }
 
 /// Returns true if the request was already performed, and then replies with the kept results. Clients repeat requests when they
 /// switch replicas.
-bool replica::answer_if_performed(const request& x, const caf::strong_actor_ptr& client) {
-  if (!execution_->is_performed(*x))
+bool replica::answer_if_performed(const request& asked, const caf::strong_actor_ptr& client) {
+  if (!execution_->is_performed(*asked))
     return false;
   auto& sessions = execution_->sessions();
-  if (x->isOpen()) {
-    auto number = x->getOpen().getNumber();
+  if (asked->isOpen()) {
+    auto number = asked->getOpen().getNumber();
     send(caf::actor_cast<client_actor>(client), opened_reply(number, *sessions.opened_by(number)));
     return true;
   }
   if (!clients_.can_send_refusals(client)) {
-    report_request(event_kind::ignored, x, "it was already performed, and flow control allows no reply to this client");
+    report_request(event_kind::ignored, asked, "it was already performed, and flow control allows no reply to this client");
     return true;
   }
-  auto commands = x->getCommands();
+  auto commands = asked->getCommands();
   auto session = commands.getSession(), first = commands.getFirstCid();
   auto count = commands.getOperations().getCount();
   response_sink to{*this, client};
@@ -65,12 +65,12 @@ bool replica::answer_if_performed(const request& x, const caf::strong_actor_ptr&
 
 /// Redirects a new session to another replica while this one is lagging, because its replies would be late. Returns true if it
 /// did.
-bool replica::redirect_if_lagging(const request& x, const caf::strong_actor_ptr& client) {
+bool replica::redirect_if_lagging(const request& asked, const caf::strong_actor_ptr& client) {
   auto lags = copy_.wanted() || copy_.catching_up() || catch_up_.is_lagging(clock().now());
-  if (!x->isOpen() || replicas_.empty() || !lags)
+  if (!asked->isOpen() || replicas_.empty() || !lags)
     return false;
   builder<schema::Opened> answer;
-  answer->setNumber(x->getOpen().getNumber());
+  answer->setNumber(asked->getOpen().getNumber());
   answer->setBehind();
   send(caf::actor_cast<client_actor>(client), answer.finish());
   return true;
@@ -91,65 +91,67 @@ void replica::send_session_ended(uint64_t session, const caf::strong_actor_ptr& 
   send_to_client(client, answer);
 }
 
-void replica::refuse(const request& x, const caf::strong_actor_ptr& client, const char* reason) {
+void replica::refuse(const request& asked, const caf::strong_actor_ptr& client, const char* reason) {
   if (!clients_.can_send_refusals(client))
-    return report_request(event_kind::ignored, x, "flow control allows no reply to this client");
-  report_request(event_kind::refused, x, reason);
+    return report_request(event_kind::ignored, asked, "flow control allows no reply to this client");
+  report_request(event_kind::refused, asked, reason);
   std::string why;
   if (full_.refuses_writes(clock().now()))
     why = full_.explanation([this](node_id node) { return name_of(node); });
-  if (x->isOpen()) {
+  if (asked->isOpen()) {
     builder<schema::Opened> answer;
-    answer->setNumber(x->getOpen().getNumber());
+    answer->setNumber(asked->getOpen().getNumber());
     answer->setRefused();
     answer->setWhy(why);
     return send(caf::actor_cast<client_actor>(client), answer.finish());
   }
   builder<schema::Responses> answer;
-  answer->setSession(x->getCommands().getSession());
-  answer->setFirstCid(x->getCommands().getFirstCid());
+  answer->setSession(asked->getCommands().getSession());
+  answer->setFirstCid(asked->getCommands().getFirstCid());
   answer->setRefused(true);
   answer->setWhy(why);
   send_to_client(client, answer);
 }
 
 /// Reports that a request was ignored, refused or delayed, with the fields that identify it.
-void replica::report_request(event_kind kind, const request& x, const char* reason, const char* subject) const {
+void replica::report_request(event_kind kind, const request& asked, const char* reason, const char* subject) const {
   if (!events_.enabled())
     return;
   auto report = [&](event_reporter::fields fields) { events_.report(kind, subject, reason, fields); };
-  if (x->isCommands())
-    report({{"session", x->getCommands().getSession()}, {"cid", x->getCommands().getFirstCid()}, {"bytes", x.size_bytes()}});
-  else if (x->isOpen())
-    report({{"session_request", x->getOpen().getNumber()}});
-  else if (x->isConfiguration())
-    report({{"configuration", x->getConfiguration().getNumber()}});
+  if (asked->isCommands())
+    report({{"session", asked->getCommands().getSession()},
+            {"cid", asked->getCommands().getFirstCid()},
+            {"bytes", asked.size_bytes()}});
+  else if (asked->isOpen())
+    report({{"session_request", asked->getOpen().getNumber()}});
+  else if (asked->isConfiguration())
+    report({{"configuration", asked->getConfiguration().getNumber()}});
 }
 
 // -- forwarding ---------------------------------------------------------------
 
 // The local node actor requests a reconfiguration. It repeats the request until it is decided, so it may be dropped here.
-void replica::on_configuration(const request& x) {
+void replica::on_configuration(const request& asked) {
   if (execution_->members().empty())
-    return report_request(event_kind::ignored, x, "a joining replica needs a snapshot first");
-  if (execution_->is_performed(*x))
-    return report_request(event_kind::ignored, x, "the configuration was already decided");
+    return report_request(event_kind::ignored, asked, "a joining replica needs a snapshot first");
+  if (execution_->is_performed(*asked))
+    return report_request(event_kind::ignored, asked, "the configuration was already decided");
   if (proposes())
-    on_forward(x);
-  else if (!forward(x))
-    report_request(event_kind::ignored, x, "the proposing replica is unknown, disconnected or blocked by flow control");
+    on_forward(asked);
+  else if (!forward(asked))
+    report_request(event_kind::ignored, asked, "the proposing replica is unknown, disconnected or blocked by flow control");
 }
 
 // A request that another replica has forwarded. That replica sends it again until it is performed, so it may be dropped here.
-void replica::on_forward(const request& x) {
-  auto ignore = [&](const char* reason) { report_request(event_kind::ignored, x, reason, "forwarded request"); };
+void replica::on_forward(const request& asked) {
+  auto ignore = [&](const char* reason) { report_request(event_kind::ignored, asked, reason, "forwarded request"); };
   if (!proposes())
     return ignore("this replica does not propose");
-  if (is_too_large(x))
+  if (is_too_large(asked))
     return ignore("it is too large");
-  if (execution_->is_performed(*x))
+  if (execution_->is_performed(*asked))
     return ignore("it was already performed");
-  if (auto added = requests_.add(x, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
+  if (auto added = requests_.add(asked, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
     ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
   propose();
 }
@@ -185,12 +187,12 @@ const char* replica::cannot_send_requests_now() const {
 }
 
 /// Returns false if the proposing replica is not connected or has too many unacknowledged bytes.
-bool replica::forward(const request& x) {
+bool replica::forward(const request& asked) {
   auto* to = active_ ? replicas_.find(active_->leader) : nullptr;
   uint64_t ack_offset = 0;
-  if (!to || !to->flow->admit(x.size_bytes(), clock().now(), ack_offset))
+  if (!to || !to->flow->admit(asked.size_bytes(), clock().now(), ack_offset))
     return false;
-  send(to->handle, forward_atom_v, x, ack_offset);
+  send(to->handle, forward_atom_v, asked, ack_offset);
   return true;
 }
 

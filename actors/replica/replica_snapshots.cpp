@@ -13,9 +13,9 @@ constexpr std::chrono::milliseconds max_quiet_stall{20};
 } // namespace
 
 /// `then` is called when the work is done or has failed.
-void replica::submit(disk_work x, std::function<void(const caf::error&)> then) {
+void replica::submit(disk_work work, std::function<void(const caf::error&)> then) {
   auto self = then ? caf::actor_cast<caf::actor>(this) : nullptr;
-  environment_->files().submit(x.lane, std::move(x.run), {self, std::move(then)});
+  environment_->files().submit(work.lane, std::move(work.run), {self, std::move(then)});
 }
 
 /// Starts a snapshot if one is due, and submits the next disk job.
@@ -165,20 +165,20 @@ void replica::on_copied(const caf::error& failure) {
 }
 
 /// Replaces the state by a fetched one, unless the replica has passed that state in the meantime (R4).
-void replica::install(snapshot_copy::restored x) {
+void replica::install(snapshot_copy::restored fetched) {
   auto now = clock().now();
-  snapshots_.add(x.info);
-  if (x.state.slot_out <= slot_out()) {
+  snapshots_.add(fetched.info);
+  if (fetched.state.slot_out <= slot_out()) {
     events_.ignored("fetched snapshot", "its slots were already performed",
-                    {{"snapshot", x.state.slot_out}, {"slot_out", slot_out()}});
-    return dispose(std::move(x.state));
+                    {{"snapshot", fetched.state.slot_out}, {"slot_out", slot_out()}});
+    return dispose(std::move(fetched.state));
   }
-  events_.changed("continuing from a snapshot", "the fetched file is intact", {{"slot_out", x.state.slot_out}});
-  environment_->log().info("replica: installed a snapshot of slot {}, skipping {} slots", x.state.slot_out,
-                           x.state.slot_out - slot_out());
+  events_.changed("continuing from a snapshot", "the fetched file is intact", {{"slot_out", fetched.state.slot_out}});
+  environment_->log().info("replica: installed a snapshot of slot {}, skipping {} slots", fetched.state.slot_out,
+                           fetched.state.slot_out - slot_out());
   snapshots_.give_up(now); // A snapshot in progress refers to the old state.
   copy_.installed();
-  dispose(execution_->install(std::move(x.state)));
+  dispose(execution_->install(std::move(fetched.state)));
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
   log_clock_.on_log_time(execution_->state().log_time, now);
@@ -192,8 +192,8 @@ void replica::install(snapshot_copy::restored x) {
 }
 
 /// Destroys a state in a disk job, because freeing a large state would block the replica.
-void replica::dispose(replicated_state x) {
-  auto moved = std::make_shared<std::optional<replicated_state>>(std::move(x));
+void replica::dispose(replicated_state obsolete) {
+  auto moved = std::make_shared<std::optional<replicated_state>>(std::move(obsolete));
   submit({disk::lane::bulk, [moved]() -> caf::error {
             moved->reset();
             return caf::none;

@@ -6,28 +6,30 @@
 
 namespace synod {
 
-request_table::series_key request_table::series_key_of(schema::Request::Reader x) {
-  return {x.which(), x.isCommands() ? x.getCommands().getSession() : x.isOpen() ? x.getOpen().getNumber() : 0};
+request_table::series_key request_table::series_key_of(schema::Request::Reader asked) {
+  return {asked.which(), asked.isCommands() ? asked.getCommands().getSession()
+                         : asked.isOpen()   ? asked.getOpen().getNumber()
+                                            : 0};
 }
 
-uint64_t request_table::end_cid(schema::Request::Reader x) {
-  return first_cid(x) + (x.isCommands() ? x.getCommands().getOperations().getCount() : 1);
+uint64_t request_table::end_cid(schema::Request::Reader asked) {
+  return first_cid(asked) + (asked.isCommands() ? asked.getCommands().getOperations().getCount() : 1);
 }
 
-request_table::entry* request_table::find(const request_key& which) {
-  auto group = all_.find(which.first);
+request_table::entry* request_table::find(const request_key& key) {
+  auto group = all_.find(key.first);
   if (group == all_.end())
     return nullptr;
-  auto found = group->second.entries.find(which.second);
+  auto found = group->second.entries.find(key.second);
   return found == group->second.entries.end() ? nullptr : &found->second;
 }
 
 // -- adding -------------------------------------------------------------------
 
-request_table::outcome request_table::add(const request& x, const client& from, bool may_take, bool next_cids_known) {
-  auto key = series_key_of(*x);
-  auto first = first_cid(*x);
-  auto size = x.size_bytes();
+request_table::outcome request_table::add(const request& asked, const client& from, bool may_take, bool next_cids_known) {
+  auto key = series_key_of(*asked);
+  auto first = first_cid(*asked);
+  auto size = asked.size_bytes();
   may_take &= (from ? client_bytes_ : queued_bytes_) + size <= limit_bytes_;
   if ((!from && !may_take) || (all_.size() >= max_series && !all_.contains(key)))
     return refuse(may_take ? "too many sessions have waiting requests" : "too many bytes of requests are waiting");
@@ -50,7 +52,7 @@ request_table::outcome request_table::add(const request& x, const client& from, 
   group.refused = 0;
   bytes_ += size;
   client_bytes_ += from ? size : 0;
-  auto added = group.entries.emplace(first, entry{x, from != nullptr}).first;
+  auto added = group.entries.emplace(first, entry{asked, from != nullptr}).first;
   queue_from(key, group, added, next_cids_known);
   if (from || added->second.stage != state::early)
     return outcome::taken;
@@ -66,13 +68,13 @@ request_table::outcome request_table::refuse(const char* reason) {
 }
 
 /// Returns whether a request may be queued: its predecessor is queued or sent, or it may be the session's next request.
-bool request_table::is_next(const series_key& key, const series& group, entry_iterator x, bool next_cids_known) const {
-  if (x != group.entries.begin()) {
-    auto& before = std::prev(x)->second;
-    return before.stage != state::early && end_cid(*before.asked) >= x->first;
+bool request_table::is_next(const series_key& key, const series& group, entry_iterator position, bool next_cids_known) const {
+  if (position != group.entries.begin()) {
+    auto& before = std::prev(position)->second;
+    return before.stage != state::early && end_cid(*before.asked) >= position->first;
   }
   return key.first != schema::Request::COMMANDS || !next_cids_known
-         || performed_.sessions().turn_of(key.second, x->first) != session_table::turn::too_early;
+         || performed_.sessions().turn_of(key.second, position->first) != session_table::turn::too_early;
 }
 
 void request_table::queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known) {
@@ -81,22 +83,22 @@ void request_table::queue_from(const series_key& key, series& group, entry_itera
     queue({key, first->first}, first->second, queue_.empty() ? 0 : queue_.rbegin()->first + 1);
 }
 
-void request_table::queue(const request_key& which, entry& x, int64_t position) {
-  x.stage = state::queued;
-  x.slot = 0;
-  x.position = position;
-  queue_.emplace(position, which);
-  queued_bytes_ += x.asked.size_bytes();
+void request_table::queue(const request_key& key, entry& stored, int64_t position) {
+  stored.stage = state::queued;
+  stored.slot = 0;
+  stored.position = position;
+  queue_.emplace(position, key);
+  queued_bytes_ += stored.asked.size_bytes();
 }
 
 /// Removes a request from the queue, or from its proposal.
-void request_table::set_early(entry& x) {
-  if (x.stage == state::queued) {
-    queue_.erase(x.position);
-    queued_bytes_ -= x.asked.size_bytes();
+void request_table::set_early(entry& stored) {
+  if (stored.stage == state::queued) {
+    queue_.erase(stored.position);
+    queued_bytes_ -= stored.asked.size_bytes();
   }
-  x.stage = state::early;
-  x.slot = 0;
+  stored.stage = state::early;
+  stored.slot = 0;
 }
 
 // -- the queue ----------------------------------------------------------------
@@ -200,13 +202,13 @@ void request_table::on_too_early(uint64_t session, uint64_t cid, slot_number slo
     erase(group, x);
 }
 
-void request_table::erase(series& group, entry_iterator x) {
-  set_early(x->second);
-  auto size = x->second.asked.size_bytes();
+void request_table::erase(series& group, entry_iterator position) {
+  set_early(position->second);
+  auto size = position->second.asked.size_bytes();
   check_invariant(bytes_ >= size, "bytes of requests", "byte count underflow: counted={} removed={}", bytes_, size);
   bytes_ -= size;
-  client_bytes_ -= x->second.is_own ? size : 0;
-  group.entries.erase(x);
+  client_bytes_ -= position->second.is_own ? size : 0;
+  group.entries.erase(position);
 }
 
 request_table::client request_table::remove(const series_key& key) {

@@ -44,7 +44,7 @@ public:
 
   /// Adds a request of a client, or a forwarded one (`from` is null), which is dropped if it is early. `may_take` is false if
   /// there is another reason to refuse new requests.
-  outcome add(const request& x, const client& from, bool may_take, bool next_cids_known);
+  outcome add(const request& asked, const client& from, bool may_take, bool next_cids_known);
   /// Returns why `add` last refused a request. Valid only if that call had `may_take` set.
   const char* refusal_reason() const { return refusal_reason_; }
 
@@ -113,16 +113,16 @@ private:
   static constexpr std::chrono::milliseconds last_pause{5000};
   static constexpr size_t max_series = 2 * session_table::limit;
 
-  static series_key series_key_of(schema::Request::Reader x);
-  static uint64_t first_cid(schema::Request::Reader x) { return x.isCommands() ? x.getCommands().getFirstCid() : 0; }
-  static uint64_t end_cid(schema::Request::Reader x);
+  static series_key series_key_of(schema::Request::Reader asked);
+  static uint64_t first_cid(schema::Request::Reader asked) { return asked.isCommands() ? asked.getCommands().getFirstCid() : 0; }
+  static uint64_t end_cid(schema::Request::Reader asked);
   outcome refuse(const char* reason);
-  entry* find(const request_key& which);
-  bool is_next(const series_key& key, const series& group, entry_iterator x, bool next_cids_known) const;
+  entry* find(const request_key& key);
+  bool is_next(const series_key& key, const series& group, entry_iterator position, bool next_cids_known) const;
   void queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known);
-  void queue(const request_key& which, entry& x, int64_t position);
-  void set_early(entry& x);
-  void erase(series& group, entry_iterator x);
+  void queue(const request_key& key, entry& stored, int64_t position);
+  void set_early(entry& stored);
+  void erase(series& group, entry_iterator position);
   client remove(const series_key& key);
 
   const execution& performed_;

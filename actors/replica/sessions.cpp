@@ -41,16 +41,16 @@ void session_table::resume_after_loss(uint64_t id, uint64_t cid, bool opens, int
   found->second.next_cid = std::max(found->second.next_cid, cid);
 }
 
-void session_table::forget(const session& x) {
-  by_number_.erase(x.number);
-  all_results_bytes_ -= x.results_bytes;
+void session_table::forget(const session& state) {
+  by_number_.erase(state.number);
+  all_results_bytes_ -= state.results_bytes;
 }
 
-void session_table::forget_first_result(session& x) {
-  auto bytes = held_bytes(x.results.front().second);
-  x.results_bytes -= bytes;
+void session_table::forget_first_result(session& state) {
+  auto bytes = held_bytes(state.results.front().second);
+  state.results_bytes -= bytes;
   all_results_bytes_ -= bytes;
-  x.results.pop_front();
+  state.results.pop_front();
 }
 
 session_table::turn session_table::turn_of(uint64_t id, uint64_t cid) const {
@@ -127,9 +127,9 @@ session_table::snapshot_view::snapshot_view(session_table& source)
 }
 
 /// Ids increase, so sessions that were opened after the view have ids from `end_` on.
-void session_table::snapshot_view::before_change(uint64_t id, const session& x) {
+void session_table::snapshot_view::before_change(uint64_t id, const session& state) {
   if (id > cursor_ && id < end_ && changed_ids_.insert(id).second)
-    changed_.emplace_back(id, x);
+    changed_.emplace_back(id, state);
 }
 
 std::optional<std::pair<uint64_t, session_table::session>> session_table::snapshot_view::next() {
@@ -147,15 +147,15 @@ std::optional<std::pair<uint64_t, session_table::session>> session_table::snapsh
   return kept;
 }
 
-bool session_table::restore(uint64_t id, session x) {
-  if (sessions_.size() >= limit || by_number_.contains(x.number) || sessions_.contains(id))
+bool session_table::restore(uint64_t id, session state) {
+  if (sessions_.size() >= limit || by_number_.contains(state.number) || sessions_.contains(id))
     return false;
-  x.results_bytes = 0;
-  for (auto& [cid, result] : x.results)
-    x.results_bytes += held_bytes(result);
-  all_results_bytes_ += x.results_bytes;
-  by_number_[x.number] = id;
-  sessions_.emplace(id, std::move(x));
+  state.results_bytes = 0;
+  for (auto& [cid, result] : state.results)
+    state.results_bytes += held_bytes(result);
+  all_results_bytes_ += state.results_bytes;
+  by_number_[state.number] = id;
+  sessions_.emplace(id, std::move(state));
   return true;
 }
 

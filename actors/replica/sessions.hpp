@@ -87,7 +87,7 @@ public:
 
   private:
     friend session_table;
-    void before_change(uint64_t id, const session& x);
+    void before_change(uint64_t id, const session& state);
 
     session_table& table_;
     uint64_t end_;                                      // sessions from this id on were opened after the view
@@ -99,17 +99,17 @@ public:
   const std::map<uint64_t, session>& all() const { return sessions_; }
 
   /// Inserts a session from a snapshot. Returns false if its id or number is in use, or if the table is full.
-  bool restore(uint64_t id, session x);
+  bool restore(uint64_t id, session state);
   void restore_clock(int64_t expired_at) { expired_at_ = expired_at; }
 
 private:
   static size_t held_bytes(const message<schema::Reply>& result) { return result.size_bytes() + result_overhead_bytes; }
-  void before_change(uint64_t id, const session& x) {
+  void before_change(uint64_t id, const session& state) {
     if (view_)
-      view_->before_change(id, x);
+      view_->before_change(id, state);
   }
-  void forget_first_result(session& x);
-  void forget(const session& x);
+  void forget_first_result(session& state);
+  void forget(const session& state);
 
   int64_t lifetime_ms_;
   size_t all_results_limit_;

@@ -32,8 +32,8 @@ void snapshots::set_threshold() {
 
 // -- taking -------------------------------------------------------------------
 
-void snapshots::begin(std::unique_ptr<state_snapshot> what) {
-  source_ = std::move(what);
+void snapshots::begin(std::unique_ptr<state_snapshot> content) {
+  source_ = std::move(content);
   in_progress_ = {source_->slot_out(), source_->token(), 0};
   file_ = std::make_shared<unfinished_file>(files_, path_of(in_progress_));
   since_bytes_ = 0;
@@ -122,15 +122,15 @@ void snapshots::give_up(time_point now) {
   obsolete_.unfinished.push_back(std::move(file_));
 }
 
-void snapshots::add(const snapshot_info& x) {
-  std::erase_if(kept_, [&](auto& each) { return each.slot_out == x.slot_out; }); // Its file was replaced.
-  auto position = std::find_if(kept_.begin(), kept_.end(), [&](auto& each) { return each.slot_out > x.slot_out; });
-  kept_.insert(position, x);
+void snapshots::add(const snapshot_info& info) {
+  std::erase_if(kept_, [&](auto& each) { return each.slot_out == info.slot_out; }); // Its file was replaced.
+  auto position = std::find_if(kept_.begin(), kept_.end(), [&](auto& each) { return each.slot_out > info.slot_out; });
+  kept_.insert(position, info);
   set_threshold();
   retire_old();
-  std::erase(refused_, path_of(x)); // The new file has overwritten the unusable one.
+  std::erase(refused_, path_of(info)); // The new file has overwritten the unusable one.
   auto& files = obsolete_.files;
-  std::erase(files, path_of(x));
+  std::erase(files, path_of(info));
   files.insert(files.end(), refused_.begin(), refused_.end());
   refused_.clear();
 }

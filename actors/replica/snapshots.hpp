@@ -56,7 +56,7 @@ public:
     auto wanted = newest < wanted_ && wanted_ <= slot_out && newest < slot_out;
     return !source_ && (since_bytes_ >= threshold_bytes_ || wanted) && retry_.due(now);
   }
-  void begin(std::unique_ptr<state_snapshot> what);
+  void begin(std::unique_ptr<state_snapshot> content);
   bool taking() const { return source_ != nullptr; }
   /// Returns true if the disk is too slow. `held_bytes` then exceeds the largest of `held_limit_bytes`, a third of the last
   /// snapshot, and a third of the current one.
@@ -70,7 +70,7 @@ public:
   std::string done(const caf::error& failure, time_point now);
 
   /// Registers a complete snapshot file, such as one fetched from another replica.
-  void add(const snapshot_info& x);
+  void add(const snapshot_info& info);
 
   // -- kept snapshots
 
@@ -79,9 +79,9 @@ public:
   /// Returns the newest snapshot, or null if there is none.
   const snapshot_info* latest() const { return kept_.empty() ? nullptr : &kept_.back(); }
   const snapshot_info* find(log_token token) const;
-  std::filesystem::path path_of(const snapshot_info& x) const { return snapshot_path(options_.directory, x.slot_out); }
+  std::filesystem::path path_of(const snapshot_info& info) const { return snapshot_path(options_.directory, info.slot_out); }
   /// Protects a snapshot from removal until `until`.
-  void pin(const snapshot_info& x, time_point until) { pinned_[x.token] = until; }
+  void pin(const snapshot_info& info, time_point until) { pinned_[info.token] = until; }
   void expire_pins(time_point now);
 
   uint64_t taken() const { return count_; }

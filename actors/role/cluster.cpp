@@ -9,9 +9,9 @@
 
 namespace synod {
 
-std::string to_string(const endpoint& x) {
-  auto host = x.host.find(':') == std::string::npos ? x.host : "[" + x.host + "]";
-  return host + ":" + std::to_string(x.port);
+std::string to_string(const endpoint& address) {
+  auto host = address.host.find(':') == std::string::npos ? address.host : "[" + address.host + "]";
+  return host + ":" + std::to_string(address.port);
 }
 
 std::optional<endpoint> parse_endpoint(const std::string& text, const char* default_host) {

@@ -17,7 +17,7 @@ struct endpoint {
   uint16_t port = 0;
 };
 
-std::string to_string(const endpoint& x);
+std::string to_string(const endpoint& address);
 
 /// Parses "HOST:PORT" or "[IPV6]:PORT", and a bare "PORT" if `default_host` is set. Returns `nullopt` if `text` is malformed.
 std::optional<endpoint> parse_endpoint(const std::string& text, const char* default_host = nullptr);

@@ -48,8 +48,8 @@ struct stored_context {
   const std::string& cluster;
   const std::string& node;
   const std::function<void(const finding&)>& report; ///< call it for each finding, without delay
-  /// Creates a progress callback for a long read. `what` names the data for the user.
-  const std::function<progress(const std::string& what)>& reading;
+  /// Creates a progress callback for a long read. `label` names the data for the user.
+  const std::function<progress(const std::string& label)>& reading;
 };
 
 /// The argument of `role_definition::restore`: a new data directory for a restored cluster. Valid only during that call.
@@ -61,8 +61,8 @@ struct restore_context {
   const std::filesystem::path& backup; ///< a valid snapshot file; empty: the cluster starts at slot 1, without state
   uint64_t slot_out;                   ///< first slot that the snapshot does not cover
   const std::function<uint64_t()>& random;
-  /// Creates a progress callback for a long write. `what` names the data for the user.
-  const std::function<progress(const std::string& what)>& writing;
+  /// Creates a progress callback for a long write. `label` names the data for the user.
+  const std::function<progress(const std::string& label)>& writing;
   using append = std::function<caf::error(const message<schema::Pvalue>&)>;
   /// Calls its argument with each decided pvalue, starting at `slot_out`, one per slot. Empty if there are no such pvalues.
   const std::function<caf::error(const append&)>& decided;

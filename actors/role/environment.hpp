@@ -64,7 +64,7 @@ public:
   /// Returns whether roles should report events; by default, whether the log level is debug. Each `event_reporter` asks once.
   virtual bool wants_events();
   /// Receives an event from an `event_reporter`. By default, writes it to the debug log.
-  virtual void report(const event& x);
+  virtual void report(const event& reported);
 
   /// Logs `why` and exits the process without further sends or writes. Thread-safe. In the simulator this function returns, but
   /// the role's later actions have no effect.
@@ -74,6 +74,6 @@ public:
 using environment_ptr = std::shared_ptr<environment>;
 
 /// Returns a callback that logs the progress of a slow startup step once per second. `host` must outlive the callback.
-progress log_progress(environment& host, std::string what);
+progress log_progress(environment& host, std::string label);
 
 } // namespace synod

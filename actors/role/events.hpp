@@ -25,8 +25,8 @@ struct node_ref {
 struct event_field {
   event_field(const char* key, std::unsigned_integral auto number) : name{key}, value{uint64_t{number}} {}
   event_field(const char* key, std::signed_integral auto number) : name{key}, value{int64_t{number}} {}
-  event_field(const char* key, ballot x) : name{key}, value{x} {}
-  event_field(const char* key, node_ref x) : name{key}, value{x} {}
+  event_field(const char* key, ballot number) : name{key}, value{number} {}
+  event_field(const char* key, node_ref node) : name{key}, value{node} {}
   event_field(const char* key, std::string_view text) : name{key}, value{text} {}
 
   const char* name;
@@ -51,7 +51,7 @@ struct event {
 
 /// Returns a line such as "acceptor refused p2a: a higher ballot was promised; slot=7", or "leader is now passive: ...".
 /// Prints the nodes that `names` contains by name, and others by id.
-std::string to_string(const event& x, const cluster* names = nullptr);
+std::string to_string(const event& reported, const cluster* names = nullptr);
 
 /// Reports the events of one role to its environment, which must outlive the reporter.
 ///
@@ -70,18 +70,26 @@ public:
 
   bool enabled() const { return host_ != nullptr; }
 
-  void ignored(const char* message, const char* reason, fields x = {}) const { report(event_kind::ignored, message, reason, x); }
-  void refused(const char* message, const char* reason, fields x = {}) const { report(event_kind::refused, message, reason, x); }
-  void delayed(const char* message, const char* reason, fields x = {}) const { report(event_kind::delayed, message, reason, x); }
-  void changed(const char* state, const char* reason, fields x = {}) const { report(event_kind::changed, state, reason, x); }
+  void ignored(const char* message, const char* reason, fields details = {}) const {
+    report(event_kind::ignored, message, reason, details);
+  }
+  void refused(const char* message, const char* reason, fields details = {}) const {
+    report(event_kind::refused, message, reason, details);
+  }
+  void delayed(const char* message, const char* reason, fields details = {}) const {
+    report(event_kind::delayed, message, reason, details);
+  }
+  void changed(const char* state, const char* reason, fields details = {}) const {
+    report(event_kind::changed, state, reason, details);
+  }
 
-  void report(event_kind kind, const char* subject, const char* reason, fields x) const {
+  void report(event_kind kind, const char* subject, const char* reason, fields details) const {
     if (enabled()) [[unlikely]]
-      deliver(kind, subject, reason, x);
+      deliver(kind, subject, reason, details);
   }
 
 private:
-  void deliver(event_kind kind, const char* subject, const char* reason, fields x) const;
+  void deliver(event_kind kind, const char* subject, const char* reason, fields details) const;
 
   environment* host_ = nullptr; // null if it wants no events
   const char* role_ = "";

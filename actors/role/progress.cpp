@@ -15,12 +15,12 @@ void progress_reporter::operator()(uint64_t bytes, uint64_t total_bytes) {
   reported_at_ = now;
   constexpr uint64_t mib = 1u << 20;
   bytes = std::min(bytes, total_bytes);
-  print_(fmt::format("{}: {} %, {} of {} MiB", what_, total_bytes == 0 ? 100 : bytes * 100 / total_bytes, bytes / mib,
+  print_(fmt::format("{}: {} %, {} of {} MiB", label_, total_bytes == 0 ? 100 : bytes * 100 / total_bytes, bytes / mib,
                      total_bytes / mib));
 }
 
-progress log_progress(environment& host, std::string what) {
-  return progress_reporter{std::move(what), [&host] { return host.wall_clock_us(); },
+progress log_progress(environment& host, std::string label) {
+  return progress_reporter{std::move(label), [&host] { return host.wall_clock_us(); },
                            [&host](const std::string& text) { host.log().info("{}", text); }};
 }
 

@@ -66,10 +66,10 @@ public:
 
 private:
   template <class Actor, class... Ts, size_t... Is>
-  static caf::strong_actor_ptr spawn_from(const environment_ptr& environment, const caf::message& xs,
+  static caf::strong_actor_ptr spawn_from(const environment_ptr& environment, const caf::message& spawn_arguments,
                                           std::index_sequence<Is...>) {
     auto spawn = [&](auto&... first) {
-      auto actor = environment->system().spawn<hosted_actor<Actor>>(environment, first..., xs.get_as<Ts>(Is)...);
+      auto actor = environment->system().spawn<hosted_actor<Actor>>(environment, first..., spawn_arguments.get_as<Ts>(Is)...);
       return caf::actor_cast<caf::strong_actor_ptr>(actor);
     };
     if constexpr (std::is_constructible_v<Actor, caf::actor_config&, environment_ptr, Ts...>)

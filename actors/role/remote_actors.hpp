@@ -49,9 +49,9 @@ public:
 
 private:
   template <class Handle, class Self, class Then>
-  void ask(Self* self, caf::atom_value what, node_id node, std::string name, caf::message arguments, Then then) const {
+  void ask(Self* self, caf::atom_value action, node_id node, std::string name, caf::message arguments, Then then) const {
     auto interface = self->system().template message_types<Handle>();
-    self->request(directory_, timeout, what, own_, node, std::move(name), std::move(arguments), std::move(interface))
+    self->request(directory_, timeout, action, own_, node, std::move(name), std::move(arguments), std::move(interface))
       .then([then](caf::strong_actor_ptr& actor) mutable { then(caf::expected<Handle>{caf::actor_cast<Handle>(actor)}); },
             [then](caf::error& why) mutable { then(caf::expected<Handle>{std::move(why)}); });
   }

@@ -15,8 +15,8 @@ constexpr size_t digits = 12;
 
 } // namespace
 
-caf::error log_problem(const fs::path& file, const std::string& what) {
-  return caf::make_error(caf::sec::invalid_argument, file.string() + ": " + what);
+caf::error log_problem(const fs::path& file, const std::string& problem) {
+  return caf::make_error(caf::sec::invalid_argument, file.string() + ": " + problem);
 }
 
 caf::error log_part_missing(const fs::path& file, const std::string& why) {

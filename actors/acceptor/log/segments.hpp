@@ -13,7 +13,7 @@
 namespace synod {
 
 /// Returns the error "FILE: WHAT" for a damaged or unusable log.
-caf::error log_problem(const std::filesystem::path& file, const std::string& what);
+caf::error log_problem(const std::filesystem::path& file, const std::string& problem);
 /// Returns the error for a missing log file. `why` is the evidence that the file should exist.
 caf::error log_part_missing(const std::filesystem::path& file, const std::string& why);
 

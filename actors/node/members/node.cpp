@@ -85,16 +85,16 @@ void node::on_exit() {
 }
 
 /// Keeps the original sender, so that the replica replies directly.
-void node::forward_to_replica(caf::message x) {
+void node::forward_to_replica(caf::message content) {
   if (auto to = role("replica"))
-    caf::actor_cast<caf::strong_actor_ptr>(to)->enqueue(current_sender(), caf::make_message_id(), std::move(x), context());
+    caf::actor_cast<caf::strong_actor_ptr>(to)->enqueue(current_sender(), caf::make_message_id(), std::move(content), context());
   else
     events_.ignored("query or snapshot request", "this node has no replica");
 }
 
-void node::notify_roles(const peer& x) {
+void node::notify_roles(const peer& change) {
   for (auto& role : options_.roles)
-    caf::anon_send(role.handle, x);
+    caf::anon_send(role.handle, change);
 }
 
 // -- links --------------------------------------------------------------------
@@ -504,7 +504,7 @@ void node::check_majority() {
 
 /// Sends a request to the selected roles and combines their replies. Omits roles that do not reply in time.
 template <class... Request>
-node::status_promise node::ask_roles(const std::function<bool(const local_role&)>& which, const Request&... xs) {
+node::status_promise node::ask_roles(const std::function<bool(const local_role&)>& is_selected, const Request&... contents) {
   struct collected_replies {
     std::vector<message<schema::RoleStatus>> answers;
     size_t missing = 1; // this call itself
@@ -516,10 +516,10 @@ node::status_promise node::ask_roles(const std::function<bool(const local_role&)
       promise.deliver(write_status(all->answers));
   };
   for (auto& role : options_.roles) {
-    if (!which(role))
+    if (!is_selected(role))
       continue;
     ++all->missing;
-    request(role.handle, role_status_timeout, xs...)
+    request(role.handle, role_status_timeout, contents...)
       .then(
         [all, finish_one](const message<schema::RoleStatus>& answer) mutable {
           all->answers.push_back(answer);

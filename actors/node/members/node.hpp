@@ -103,7 +103,7 @@ private:
   message<schema::NodeStatus> write_status(const std::vector<message<schema::RoleStatus>>& roles) const;
   using status_promise = caf::typed_response_promise<message<schema::NodeStatus>>;
   template <class... Request>
-  status_promise ask_roles(const std::function<bool(const local_role&)>& which, const Request&... xs);
+  status_promise ask_roles(const std::function<bool(const local_role&)>& is_selected, const Request&... contents);
   message<schema::Hello> accepting() const;
   handles role_handles() const;
   void log_stranger(const std::string& name, const std::string& why);
@@ -132,8 +132,8 @@ private:
   void send_record();
   void store_records();
   void check_majority();
-  void notify_roles(const peer& x);
-  void forward_to_replica(caf::message x);
+  void notify_roles(const peer& change);
+  void forward_to_replica(caf::message content);
   const std::string& name_of(node_id other) const { return links_.at(other).name; }
   const node_description& self() const { return *config_->find(options_.self); }
   bool ensure_link(node_id other, const schema::Hello::Reader& hello);

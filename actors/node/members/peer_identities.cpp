@@ -116,9 +116,9 @@ block_ptr peer_identities::content() const {
   return all.finish().content();
 }
 
-peer_identities::tokens tokens_of(schema::KnownNodes::Reader x) {
+peer_identities::tokens tokens_of(schema::KnownNodes::Reader source) {
   peer_identities::tokens all;
-  for (auto each : x.getNodes())
+  for (auto each : source.getNodes())
     all.emplace(each.getNode().cStr(), peer_identities::directory{each.getToken(), each.getStart()});
   return all;
 }
@@ -131,25 +131,25 @@ directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t
   return found;
 }
 
-void write(const directory_history& x, capnp::List<schema::Start>::Builder to) {
+void write(const directory_history& source, capnp::List<schema::Start>::Builder to) {
   unsigned i = 0;
-  for (auto& each : x.starts) {
+  for (auto& each : source.starts) {
     to[i].setNumber(each.number);
     to[i++].setRecord(each.record);
   }
 }
 
-bool is_remembered(const node_description& x) {
-  return x.has("acceptor") || x.has("leader");
+bool is_remembered(const node_description& described) {
+  return described.has("acceptor") || described.has("leader");
 }
 
-std::string replaced_directory_error(const peer_identities::difference& x) {
+std::string replaced_directory_error(const peer_identities::difference& mismatch) {
   return fmt::format(
     "the data directory of node '{}' was wiped or replaced (token={:016x} expected={:016x}). The node has lost its "
     "promises and votes, so acknowledged writes could be lost if it took part. Put its original data directory back "
     "unchanged (not a backup), or replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} "
     "NAME",
-    x.node, x.reported, x.known, x.node);
+    mismatch.node, mismatch.reported, mismatch.known, mismatch.node);
 }
 
 std::string older_copy_error(const std::string& node) {

@@ -107,15 +107,15 @@ private:
 };
 
 /// Returns whether peers track this node's data directory. Only acceptors and leaders have state whose loss breaks safety.
-bool is_remembered(const node_description& x);
+bool is_remembered(const node_description& described);
 
-peer_identities::tokens tokens_of(schema::KnownNodes::Reader x);
+peer_identities::tokens tokens_of(schema::KnownNodes::Reader source);
 
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record);
-void write(const directory_history& x, capnp::List<schema::Start>::Builder to);
+void write(const directory_history& source, capnp::List<schema::Start>::Builder to);
 
 /// The error text for a node whose data directory was wiped or replaced.
-std::string replaced_directory_error(const peer_identities::difference& x);
+std::string replaced_directory_error(const peer_identities::difference& mismatch);
 /// The error text for a node with an older copy of its data directory.
 std::string older_copy_error(const std::string& node);
 

@@ -242,11 +242,12 @@ std::optional<int> process::start(const node_description& self, const std::files
 }
 
 /// Waits until the role answers a status request, because a node must not run with a role missing.
-caf::error process::start_role(hosted_node& of, const std::string& name, const identity& who, const remote_actors& actors) {
+caf::error process::start_role(hosted_node& of, const std::string& name, const identity& own_identity,
+                               const remote_actors& actors) {
   caf::expected<caf::actor> spawned{caf::sec::runtime_error};
   try {
-    spawned =
-      known_.role(name)->spawn({who, config_->options_of(name), of.environment, of.environment->has_stored(name), actors});
+    spawned = known_.role(name)->spawn(
+      {own_identity, config_->options_of(name), of.environment, of.environment->has_stored(name), actors});
   } catch (...) {
     return caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
   }

@@ -60,7 +60,7 @@ private:
     std::unique_ptr<synod::peer_listener> peer_listener{}; // null if the node has no peer port
   };
 
-  caf::error start_role(hosted_node& of, const std::string& name, const identity& who, const remote_actors& actors);
+  caf::error start_role(hosted_node& of, const std::string& name, const identity& own_identity, const remote_actors& actors);
   void stop_gateways();
   static std::optional<int> check_identity(hosted_node& one, const hosted_node& other);
   uint64_t random();

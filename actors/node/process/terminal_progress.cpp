@@ -18,11 +18,11 @@ int64_t steady_us() {
 
 terminal_progress::terminal_progress() : on_{::isatty(STDERR_FILENO) == 1} {}
 
-synod::progress terminal_progress::of(const std::string& what) {
+synod::progress terminal_progress::of(const std::string& label) {
   if (!on_)
     return {};
-  show(what);
-  return progress_reporter{what, steady_us, [this](const std::string& text) { show(text); }};
+  show(label);
+  return progress_reporter{label, steady_us, [this](const std::string& text) { show(text); }};
 }
 
 void terminal_progress::show(const std::string& text) {

@@ -15,8 +15,8 @@ public:
   terminal_progress(const terminal_progress&) = delete;
   terminal_progress& operator=(const terminal_progress&) = delete;
 
-  /// Returns a progress callback with the label `what`, such as "reading FILE". The callback must not outlive this object.
-  synod::progress of(const std::string& what);
+  /// Returns a progress callback that prints `label`, such as "reading FILE". The callback must not outlive this object.
+  synod::progress of(const std::string& label);
   void show(const std::string& text);
   /// Erases the line. Call it before printing anything else.
   void clear();

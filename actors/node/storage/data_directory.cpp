@@ -64,8 +64,8 @@ data_directory::failure data_directory::failure_of(const caf::error& problem) {
   return {problem == caf::sec::invalid_argument ? fault::wrong_directory : fault::unusable, text_of(problem)};
 }
 
-data_directory::failure data_directory::wrong_directory(const std::string& what) const {
-  return {fault::wrong_directory, path_.string() + ": " + what};
+data_directory::failure data_directory::wrong_directory(const std::string& problem) const {
+  return {fault::wrong_directory, path_.string() + ": " + problem};
 }
 
 std::optional<data_directory::failure> data_directory::check(disk& files, const fs::path& path, const owner& expected_owner) {

@@ -84,7 +84,7 @@ private:
   std::optional<failure> increment_incarnation(disk& files, const std::vector<std::string>& names);
   std::optional<failure> write_incarnation(disk& files) const;
   std::optional<failure> write_identity(disk& files) const;
-  failure wrong_directory(const std::string& what) const;
+  failure wrong_directory(const std::string& problem) const;
 
   std::filesystem::path path_;
   owner owner_;

@@ -52,12 +52,12 @@ void disk_ring::prepare(io_uring_sqe& entry, int file, size_t offset, std::span<
 }
 
 /// An entry whose submission failed stays queued and would be submitted with the next one. A failure therefore disables the ring.
-bool disk_ring::submit(request& x) {
+bool disk_ring::submit(request& pending) {
   auto* entry = is_usable_ ? io_uring_get_sqe(&ring_) : nullptr;
   if (!entry)
     return false;
-  prepare(*entry, x.file, x.offset, x.left);
-  io_uring_sqe_set_data(entry, &x);
+  prepare(*entry, pending.file, pending.offset, pending.left);
+  io_uring_sqe_set_data(entry, &pending);
   is_usable_ = io_uring_submit(&ring_) == 1;
   return is_usable_;
 }
@@ -81,13 +81,13 @@ void disk_ring::finish() {
 }
 
 /// Submits the rest of a partial write, or reports the result.
-void disk_ring::on_completed(request& x, int result) {
+void disk_ring::on_completed(request& pending, int result) {
   auto written = result > 0 ? static_cast<size_t>(result) : 0;
-  x.offset += written;
-  x.left = x.left.subspan(written);
-  if (written > 0 && !x.left.empty() && submit(x))
+  pending.offset += written;
+  pending.left = pending.left.subspan(written);
+  if (written > 0 && !pending.left.empty() && submit(pending))
     return;
-  std::unique_ptr<request> done{&x};
+  std::unique_ptr<request> done{&pending};
   --in_flight_;
   done->then(done->left.empty() ? 0 : result < 0 ? -result : written > 0 ? EAGAIN : ENOSPC);
 }

@@ -52,8 +52,8 @@ private:
     write_handler then;
   };
 
-  bool submit(request& x);
-  void on_completed(request& x, int result);
+  bool submit(request& pending);
+  void on_completed(request& pending, int result);
 
   io_uring ring_{};
   std::string problem_;

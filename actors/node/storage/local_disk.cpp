@@ -169,17 +169,17 @@ void local_disk::finish() {
 
 // -- the ring -----------------------------------------------------------------
 
-void local_disk::append(records x, completion done) {
-  if (!write_in_ring(x, done))
-    disk::append(std::move(x), std::move(done));
+void local_disk::append(records appended, completion done) {
+  if (!write_in_ring(appended, done))
+    disk::append(std::move(appended), std::move(done));
 }
 
-bool local_disk::write_in_ring(const records& x, const completion& done) {
+bool local_disk::write_in_ring(const records& appended, const completion& done) {
   auto& lane = workers_[static_cast<size_t>(lane::durable)];
   if (!loop_ || !loop_->in_loop() || !has_ring_ || !lane.try_pause())
     return false;
-  auto laid = x.to->has_failed() ? std::nullopt : static_cast<local_file&>(*x.to).lay_out(x, staged_->bytes);
-  auto written = [this, x, done](int failure) { on_written(failure, x, done); };
+  auto laid = appended.to->has_failed() ? std::nullopt : static_cast<local_file&>(*appended.to).lay_out(appended, staged_->bytes);
+  auto written = [this, appended, done](int failure) { on_written(failure, appended, done); };
   if (laid && loop_->ring().write(laid->descriptor, laid->offset, laid->content, std::move(written)))
     return true;
   if (laid && std::exchange(has_ring_, false) && loop_->ring().problem().empty())
@@ -188,12 +188,13 @@ bool local_disk::write_in_ring(const records& x, const completion& done) {
   return false;
 }
 
-void local_disk::on_written(int failure, const records& x, const completion& done) {
+void local_disk::on_written(int failure, const records& appended, const completion& done) {
   auto& lane = workers_[static_cast<size_t>(lane::durable)];
   has_ring_ = failure != EINVAL && failure != EOPNOTSUPP;
   if (disk_ring::is_ring_error(failure))
-    return lane.resume(job{[x] { return x.append(); }, done});
-  auto outcome = x.to->appended(failure == 0 ? caf::error{} : static_cast<local_file&>(*x.to).cannot_write(x.offset, failure));
+    return lane.resume(job{[appended] { return appended.append(); }, done});
+  auto outcome = appended.to->appended(
+    failure == 0 ? caf::error{} : static_cast<local_file&>(*appended.to).cannot_write(appended.offset, failure));
   done.notify(std::move(outcome));
   lane.resume(); // Resume only now, so that completions arrive in order.
 }

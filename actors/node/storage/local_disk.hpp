@@ -37,7 +37,7 @@ public:
   caf::error sync_directory(const std::filesystem::path& directory) override;
   caf::expected<uint64_t> free_bytes(const std::filesystem::path& directory) override;
   void submit(lane where, std::function<caf::error()> work, completion done) override;
-  void append(records x, completion done) override;
+  void append(records appended, completion done) override;
 
   /// Waits for all submitted jobs; no job may be submitted afterwards. Call it from one thread, after all roles have stopped.
   /// Neither this function nor the destructor may run on the loop's thread, because they may wait for the loop.
@@ -68,8 +68,8 @@ private:
     std::array<std::byte, 256u << 10> bytes;
   };
 
-  bool write_in_ring(const records& x, const completion& done);
-  void on_written(int failure, const records& x, const completion& done);
+  bool write_in_ring(const records& appended, const completion& done);
+  void on_written(int failure, const records& appended, const completion& done);
 
   std::array<worker, lane_count> workers_;
   loop_scheduler* loop_;

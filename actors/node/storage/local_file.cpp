@@ -117,15 +117,15 @@ caf::error local_file::write_blocks(size_t offset, std::span<const std::span<con
   return end_blocks(offset, staged.first(used));
 }
 
-std::optional<local_file::blocks> local_file::lay_out(const disk::records& x, bytes staged) {
-  auto used = x.offset % disk::block_bytes;
-  auto offset = x.offset - used;
+std::optional<local_file::blocks> local_file::lay_out(const disk::records& appended, bytes staged) {
+  auto used = appended.offset % disk::block_bytes;
+  auto offset = appended.offset - used;
   auto has_tail = used == 0 || (offset == tail_offset_ && used <= tail_bytes_); // Otherwise the block must be read first.
   auto capacity = std::min(staged.size(), size_ - std::min(size_, offset)) / disk::block_bytes * disk::block_bytes;
-  if (read_only_ != 0 || direct_fd_ < 0 || direct_fd_ == cached_fd_ || !has_tail || used + x.bytes > capacity)
+  if (read_only_ != 0 || direct_fd_ < 0 || direct_fd_ == cached_fd_ || !has_tail || used + appended.bytes > capacity)
     return std::nullopt;
   std::copy_n(tail_.begin(), used, staged.begin());
-  for (auto part : x.parts()) {
+  for (auto part : appended.parts()) {
     std::copy(part.begin(), part.end(), staged.begin() + static_cast<ptrdiff_t>(used));
     used += part.size();
   }

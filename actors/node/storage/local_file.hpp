@@ -45,7 +45,7 @@ public:
 
   /// Copies the records into `staged` as whole blocks, which the caller then writes. Returns `nullopt` if they do not fit into
   /// `staged` or the file, or if only `write` can write them.
-  std::optional<blocks> lay_out(const disk::records& x, bytes staged);
+  std::optional<blocks> lay_out(const disk::records& appended, bytes staged);
   /// Returns the error for a write that failed with the errno value `why`.
   caf::error cannot_write(size_t offset, int why = errno) const;
 

@@ -39,7 +39,7 @@ std::string origin_of(const snapshot_description& backup) {
 caf::error restore_data_directory(const registry& known, disk& files, const fs::path& directory, const cluster& config,
                                   const node_description& self, const initial_state& from,
                                   const std::function<uint64_t()>& random,
-                                  const std::function<progress(const std::string& what)>& writing) {
+                                  const std::function<progress(const std::string& label)>& writing) {
   if (from.machine != config.state_machine)
     return cannot_restore(from.snapshot, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
                                                      from.machine, config.state_machine));

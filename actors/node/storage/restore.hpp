@@ -31,6 +31,6 @@ struct initial_state {
 caf::error restore_data_directory(const registry& known, disk& files, const std::filesystem::path& directory,
                                   const cluster& config, const node_description& self, const initial_state& from,
                                   const std::function<uint64_t()>& random,
-                                  const std::function<progress(const std::string& what)>& writing);
+                                  const std::function<progress(const std::string& label)>& writing);
 
 } // namespace synod

@@ -14,6 +14,6 @@ namespace synod {
 bool verify_data_directory(
   const registry& known, disk& files, const std::filesystem::path& directory,
   const std::function<void(const finding&)>& on_finding,
-  const std::function<progress(const std::string& what)>& make_progress = [](const std::string&) { return progress{}; });
+  const std::function<progress(const std::string& label)>& make_progress = [](const std::string&) { return progress{}; });
 
 } // namespace synod

@@ -69,12 +69,12 @@ private:
                            "the actor '" + name + "' lacks the expected interface");
   }
 
-  void on_peer(const peer& x) {
-    if (x.role != actor_directory_name)
+  void on_peer(const peer& change) {
+    if (change.role != actor_directory_name)
       return;
-    directories_.erase(x.node);
-    if (x.handle)
-      directories_.emplace(x.node, caf::actor_cast<caf::actor>(x.handle));
+    directories_.erase(change.node);
+    if (change.handle)
+      directories_.emplace(change.node, caf::actor_cast<caf::actor>(change.handle));
   }
 
   /// Sends its own request instead of delegating, so that the other directory can monitor this one as the owner.

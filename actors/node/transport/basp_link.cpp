@@ -52,15 +52,15 @@ caf::error basp_link::check_capacity() const {
                            + " MiB of unsent messages from users' roles; send less, or wait for responses");
 }
 
-bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& what) {
-  auto& sender = *what.sender;
-  if (!is_open() || !what.mid.is_async() || !what.stages.empty() || actor_host::is_host_of(*sender.get())
+bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& element) {
+  auto& sender = *element.sender;
+  if (!is_open() || !element.mid.is_async() || !element.stages.empty() || actor_host::is_host_of(*sender.get())
       || bulk_.has_sender(sender.id()))
     return false;
-  header frame{basp::message_type::direct_message, 0, 0, what.mid.integer_value(), sender.id(), to};
-  if (!basp_codec::write_frequent(output(), frame, what.content(), sent_))
+  header frame{basp::message_type::direct_message, 0, 0, element.mid.integer_value(), sender.id(), to};
+  if (!basp_codec::write_frequent(output(), frame, element.content(), sent_))
     return false;
-  note_output(!may_wait(what.content()));
+  note_output(!may_wait(element.content()));
   end_if_overfull();
   return true;
 }

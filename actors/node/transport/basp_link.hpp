@@ -38,7 +38,7 @@ public:
   caf::error send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content);
   /// Writes a frequent message of a built-in role for an actor of the other process (basp_codec.hpp). The sender must be an actor
   /// in this process's registry. Returns false if the message needs `send`.
-  bool send_frequent(caf::actor_id to, const caf::mailbox_element& what);
+  bool send_frequent(caf::actor_id to, const caf::mailbox_element& element);
   /// Reports that an actor of a third process can no longer be reached through this process.
   void send_down(const caf::node_id& third, caf::actor_id actor);
   /// Returns the buffer for the frames that CAF writes. An actor's down message must not overtake its queued messages.

@@ -50,20 +50,20 @@ public:
   caf::error apply_raw(size_t size, void* to) override { return note(in_.apply_raw(size, to)); }
 
 protected:
-  caf::error apply_impl(int8_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(uint8_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(int16_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(uint16_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(int32_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(uint32_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(int64_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(uint64_t& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(float& x) override { return read_bits<uint32_t>(x); }
-  caf::error apply_impl(double& x) override { return read_bits<uint64_t>(x); }
-  caf::error apply_impl(long double& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(std::string& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(std::u16string& x) override { return note(in_.apply(x)); }
-  caf::error apply_impl(std::u32string& x) override { return note(in_.apply(x)); }
+  caf::error apply_impl(int8_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(uint8_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(int16_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(uint16_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(int32_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(uint32_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(int64_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(uint64_t& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(float& value) override { return read_bits<uint32_t>(value); }
+  caf::error apply_impl(double& value) override { return read_bits<uint64_t>(value); }
+  caf::error apply_impl(long double& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(std::string& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(std::u16string& value) override { return note(in_.apply(value)); }
+  caf::error apply_impl(std::u32string& value) override { return note(in_.apply(value)); }
 
 private:
   /// See `message_writer`.

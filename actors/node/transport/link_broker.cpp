@@ -76,15 +76,16 @@ public:
       ++named_by_->proxies;
   }
 
-  void enqueue(caf::mailbox_element_ptr what, caf::execution_unit* unit) override {
-    if (loop_.in_loop() && unit && unit != &loop_.unit() && what->mid.is_request() && is_blocking(what->sender))
-      refuse(what->sender, what->mid,
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
+    if (loop_.in_loop() && unit && unit != &loop_.unit() && element->mid.is_request() && is_blocking(element->sender))
+      refuse(element->sender, element->mid,
              caf::make_error(caf::sec::runtime_error, "a role must not wait for another node; use request(...).then(...)"));
     else if (loop_.in_loop())
-      send(*what);
+      send(*element);
     else
-      loop_.post(loop_task{
-        [self = caf::strong_actor_ptr{ctrl()}, what = std::move(what)] { static_cast<proxy*>(self->get())->send(*what); }});
+      loop_.post(loop_task{[self = caf::strong_actor_ptr{ctrl()}, element = std::move(element)] {
+        static_cast<proxy*>(self->get())->send(*element);
+      }});
   }
 
   void kill_proxy(caf::execution_unit* unit, caf::error reason) override {
@@ -94,11 +95,11 @@ public:
   }
 
 private:
-  void send(caf::mailbox_element& what) {
+  void send(caf::mailbox_element& element) {
     if (getf(abstract_actor::is_terminated_flag))
-      refuse(what.sender, what.mid);
+      refuse(element.sender, element.mid);
     else
-      broker_.send(*this, what);
+      broker_.send(*this, element);
   }
 
   loop_scheduler& loop_;
@@ -120,18 +121,18 @@ link_broker& link_broker::of(caf::actor_system& system) {
   return *static_cast<link_broker*>(caf::actor_cast<caf::abstract_actor*>(broker));
 }
 
-void link_broker::enqueue(caf::mailbox_element_ptr what, caf::execution_unit* unit) {
-  auto is_down = what->content().match_elements<caf::down_msg>();
+void link_broker::enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) {
+  auto is_down = element->content().match_elements<caf::down_msg>();
   if (is_down)
-    make_sendable(system(), what->content().get_mutable_as<caf::down_msg>(0).reason);
-  if (is_down || !is_blocking(what->sender))
-    return basp_broker::enqueue(std::move(what), unit);
+    make_sendable(system(), element->content().get_mutable_as<caf::down_msg>(0).reason);
+  if (is_down || !is_blocking(element->sender))
+    return basp_broker::enqueue(std::move(element), unit);
   static constexpr const char* why =
     "CAF's remote_lookup, remote_spawn and other blocking calls are refused; use synod::remote_actors";
-  if (what->mid.is_request())
-    refuse(what->sender, what->mid, caf::make_error(caf::sec::runtime_error, why));
+  if (element->mid.is_request())
+    refuse(element->sender, element->mid, caf::make_error(caf::sec::runtime_error, why));
   else // `remote_lookup` accepts only a handle as its answer.
-    what->sender->enqueue(nullptr, caf::make_message_id(), caf::make_message(caf::strong_actor_ptr{}), nullptr);
+    element->sender->enqueue(nullptr, caf::make_message_id(), caf::make_message(caf::strong_actor_ptr{}), nullptr);
   loop_.post(loop_task{[this, alive = caf::strong_actor_ptr{ctrl()}] { log_lost(why); }});
 }
 
@@ -171,17 +172,17 @@ link_broker::link_ptr link_broker::next_hop(const caf::node_id& node) {
   return path ? link_to(path->next_hop) : nullptr;
 }
 
-void link_broker::on_link_end(link& x, const std::string& why) {
-  auto kept = links_.extract(x.handle);
+void link_broker::on_link_end(link& closed_link, const std::string& why) {
+  auto kept = links_.extract(closed_link.handle);
   if (kept.empty() || getf(is_terminated_flag))
     return;
   unreachable_ = unreachable(why);
-  connection_cleanup(x.connection(), caf::sec::none);
-  for (auto& [watcher, actor] : std::exchange(x.relayed_monitors, {}))
+  connection_cleanup(closed_link.connection(), caf::sec::none);
+  for (auto& [watcher, actor] : std::exchange(closed_link.relayed_monitors, {}))
     if (auto route = link_to(watcher))
-      route->send_down(x.node, actor);
+      route->send_down(closed_link.node, actor);
   for (auto& [handle, other] : links_)
-    std::erase_if(other->relayed_monitors, [&](auto& each) { return each.first == x.node; });
+    std::erase_if(other->relayed_monitors, [&](auto& each) { return each.first == closed_link.node; });
   std::vector<caf::node_id> lost; // processes that were reachable only through this link
   for (auto& [node, hops] : instance.tbl().indirect_)
     if (!instance.tbl().lookup(node))
@@ -230,26 +231,26 @@ caf::strong_actor_ptr link_broker::make_proxy(caf::node_id node, caf::actor_id i
   return caf::make_actor<proxy, caf::strong_actor_ptr>(id, node, &system(), config, *this, link_to(node), std::move(named_by));
 }
 
-void link_broker::send(proxy& to, caf::mailbox_element& what) {
-  auto is_registered = what.sender && system().registry().get(what.sender->id()).get() == what.sender.get();
-  if (is_registered && to.route && to.route->send_frequent(to.id(), what))
+void link_broker::send(proxy& to, caf::mailbox_element& element) {
+  auto is_registered = element.sender && system().registry().get(element.sender->id()).get() == element.sender.get();
+  if (is_registered && to.route && to.route->send_frequent(to.id(), element))
     return;
-  if (what.sender && !is_registered && what.sender->node() == system().node())
-    system().registry().put(what.sender->id(), what.sender); // Responses find it there.
-  auto content = what.move_content_to_message();
+  if (element.sender && !is_registered && element.sender->node() == system().node())
+    system().registry().put(element.sender->id(), element.sender); // Responses find it there.
+  auto content = element.move_content_to_message();
   if (content.match_elements<caf::exit_msg>()) // CAF's proxies do so, too.
     to.unlink_from(content.get_as<caf::exit_msg>(0).source);
   auto route = to.route ? to.route : next_hop(to.node());
   if (!route || !route->is_open())
-    return refuse(what.sender, what.mid);
-  auto problem = route->send(to, what, content);
+    return refuse(element.sender, element.mid);
+  auto problem = route->send(to, element, content);
   if (!problem)
     return;
   log_lost("a message for another node is dropped: " + text_of(problem));
-  if (what.mid.is_response()) // The other process waits for it.
-    route->send(to, what, caf::make_message(problem));
+  if (element.mid.is_response()) // The other process waits for it.
+    route->send(to, element, caf::make_message(problem));
   else
-    refuse(what.sender, what.mid, problem);
+    refuse(element.sender, element.mid, problem);
 }
 
 /// Reasons beyond `max_logged_reasons` share one rate limit.

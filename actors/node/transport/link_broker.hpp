@@ -45,11 +45,11 @@ public:
 
   /// Handles a frame of `from`. Returns false if it is malformed.
   bool on_frame(basp_link& from, caf::io::basp::header& frame, std::string_view payload);
-  void on_link_end(basp_link& x, const std::string& why);
+  void on_link_end(basp_link& closed_link, const std::string& why);
 
   using basp_broker::enqueue;
   /// Refuses CAF's blocking functions, such as `remote_lookup` and `remote_spawn`. From any thread.
-  void enqueue(caf::mailbox_element_ptr what, caf::execution_unit* unit) override;
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override;
 
   class proxy;
 
@@ -70,7 +70,7 @@ private:
 
   link_ptr link_to(const caf::node_id& node);
   link_ptr next_hop(const caf::node_id& node);
-  void send(proxy& to, caf::mailbox_element& what);
+  void send(proxy& to, caf::mailbox_element& element);
   bool on_handshake(link& from, header& frame, std::string_view payload);
   bool on_message(link& from, header& frame, std::string_view payload);
   void deliver(link& from, const header& frame, caf::strong_actor_ptr sender, bounded_reader& source);

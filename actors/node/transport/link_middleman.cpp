@@ -52,8 +52,8 @@ void link_middleman::stop() {
   middleman::stop();
 }
 
-void link_middleman::multiplexer::exec_later(caf::resumable* what) {
-  loop_scheduler::of(system()).enqueue(what);
+void link_middleman::multiplexer::exec_later(caf::resumable* job) {
+  loop_scheduler::of(system()).enqueue(job);
 }
 
 caf::io::scribe_ptr link_middleman::multiplexer::new_scribe(caf::io::network::native_socket) {

@@ -29,7 +29,7 @@ private:
   public:
     using caf::io::network::multiplexer::multiplexer;
 
-    void exec_later(caf::resumable* what) override;
+    void exec_later(caf::resumable* job) override;
     supervisor_ptr make_supervisor() override { return nullptr; } // No thread.
     bool try_run_once() override { return false; }
     void run_once() override {}

@@ -174,8 +174,8 @@ caf::execution_unit& loop_scheduler::unit() {
   return *unit_;
 }
 
-void loop_scheduler::remove_handler(const loop_handler& x) {
-  std::erase_if(handlers_, [&](auto& each) { return each.get() == &x; });
+void loop_scheduler::remove_handler(const loop_handler& handler) {
+  std::erase_if(handlers_, [&](auto& each) { return each.get() == &handler; });
 }
 
 /// Resumes each ready actor once.
@@ -207,8 +207,8 @@ void loop_scheduler::enqueue(caf::resumable* actor) {
     queue_and_wake([&] { arrived_.push_back(actor); });
 }
 
-void loop_scheduler::post(loop_task what) {
-  queue_and_wake([&] { posted_.push_back(std::move(what)); });
+void loop_scheduler::post(loop_task task) {
+  queue_and_wake([&] { posted_.push_back(std::move(task)); });
 }
 
 /// Runs `add` under the lock, and wakes the loop unless a wake-up is pending.

@@ -57,8 +57,8 @@ public:
   loop_clock& clock() noexcept override { return clock_; }
   /// Returns whether the caller is in the loop's thread.
   bool in_loop() const;
-  /// Runs `what` in the loop soon. The task is dropped if the loop has stopped.
-  void post(loop_task what);
+  /// Runs `task` in the loop soon. The task is dropped if the loop has stopped.
+  void post(loop_task task);
 
   // In the loop:
   uv_loop_t& loop() { return loop_; }
@@ -69,14 +69,14 @@ public:
   /// Returns whether an actor had more messages than it could handle in the last turn.
   bool is_overloaded() const { return is_overloaded_; }
   /// Handlers must not be added or removed during `on_polled` or `on_turn_end`.
-  void add_handler(std::shared_ptr<loop_handler> x) { handlers_.push_back(std::move(x)); }
+  void add_handler(std::shared_ptr<loop_handler> handler) { handlers_.push_back(std::move(handler)); }
   /// Call this from the close callback of the handler's last libuv handle.
-  void remove_handler(const loop_handler& x);
+  void remove_handler(const loop_handler& handler);
   /// Sets the receiver of the transport's warnings. Earlier warnings are dropped.
-  void on_warning(std::function<void(const std::string& what)> sink) { warning_sink_ = std::move(sink); }
-  void warn(const std::string& what) const {
+  void on_warning(std::function<void(const std::string& warning)> sink) { warning_sink_ = std::move(sink); }
+  void warn(const std::string& warning) const {
     if (warning_sink_)
-      warning_sink_(what);
+      warning_sink_(warning);
   }
 
 private:
@@ -114,7 +114,7 @@ private:
   std::vector<caf::resumable*> ready_;
   std::vector<caf::resumable*> running_;
   std::vector<std::shared_ptr<loop_handler>> handlers_;
-  std::function<void(const std::string& what)> warning_sink_;
+  std::function<void(const std::string& warning)> warning_sink_;
   bool is_overloaded_ = false;
   bool ended_ = false;
 

@@ -126,37 +126,37 @@ void peer_listener::drop_expired() {
 }
 
 /// Returns false if the handshake is complete or has failed.
-bool peer_listener::continue_handshake(pending_handshake& x) {
+bool peer_listener::continue_handshake(pending_handshake& pending) {
   std::array<char, 4096> buffer;
-  auto size = ::recv(x.socket, buffer.data(), buffer.size(), 0);
+  auto size = ::recv(pending.socket, buffer.data(), buffer.size(), 0);
   if (size < 0 && (errno == EAGAIN || errno == EINTR))
     return true;
   if (size <= 0) {
-    reject(x, "it closed the connection during the handshake");
+    reject(pending, "it closed the connection during the handshake");
     return false;
   }
-  x.handshake->receive({buffer.data(), static_cast<size_t>(size)});
-  auto sent = send(x);
-  if (!x.handshake->refusal().empty() || !sent) {
-    reject(x, x.handshake->refusal().empty() ? "the handshake cannot be sent to it" : x.handshake->refusal());
+  pending.handshake->receive({buffer.data(), static_cast<size_t>(size)});
+  auto sent = send(pending);
+  if (!pending.handshake->refusal().empty() || !sent) {
+    reject(pending, pending.handshake->refusal().empty() ? "the handshake cannot be sent to it" : pending.handshake->refusal());
     return false;
   }
-  if (!x.handshake->is_complete())
+  if (!pending.handshake->is_complete())
     return true;
-  options_.refused->forget(x.handshake->other_node());
-  options_.on_accepted(x.handshake->finish(x.socket));
+  options_.refused->forget(pending.handshake->other_node());
+  options_.on_accepted(pending.handshake->finish(pending.socket));
   return false;
 }
 
 /// Treats a partial write as a failure, because a handshake fits into the send buffer of a new socket.
-bool peer_listener::send(pending_handshake& x) {
-  auto bytes = x.handshake->take_output();
-  return bytes.empty() || ::send(x.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
+bool peer_listener::send(pending_handshake& pending) {
+  auto bytes = pending.handshake->take_output();
+  return bytes.empty() || ::send(pending.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
 }
 
-void peer_listener::reject(pending_handshake& x, const std::string& why) {
-  ::close(x.socket);
-  if (auto line = options_.refused->refused(x.from, x.handshake->other_node(), why, clock::now()))
+void peer_listener::reject(pending_handshake& pending, const std::string& why) {
+  ::close(pending.socket);
+  if (auto line = options_.refused->refused(pending.from, pending.handshake->other_node(), why, clock::now()))
     options_.log->warn("{}", *line);
 }
 

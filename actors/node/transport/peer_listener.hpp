@@ -70,9 +70,9 @@ private:
   void accept_all();
   void on_out_of_descriptors();
   void evict_handshake();
-  bool continue_handshake(pending_handshake& x);
-  bool send(pending_handshake& x);
-  void reject(pending_handshake& x, const std::string& why);
+  bool continue_handshake(pending_handshake& pending);
+  bool send(pending_handshake& pending);
+  void reject(pending_handshake& pending, const std::string& why);
   void drop_expired();
   int milliseconds_to_wait() const;
 

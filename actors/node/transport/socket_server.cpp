@@ -181,17 +181,17 @@ void socket_server::accept(int descriptor) {
   start_reading(*x);
 }
 
-void socket_server::discard(accepted_socket& x) {
-  uv_close(reinterpret_cast<uv_handle_t*>(&x.socket), [](uv_handle_t* handle) {
+void socket_server::discard(accepted_socket& connection) {
+  uv_close(reinterpret_cast<uv_handle_t*>(&connection.socket), [](uv_handle_t* handle) {
     std::unique_ptr<accepted_socket> closed{static_cast<accepted_socket*>(handle->data)};
     closed->owner->on_closed();
   });
 }
 
-void socket_server::start_reading(accepted_socket& x) {
-  x.reading = true;
+void socket_server::start_reading(accepted_socket& connection) {
+  connection.reading = true;
   uv_read_start(
-    reinterpret_cast<uv_stream_t*>(&x.socket),
+    reinterpret_cast<uv_stream_t*>(&connection.socket),
     [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
       auto& reader = *static_cast<accepted_socket*>(handle->data);
       *buffer = reader.owner->read_buffer(reader);
@@ -204,67 +204,67 @@ void socket_server::start_reading(accepted_socket& x) {
 
 /// Returns the buffer for a read, or an empty buffer to defer it. The kernel reports ready sockets in a stable order, so the turn
 /// after a deferral serves only deferred clients. Otherwise the last clients would starve.
-uv_buf_t socket_server::read_buffer(accepted_socket& x) {
-  if (read_budget_bytes_ == 0 || (serves_only_deferred_ && !x.is_deferred) || x.last_read_turn == turn_) {
-    has_deferred_ |= x.is_deferred = x.last_read_turn != turn_;
+uv_buf_t socket_server::read_buffer(accepted_socket& connection) {
+  if (read_budget_bytes_ == 0 || (serves_only_deferred_ && !connection.is_deferred) || connection.last_read_turn == turn_) {
+    has_deferred_ |= connection.is_deferred = connection.last_read_turn != turn_;
     return uv_buf_init(nullptr, 0);
   }
-  x.is_deferred = false;
-  x.last_read_turn = turn_;
+  connection.is_deferred = false;
+  connection.last_read_turn = turn_;
   return uv_buf_init(buffer_.data(), static_cast<unsigned>(std::min(buffer_.size(), read_budget_bytes_)));
 }
 
-void socket_server::on_read(accepted_socket& x, ssize_t size, const uv_buf_t& buffer) {
+void socket_server::on_read(accepted_socket& connection, ssize_t size, const uv_buf_t& buffer) {
   if (size > 0) {
     read_budget_bytes_ -= static_cast<size_t>(size);
     if (uses_tls_)
-      decrypt(x, {buffer.base, static_cast<size_t>(size)});
+      decrypt(connection, {buffer.base, static_cast<size_t>(size)});
     else if (events_)
-      events_->on_bytes(x.id, {buffer.base, static_cast<size_t>(size)});
+      events_->on_bytes(connection.id, {buffer.base, static_cast<size_t>(size)});
   } else if (size == UV_EOF) {
-    end(x);
+    end(connection);
   } else if (size < 0 && size != UV_ENOBUFS) { // UV_ENOBUFS means that the read was deferred.
-    close(x.id);
+    close(connection.id);
   }
 }
 
-void socket_server::decrypt(accepted_socket& x, std::string_view bytes) {
-  if (!x.tls)
-    x.tls = std::make_unique<tls_stream>(tls_(), tls_side::accepts);
-  if (!x.tls->is_established())
+void socket_server::decrypt(accepted_socket& connection, std::string_view bytes) {
+  if (!connection.tls)
+    connection.tls = std::make_unique<tls_stream>(tls_(), tls_side::accepts);
+  if (!connection.tls->is_established())
     read_budget_bytes_ -= std::min(read_budget_bytes_, handshake_cost_bytes);
-  x.tls->receive(bytes);
+  connection.tls->receive(bytes);
   std::optional<size_t> size;
-  while (!x.closing && (size = x.tls->read(buffer_.data(), buffer_.size())) > 0u)
-    events_->on_bytes(x.id, {buffer_.data(), *size});
-  if (x.closing)
+  while (!connection.closing && (size = connection.tls->read(buffer_.data(), buffer_.size())) > 0u)
+    events_->on_bytes(connection.id, {buffer_.data(), *size});
+  if (connection.closing)
     return;
-  if (!x.tls->failure().empty()) {
-    auto text = fmt::format("gateway: TLS with a client has failed: {}; client={}", x.tls->failure(),
-                            socket_address(x.socket, uv_tcp_getpeername));
+  if (!connection.tls->failure().empty()) {
+    auto text = fmt::format("gateway: TLS with a client has failed: {}; client={}", connection.tls->failure(),
+                            socket_address(connection.socket, uv_tcp_getpeername));
     if (auto line = tls_failures_.line(std::move(text), std::chrono::steady_clock::now()))
       log_->warn("{}", *line);
-    return close(x.id);
+    return close(connection.id);
   }
-  if (x.tls->is_established() && handshake_deadlines_.erase(x.id) > 0) {
+  if (connection.tls->is_established() && handshake_deadlines_.erase(connection.id) > 0) {
     uv_os_fd_t descriptor = -1;
-    uv_fileno(reinterpret_cast<uv_handle_t*>(&x.socket), &descriptor);
+    uv_fileno(reinterpret_cast<uv_handle_t*>(&connection.socket), &descriptor);
     acknowledge_now(descriptor); // Otherwise a client without TCP_NODELAY holds back its first command for 40 ms.
   }
   // The gateway limits only its own replies. A client could make TLS produce alerts without end, and never read them.
-  if (x.unsent > 0 && x.tls->is_established() && !x.tls->output().empty())
-    return close(x.id);
-  write_encrypted(x);
-  if (!size && !x.closing)
-    end(x);
+  if (connection.unsent > 0 && connection.tls->is_established() && !connection.tls->output().empty())
+    return close(connection.id);
+  write_encrypted(connection);
+  if (!size && !connection.closing)
+    end(connection);
 }
 
 /// Handles the end of a client's input. The client may still read replies, so the gateway decides when to close.
-void socket_server::end(accepted_socket& x) {
-  x.ended = true;
-  uv_read_stop(reinterpret_cast<uv_stream_t*>(&x.socket));
+void socket_server::end(accepted_socket& connection) {
+  connection.ended = true;
+  uv_read_stop(reinterpret_cast<uv_stream_t*>(&connection.socket));
   if (events_)
-    events_->on_end(x.id);
+    events_->on_end(connection.id);
 }
 
 void socket_server::read(uint64_t id, bool on) {
@@ -290,21 +290,21 @@ void socket_server::send(uint64_t id, std::string& bytes) {
   x.tls&& x.tls->write(plain) ? write_encrypted(x) : close(id);
 }
 
-void socket_server::write_encrypted(accepted_socket& x) {
-  auto encrypted = std::exchange(x.tls->output(), {});
+void socket_server::write_encrypted(accepted_socket& connection) {
+  auto encrypted = std::exchange(connection.tls->output(), {});
   if (std::string bytes{encrypted.begin(), encrypted.end()}; !bytes.empty())
-    write(x, bytes);
+    write(connection, bytes);
 }
 
-void socket_server::write(accepted_socket& x, std::string& bytes) {
-  auto* stream = reinterpret_cast<uv_stream_t*>(&x.socket);
+void socket_server::write(accepted_socket& connection, std::string& bytes) {
+  auto* stream = reinterpret_cast<uv_stream_t*>(&connection.socket);
   size_t written = 0;
-  if (x.unsent == 0) {
+  if (connection.unsent == 0) {
     auto now = buffer_of(bytes.data(), bytes.size());
     auto result = uv_try_write(stream, &now, 1);
     if (result < 0 && result != UV_EAGAIN) {
       bytes.clear();
-      return close(x.id);
+      return close(connection.id);
     }
     written = result > 0 ? static_cast<size_t>(result) : 0;
   }
@@ -315,7 +315,7 @@ void socket_server::write(accepted_socket& x, std::string& bytes) {
     return;
   }
   auto* queued = new queued_client_write{{}, std::exchange(bytes, {}), written};
-  x.unsent += queued->bytes.size() - written;
+  connection.unsent += queued->bytes.size() - written;
   queued->request.data = queued;
   auto rest = buffer_of(queued->bytes.data() + written, queued->bytes.size() - written);
   uv_write(&queued->request, stream, &rest, 1, [](uv_write_t* request, int status) {

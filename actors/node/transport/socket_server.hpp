@@ -85,14 +85,14 @@ private:
   void accept_all();
   void accept_later(int why);
   void accept(int descriptor);
-  void discard(accepted_socket& x);
-  void start_reading(accepted_socket& x);
-  uv_buf_t read_buffer(accepted_socket& x);
-  void on_read(accepted_socket& x, ssize_t size, const uv_buf_t& buffer);
-  void decrypt(accepted_socket& x, std::string_view bytes);
-  void write_encrypted(accepted_socket& x);
-  void write(accepted_socket& x, std::string& bytes);
-  void end(accepted_socket& x);
+  void discard(accepted_socket& connection);
+  void start_reading(accepted_socket& connection);
+  uv_buf_t read_buffer(accepted_socket& connection);
+  void on_read(accepted_socket& connection, ssize_t size, const uv_buf_t& buffer);
+  void decrypt(accepted_socket& connection, std::string_view bytes);
+  void write_encrypted(accepted_socket& connection);
+  void write(accepted_socket& connection, std::string& bytes);
+  void end(accepted_socket& connection);
 
   caf::actor_system& system_;
   std::shared_ptr<spdlog::logger> log_;

@@ -8,8 +8,8 @@
 
 namespace synod::key_value {
 
-void entry_deleter::operator()(entry* x) const {
-  std::free(x);
+void entry_deleter::operator()(entry* allocated) const {
+  std::free(allocated);
 }
 
 entry_ptr entry::make(std::string_view key, size_t value_capacity, bool may_expire) {
@@ -48,13 +48,13 @@ size_t entry::held_bytes() const {
   return ::malloc_usable_size(const_cast<entry*>(this));
 }
 
-void entry::version(uint64_t x) {
-  version_low_ = static_cast<uint32_t>(x);
-  rest_ = (rest_ & ~version_bits) | static_cast<uint32_t>(x >> 32 & version_bits);
+void entry::version(uint64_t new_version) {
+  version_low_ = static_cast<uint32_t>(new_version);
+  rest_ = (rest_ & ~version_bits) | static_cast<uint32_t>(new_version >> 32 & version_bits);
 }
 
-void entry::expires(int64_t x) {
-  std::memcpy(bytes() + expiry_offset(), &x, sizeof x);
+void entry::expires(int64_t deadline_ms) {
+  std::memcpy(bytes() + expiry_offset(), &deadline_ms, sizeof deadline_ms);
 }
 
 } // namespace synod::key_value

@@ -9,7 +9,7 @@ namespace synod::key_value {
 
 class entry;
 struct entry_deleter {
-  void operator()(entry* x) const;
+  void operator()(entry* allocated) const;
 };
 using entry_ptr = std::unique_ptr<entry, entry_deleter>;
 
@@ -39,9 +39,9 @@ public:
   /// Returns the usable size of the allocation.
   size_t held_bytes() const;
 
-  void version(uint64_t x);
+  void version(uint64_t new_version);
   /// Sets the deadline. Requires `may_expire`.
-  void expires(int64_t x);
+  void expires(int64_t deadline_ms);
   /// Sets the size of the value, which must fit into the allocation, and returns its address. Added bytes are uninitialized.
   char* resize(size_t value_bytes) {
     value_size_ = static_cast<uint32_t>(value_bytes);

@@ -48,13 +48,13 @@ bool take_bytes(std::string_view& from, std::string_view& bytes) {
   return true;
 }
 
-void put_entry(std::string& to, const entry& x) {
-  put_number(to, x.key().size());
-  to += x.key();
-  put_number(to, x.value().size());
-  to += x.value();
-  put_number(to, x.expires());
-  put_number(to, x.version());
+void put_entry(std::string& to, const entry& stored) {
+  put_number(to, stored.key().size());
+  to += stored.key();
+  put_number(to, stored.value().size());
+  to += stored.value();
+  put_number(to, stored.expires());
+  put_number(to, stored.version());
 }
 
 std::string head_of(const store& data) {
@@ -101,7 +101,7 @@ public:
   size_t held_bytes() const override { return saved_bytes_ + cleared_shard_bytes_ * (store::shard_count - next_shard_); }
 
 private:
-  bool is_unchanged(const entry& x) const { return x.version() <= last_version_; }
+  bool is_unchanged(const entry& stored) const { return stored.version() <= last_version_; }
 
   void write_shard(const store::shard& all) {
     for (auto* each : store::sorted(all))
@@ -109,13 +109,13 @@ private:
         put_entry(chunk_, *each);
   }
 
-  void before_change(size_t shard_index, const entry& x) override {
-    if (shard_index < next_shard_ || !cleared_.empty() || !is_unchanged(x))
+  void before_change(size_t shard_index, const entry& stored) override {
+    if (shard_index < next_shard_ || !cleared_.empty() || !is_unchanged(stored))
       return;
     if (saved_.empty() || saved_.back().size() >= saved_block_bytes)
       saved_.emplace_back().reserve(saved_block_bytes);
     auto before = saved_.back().size();
-    put_entry(saved_.back(), x);
+    put_entry(saved_.back(), stored);
     saved_bytes_ += saved_.back().size() - before;
   }
 

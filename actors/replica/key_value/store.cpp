@@ -38,8 +38,8 @@ size_t store::hash::operator()(std::string_view key) const {
   return XXH3_64bits(key.data(), key.size());
 }
 
-bool store::same_key::operator()(const entry_ptr& x, prefetch_key) const {
-  prefetch_memory(x.get(), prefetched_entry_bytes);
+bool store::same_key::operator()(const entry_ptr& stored, prefetch_key) const {
+  prefetch_memory(stored.get(), prefetched_entry_bytes);
   return false;
 }
 
@@ -64,10 +64,10 @@ void store::prefetch(std::span<const std::string_view> keys) const {
     static_cast<void>(shards_[shard_of(hashes[i])].find(prefetch_key{hashes[i]}, hashes[i]));
 }
 
-std::vector<const entry*> store::sorted(const shard& x) {
+std::vector<const entry*> store::sorted(const shard& unsorted) {
   std::vector<const entry*> all;
-  all.reserve(x.size());
-  for (auto& each : x)
+  all.reserve(unsorted.size());
+  for (auto& each : unsorted)
     all.push_back(each.get());
   std::sort(all.begin(), all.end(), [](auto* a, auto* b) { return a->key() < b->key(); });
   return all;

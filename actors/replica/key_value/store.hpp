@@ -34,15 +34,15 @@ public:
   };
   struct hash {
     using is_transparent = void;
-    size_t operator()(prefetch_key x) const { return x.hash; }
+    size_t operator()(prefetch_key key) const { return key.hash; }
     size_t operator()(std::string_view key) const;
-    size_t operator()(const entry_ptr& x) const { return operator()(x->key()); }
+    size_t operator()(const entry_ptr& stored) const { return operator()(stored->key()); }
   };
   struct same_key {
     using is_transparent = void;
     bool operator()(const entry_ptr& a, const entry_ptr& b) const { return a->key() == b->key(); }
     bool operator()(const entry_ptr& a, std::string_view b) const { return a->key() == b; }
-    bool operator()(const entry_ptr& x, prefetch_key) const;
+    bool operator()(const entry_ptr& stored, prefetch_key) const;
   };
   /// Shards are small, so rehashing one causes no long pause. The order of entries differs between hosts and between runs.
   using shard = absl::flat_hash_set<entry_ptr, hash, same_key>;
@@ -51,7 +51,7 @@ public:
   /// Is notified before an entry is changed or removed. Snapshots use this for copy-on-write.
   class watcher {
   public:
-    virtual void before_change(size_t shard_index, const entry& x) = 0;
+    virtual void before_change(size_t shard_index, const entry& stored) = 0;
     /// Called before all entries are removed. The watcher may move them out of `all`.
     virtual void before_clear(shards& all) = 0;
 
@@ -91,10 +91,10 @@ public:
   /// Returns the version of the absent keys of each shard.
   const std::array<uint64_t, shard_count>& removals() const { return removals_; }
 
-  bool expired(const entry& x) const { return x.may_expire() && x.expires() <= now_; }
+  bool expired(const entry& stored) const { return stored.may_expire() && stored.expires() <= now_; }
   const shard& at(size_t index) const { return shards_[index]; }
   /// Returns a shard's entries sorted by key, so the order is the same on every host. Valid until the store changes.
-  static std::vector<const entry*> sorted(const shard& x);
+  static std::vector<const entry*> sorted(const shard& unsorted);
   uint64_t last_version() const { return version_; }
 
   /// Like `put`, but with the version from a snapshot.
@@ -110,13 +110,13 @@ private:
   };
   static size_t shard_of(size_t hash) { return hash >> 50; } // the upper 14 bits
   location look_up(std::string_view key) const;
-  bool is_stored(const location& x) const { return x.position != shards_[x.shard_index].end(); }
-  void remove(const location& x);
-  void before_change(const location& x) {
+  bool is_stored(const location& where) const { return where.position != shards_[where.shard_index].end(); }
+  void remove(const location& where);
+  void before_change(const location& where) {
     if (watcher_)
-      watcher_->before_change(x.shard_index, **x.position);
+      watcher_->before_change(where.shard_index, **where.position);
   }
-  entry& fit(const location& x, size_t value_bytes, size_t capacity, int64_t expires);
+  entry& fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires);
 
   shards shards_;
   std::array<uint64_t, shard_count> removals_{};             // never equal to the version of a live key

@@ -200,19 +200,19 @@ void client_session::on_answers(const message<schema::Answers>& answers, time_po
     remove_query(found);
 }
 
-void client_session::fail_query(query_map::iterator which, session_failure failure, recipient& to) {
-  auto& x = which->second;
+void client_session::fail_query(query_map::iterator position, session_failure failure, recipient& to) {
+  auto& x = position->second;
   for (; x.complete < x.submissions.size(); ++x.complete)
     to.fail(x.submissions[x.complete].origin, failure, {});
-  remove_query(which);
+  remove_query(position);
 }
 
-void client_session::remove_query(query_map::iterator which) {
-  auto bytes = which->second.request.size_bytes();
+void client_session::remove_query(query_map::iterator position) {
+  auto bytes = position->second.request.size_bytes();
   check_invariant(query_bytes_ >= bytes, "read bytes", "a query of {} bytes completed, but only {} are in flight", bytes,
                   query_bytes_);
   query_bytes_ -= bytes;
-  queries_.erase(which);
+  queries_.erase(position);
 }
 
 // -- losses -----------------------------------------------------------------------

@@ -185,8 +185,8 @@ private:
   void expire_reads(time_point now, recipient& to);
   uint64_t add_query(message<schema::Query> request, std::vector<submission> submissions);
   void renumber_queries();
-  void fail_query(query_map::iterator which, session_failure failure, recipient& to);
-  void remove_query(query_map::iterator which);
+  void fail_query(query_map::iterator position, session_failure failure, recipient& to);
+  void remove_query(query_map::iterator position);
 
   static constexpr std::chrono::milliseconds first_pause{100};
   static constexpr std::chrono::milliseconds last_pause{1000};

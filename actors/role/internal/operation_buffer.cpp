@@ -38,10 +38,10 @@ operation_buffer::part operation_buffer::next_message(size_t max_count) const {
 }
 
 /// Compacts the buffer once half of it is consumed, because a busy buffer may never become empty.
-void operation_buffer::take(const part& x) {
-  taken_submissions_ += x.submissions;
-  taken_.count += x.size.count;
-  taken_.bytes += x.size.bytes;
+void operation_buffer::take(const part& prefix) {
+  taken_submissions_ += prefix.submissions;
+  taken_.count += prefix.size.count;
+  taken_.bytes += prefix.size.bytes;
   if (empty())
     return clear();
   if (2 * taken_.bytes < packed_.size_bytes() && 2 * taken_submissions_ < submissions_.size())

@@ -58,7 +58,7 @@ private:
   };
 
   part next_message(size_t max_count) const;
-  void take(const part& x);
+  void take(const part& prefix);
 
   operation_writer packed_;
   std::vector<extent> submissions_;
