@@ -165,6 +165,47 @@ TEST_CASE_FIXTURE(truncation_fixture, "segments are released after the truncatio
   CHECK(ask_highest()->getSlot() == 399);
 }
 
+TEST_CASE_FIXTURE(truncation_fixture, "a crash before the truncation is durable loses no slots") {
+  accept_below(21, 9000);
+  storage.waits = true;
+  truncate(21);
+  pass(std::chrono::milliseconds{1100}); // The periodic check of disk space starts a job that overtakes the write.
+  REQUIRE(storage.count(disk::lane::background) > 0);
+  while (storage.count(disk::lane::background) > 0)
+    finish(disk::lane::background);
+  storage.waits = false;
+  crash_and_restart();
+  auto received = learned(1);
+  CHECK(received->getFirstKept() == 1);
+  CHECK(received->getAccepted().size() == 20);
+}
+
+TEST_CASE_FIXTURE(truncation_fixture, "A1: a promise survives the release of its segment, even if the next promise was torn") {
+  accept_below(7, 10'000); // Nearly fills the first segment.
+  log_segments layout{{"/data/acceptor", "test", "a"}};
+  auto second_segment = layout.open(storage.files(), 2);
+  REQUIRE(second_segment);
+  // Raise the ballot until a promise starts the second segment.
+  auto promised = low, torn = low;
+  for (record_header header{}; header.sequence == 0;) {
+    promised = torn;
+    ++torn.round;
+    REQUIRE(torn.round < 2000);
+    p1a(torn, next);
+    REQUIRE(!(*second_segment)->read(0, std::as_writable_bytes(std::span{&header, 1})));
+  }
+  REQUIRE(promised > low);
+  // Of the last write, only the segment start survives the crash.
+  const std::vector<std::byte> zeros(512);
+  std::span<const std::byte> parts[]{zeros};
+  REQUIRE(!(*second_segment)->write(layout.start_bytes(), parts));
+  REQUIRE(!(*second_segment)->sync());
+  crash_and_restart();
+  truncate(next); // Releases the first segment.
+  restart();
+  CHECK(ballot_of(p1a(low)->getBallot()) >= promised);
+}
+
 TEST_CASE_FIXTURE(truncation_fixture, "slots reserved by a replica that fetches a snapshot are kept, up to spare-limit") {
   accept_below(21, 9000);
   report_snapshot(3, 1, 10);
@@ -175,6 +216,22 @@ TEST_CASE_FIXTURE(truncation_fixture, "slots reserved by a replica that fetches 
   report_snapshot(3, 1, 12);
   truncate(20);
   CHECK(learned(1)->getFirstKept() == 20);
+}
+
+TEST_CASE_FIXTURE(truncation_fixture, "a restored acceptor reports the slots of the backup as decided and truncated") {
+  end(caf::actor_cast<caf::actor>(subject));
+  storage.platter.erase();
+  storage.plug();
+  auto described = *config;
+  described.role_options["acceptor"] = options;
+  auto failure = acceptor_role().restore(restore_context{storage.files(), host->data_directory(), described, "a", "/backup", 40,
+                                                         [] { return uint64_t{7}; }, nullptr, nullptr});
+  REQUIRE(!failure);
+  start();
+  auto answer = p1a(low);
+  CHECK(answer->getFirstKept() == 40);
+  CHECK(answer->getDecidedBelow() == 40);
+  CHECK(ask_highest()->getSlot() == 39);
 }
 
 } // namespace synod::acceptor_truncation_test

@@ -237,6 +237,14 @@ TEST_CASE_FIXTURE(releasing_fixture, "released segments are reused, and the prom
   CHECK(numbers_found == numbers(numbers_found.front(), last));
 }
 
+TEST_CASE_FIXTURE(releasing_fixture, "a segment is not reused before its release is durable") {
+  auto x = open();
+  auto kept_from = fill(x);
+  x.log->release_before(kept_from);
+  fill(x); // Prepares another segment, but does not write the release.
+  CHECK(open().found == numbers(1, last));
+}
+
 TEST_CASE_FIXTURE(releasing_fixture, "at most max_free released segments are kept for reuse") {
   auto x = open();
   uint64_t entered = 0;

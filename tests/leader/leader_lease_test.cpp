@@ -139,6 +139,7 @@ TEST_CASE_FIXTURE(fixture, "a leader is preempted and gives up its lease when a 
   grant(0, asked_for_lease(0));
   auto again = asked_for_lease(1);
   grant(1, again);
+  REQUIRE(holds());
   forget_messages();
   grant(1, again, {8, 1, 1});
   CHECK_FALSE(active());

@@ -145,6 +145,19 @@ TEST_CASE_FIXTURE(leader_fixture, "slots that a replica cannot learn are decided
   CHECK(decision()->getSlot() == 3);
 }
 
+TEST_CASE_FIXTURE(leader_fixture, "C2: after a recovery times out, a leader proposes nothing until a majority reports") {
+  start();
+  become_active({}, 10);
+  ask_to_decide_again(3, 4);
+  pass(slot_recovery::timeout + std::chrono::milliseconds{100});
+  forget_messages();
+  ask_to_decide_again(3, 4);
+  CHECK_FALSE(has_p2a());
+  promise(0, asked(0), {value_of({0, 0, 0}, 3, 33)}, 10);
+  promise(1, asked(1), {}, 10);
+  CHECK(p2a()->getValue().getTime() == 33);
+}
+
 TEST_CASE_FIXTURE(leader_fixture, "A4: a slot that is decided during its recovery is not proposed with another value") {
   start();
   become_active();

@@ -62,6 +62,14 @@ TEST_CASE_FIXTURE(leader_fixture, "a duplicate piece does not trigger another p1
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
 }
 
+TEST_CASE_FIXTURE(leader_fixture, "C2: a scout keeps the pvalue with the highest ballot when a lower one arrives later") {
+  start(initial(3));
+  pass(std::chrono::milliseconds{60});
+  promise(0, asked(0), {value_of({0, 0, 2}, 1, 20)});
+  promise(1, asked(1), {value_of({0, 0, 1}, 1, 10)});
+  CHECK(p2a()->getValue().getTime() == 20);
+}
+
 TEST_CASE_FIXTURE(leader_fixture, "C2: a p1b for an earlier scout of the same ballot is ignored") {
   start(initial(3));
   become_active({}, 10);

@@ -91,6 +91,15 @@ TEST_CASE("from the leader's first slot on, a recovery fills all requested holes
   CHECK(slots_of(subject.finish(scout_result(4, {}), 4, decided_slots{4})) == std::vector<int64_t>{-4, -5});
 }
 
+TEST_CASE("C2: a recovery proposes nothing for slots that an acceptor has truncated") {
+  slot_recovery subject;
+  REQUIRE(start_recovery(subject, 3, 7, 100));
+  auto result = scout_result(3, {value_of(earlier, 4, 44)});
+  result.first_kept = 5;
+  auto proposals = subject.finish(std::move(result), 3, decided_slots{3});
+  CHECK(slots_of(proposals) == std::vector<int64_t>{-5, -6});
+}
+
 TEST_CASE("A4: for a slot decided under the current ballot, a recovery proposes only that ballot's pvalue") {
   slot_recovery subject;
   REQUIRE(start_recovery(subject, 4, 7, 100));

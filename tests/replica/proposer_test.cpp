@@ -146,4 +146,16 @@ TEST_CASE_FIXTURE(fixture, "after a leader change, proposals are dropped and slo
   CHECK(propose()->getSlot() == 3);
 }
 
+TEST_CASE_FIXTURE(fixture, "proposals for slots that an installed snapshot covers are not retransmitted") {
+  for (uint64_t cid = 1; cid <= 2; ++cid) {
+    add(cid);
+    REQUIRE(propose());
+    now += proposer::max_wait;
+  }
+  subject.jump_to(2);
+  auto remaining = subject.due(now);
+  REQUIRE(remaining.size() == 1);
+  CHECK(remaining[0]->getSlot() == 2);
+}
+
 } // namespace synod::proposer_test

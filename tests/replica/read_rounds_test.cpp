@@ -263,6 +263,24 @@ TEST_CASE_FIXTURE(fixture, "reads that are repeated after a reconfiguration are 
     CHECK(next(7) == number);
 }
 
+TEST_CASE_FIXTURE(fixture, "the reads of a round in flight are also repeated after a reconfiguration") {
+  add(1);
+  to_ask();
+  send_highest(1, 5);
+  send_highest(2, 5);
+  add(2);
+  CHECK(to_ask() == node_set{1, 2}); // This round gets no reply.
+  auto members = three_members();
+  members.add(nodes_of({0, 1, 2}, 1), 300);
+  subject.reconfigure(members);
+  CHECK(next(6) == 0);
+  CHECK(to_ask() == node_set{1, 2});
+  send_highest(1, 6);
+  send_highest(2, 6);
+  CHECK(next(7) == 1);
+  CHECK(next(7) == 2);
+}
+
 TEST_CASE_FIXTURE(fixture, "an acceptor that was slow is asked last, until it answers") {
   add(1);
   CHECK(to_ask() == node_set{1, 2});

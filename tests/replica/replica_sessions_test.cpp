@@ -38,6 +38,21 @@ TEST_CASE_FIXTURE(replica_fixture, "in order: a command that comes before its pr
   CHECK(response()->getReplies().size() >= 1);
 }
 
+TEST_CASE_FIXTURE(replica_fixture, "in order: a command that wins its slot is proposed again if its predecessor lost") {
+  start();
+  leads(first_ballot);
+  open();
+  ask(1, {{"INCR", "n"}});
+  auto lost = proposal();
+  pass(std::chrono::milliseconds{10}); // The batching delay expires, so the next command gets its own slot.
+  ask(2, {{"INCR", "n"}});
+  decide(proposal());
+  decide(lost->getSlot()); // Another value wins the slot.
+  CHECK(number("commands performed") == 0);
+  decide(proposal());
+  CHECK(number("commands performed") == 2);
+}
+
 TEST_CASE_FIXTURE(replica_fixture, "an early command waits for its predecessor, and is then proposed with it") {
   start();
   leads(first_ballot);

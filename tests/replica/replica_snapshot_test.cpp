@@ -48,7 +48,8 @@ struct snapshot_fixture : replica_fixture {
 
 /// The subject is an empty replica. A second replica has performed the slots below 60 and has snapshots.
 struct two_replicas : snapshot_fixture {
-  two_replicas() {
+  explicit two_replicas(size_t chunk_bytes = 1024) {
+    limits.snapshot_chunk_bytes = chunk_bytes;
     start();
     leads(first_ballot);
     decide_below(60);
@@ -80,6 +81,11 @@ struct two_replicas : snapshot_fixture {
 
   std::optional<waiting_disk> other_disk;
   std::shared_ptr<test_environment> other_outside;
+};
+
+/// A whole snapshot fits into one chunk.
+struct single_chunk_replicas : two_replicas {
+  single_chunk_replicas() : two_replicas{256u << 10} {}
 };
 
 } // namespace
@@ -255,6 +261,21 @@ TEST_CASE_FIXTURE(two_replicas, "R4: a snapshot that arrives late does not undo 
   }
   pass(milliseconds{1000});
   CHECK(number("slot_out") == 60);
+}
+
+TEST_CASE_FIXTURE(single_chunk_replicas, "R4: a completely fetched snapshot is ignored if the replica has passed its slot") {
+  other_disk->waits = true;
+  report_truncated(40);
+  pass(milliseconds{200});
+  next = 1;
+  decide_below(70);
+  other_disk->waits = false;
+  while (!other_disk->asked.empty()) {
+    other_disk->finish_one();
+    run();
+  }
+  CHECK(other_outside->reported("ignored fetched snapshot: its slots were already performed"));
+  CHECK(number("slot_out") == 70);
 }
 
 } // namespace synod::replica_snapshot_test

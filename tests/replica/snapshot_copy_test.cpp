@@ -232,6 +232,22 @@ TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replic
   CHECK(next->token == 0);
 }
 
+TEST_CASE_FIXTURE(fixture, "an intact snapshot is refused if its first chunk announced another slot") {
+  subject.want(7);
+  auto chunk = answer(*to_ask());
+  builder<schema::SnapshotChunk> mislabelled{4096};
+  mislabelled->setNode(chunk->getNode());
+  mislabelled->setToken(chunk->getToken());
+  mislabelled->setSlotOut(chunk->getSlotOut() + 1);
+  mislabelled->setFileBytes(chunk->getFileBytes());
+  mislabelled->setBytes(chunk->getBytes());
+  mislabelled->setChecksum(chunk->getChecksum());
+  REQUIRE(take(mislabelled.finish()) == snapshot_copy::outcome::needs_more);
+  REQUIRE(fetch() == snapshot_copy::outcome::complete);
+  CHECK(restore() == snapshot_copy::outcome::failed);
+  CHECK(subject.problem().find("is not the requested snapshot") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(fixture, "a cancelled download leaves no file") {
   subject.want(7);
   take(answer(*to_ask()));

@@ -135,6 +135,21 @@ TEST_CASE_FIXTURE(fixture, "a truncated snapshot and one with trailing bytes are
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
+TEST_CASE_FIXTURE(fixture, "a snapshot that lacks whole records is reported as damaged") {
+  set("k", "v");
+  state_snapshot source{state, origin, 99};
+  unfinished_file file{*files, path};
+  for (auto records = source.next(); !records.empty(); records = source.next())
+    for (auto& each : records) {
+      if (each.header.kind == record_kind::snapshot_piece)
+        continue;
+      std::span<const std::byte> parts[]{std::as_bytes(std::span{&each.header, 1}), std::as_bytes(each.content->words())};
+      REQUIRE(!file.append(parts));
+    }
+  REQUIRE(!file.finish());
+  CHECK(problem().find("a record is missing or invalid") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage") {
   set("k", "v");
   write();
