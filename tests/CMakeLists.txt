@@ -4,7 +4,7 @@ add_library(mutants OBJECT simulation/mutants.cpp simulation/mutants/acceptors.c
 target_include_directories(mutants PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(mutants PUBLIC synod_simulation)
 target_precompile_headers(mutants REUSE_FROM synod_messages)
-synod_unity(mutants 13)
+synod_unity(mutants)
 
 add_executable(unit-tests
   main.cpp
@@ -138,8 +138,9 @@ set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG
 target_link_libraries(unit-tests PRIVATE mutants synod_ctl synod_bench doctest::doctest)
 # Optimizing the tests takes much longer than it saves. Because of -O0, they need their own precompiled header.
 target_compile_options(unit-tests PRIVATE -O0)
-target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp>)
-synod_unity(unit-tests 13)
+target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp> <doctest/doctest.h>)
+target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS) # An exception in an assertion ends its test case.
+synod_unity(unit-tests "replica|gateway|client" "acceptor|leader|role|messages")
 # Three parts that can run in parallel.
 add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*)
 add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/*)

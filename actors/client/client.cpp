@@ -28,7 +28,7 @@ client_fault fault_of(session_failure failure) {
   }
 }
 
-std::string text_of(session_failure failure, std::string_view why) {
+std::string failure_text(session_failure failure, std::string_view why) {
   switch (failure) {
     case session_failure::too_many_sessions:
       return "cannot open a session: the replicas have reached the maximum number of sessions";
@@ -153,7 +153,7 @@ void client::deliver(ticket origin, schema::Reply::Reader reply) {
 
 void client::fail(ticket origin, session_failure failure, std::string_view why) {
   if (auto failed = pending_.extract(origin.connection))
-    refuse(failed.mapped().to, fault_of(failure), text_of(failure, why));
+    refuse(failed.mapped().to, fault_of(failure), failure_text(failure, why));
   else
     events_.ignored("failure of an operation", "no request waits for it", {{"request", origin.connection}});
 }

@@ -12,8 +12,8 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* suffix = ".snapshot";
-constexpr size_t digits = 20;
+constexpr const char* snapshot_suffix = ".snapshot";
+constexpr size_t slot_digits = 20;
 /// Larger pieces of the state machine are split over several records, which bounds the size of a record.
 constexpr size_t max_piece_bytes = 1u << 20;
 constexpr unsigned max_sessions_per_record = 1024;
@@ -192,11 +192,11 @@ caf::expected<snapshot_info> read(disk& files, const fs::path& path, const snaps
 } // namespace
 
 fs::path snapshot_path(const fs::path& directory, slot_number slot_out) {
-  return directory / numbered_name(slot_out, digits, suffix);
+  return directory / numbered_name(slot_out, slot_digits, snapshot_suffix);
 }
 
 std::optional<slot_number> snapshot_slot(const std::string& name) {
-  return number_of_name(name, suffix);
+  return number_of_name(name, snapshot_suffix);
 }
 
 caf::expected<snapshot_info> read_snapshot_header(disk& files, const fs::path& path, const snapshot_origin& origin) {

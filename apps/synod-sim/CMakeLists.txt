@@ -7,7 +7,7 @@ add_library(synod::simulation ALIAS synod_simulation)
 target_include_directories(synod_simulation INTERFACE $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(synod_simulation PUBLIC synod PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
 target_precompile_headers(synod_simulation REUSE_FROM synod_messages)
-synod_unity(synod_simulation 13)
+synod_unity(synod_simulation)
 
 # Installed headers: the entry point and the interface for a user's workload.
 set(api random.hpp simulator.hpp workload.hpp)
