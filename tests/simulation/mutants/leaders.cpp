@@ -221,7 +221,7 @@ std::vector<mutant> wrong_leaders() {
     {"patient", "a leader takes over only after 40 s of silence",
      with_options([](auto& x) { x.leading.min_timeout = x.leading.max_timeout = std::chrono::seconds{40}; })},
     {"deaf-leader", "an idle active leader ignores higher ballots", with_filter<ignores_higher_ballots>},
-    {"first-piece", "a scout treats the first chunk of a p1b as the whole answer", with_filter<of_p1b<as_last_chunk>>},
+    {"first-page", "a scout treats the first chunk of a p1b as the whole answer", with_filter<of_p1b<as_last_chunk>>},
     {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", with_filter<of_p1b<as_promise>>},
     {"fills-decided-slots", "a leader proposes no-ops for slots that acceptors omitted as decided",
      with_filter<of_p1b<as_if_nothing_were_decided>>},

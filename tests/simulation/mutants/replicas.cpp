@@ -342,7 +342,7 @@ std::vector<mutant> wrong_replicas() {
      "delay,duplicate,reorder"},
     {"learns-from-minority", "a replica learns a value with one vote too few", needs_fewer<0, 1>},
     {"believes-one-clock", "a replica trusts a clock that is an hour ahead", filtered<an_hour_ahead>},
-    {"forgets-marks", "a replica ignores acknowledgements", filtered<drops_acks>},
+    {"ignores-acks", "a replica ignores acknowledgements", filtered<drops_acks>},
     {"drops-forwards", "a replica drops requests that other replicas forward", filtered<drops_forwards>},
     {"local-expiry", "keys expire by the replica's own clock", execution_variant<expires_by_the_local_clock>},
   };
