@@ -32,6 +32,7 @@ if(PROJECT_IS_TOP_LEVEL)
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     # The disabled warnings are false positives of GCC 12 in std::string concatenation.
     add_compile_options(-Wshadow=local -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
+    add_compile_options(--param=ggc-min-heapsize=1000000) # The compiler saves time by collecting garbage only above 1 GB.
   endif()
 endif()
 if(SYNOD_FUZZERS)

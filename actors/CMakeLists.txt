@@ -123,7 +123,7 @@ add_library(synod::synod ALIAS synod)
 target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11>)
 target_precompile_headers(synod REUSE_FROM synod_messages)
 set_source_files_properties(node/transport/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON) # <linux/tcp.h> conflicts with libc's header.
-synod_unity(synod node "gateway|client|replica/key_value" replica leader)
+synod_unity(synod node "acceptor|role" "replica/[^/]*$" leader)
 
 # Installed headers: the interfaces for roles and state machines, and the functions that main() calls.
 set(api role/backoff.hpp role/internal/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/events.hpp role/flow_control.hpp role/internal/operation_buffer.hpp role/options.hpp

@@ -13,10 +13,10 @@ foreach(schema ${schemas})
   list(APPEND generated_headers ${out}/${schema}.capnp.h)
 endforeach()
 
-add_library(synod_messages STATIC ${generated} precompiled.cpp batch.cpp configuration.cpp message.cpp operations.cpp recent_blocks.cpp roles.cpp status.cpp)
+add_library(synod_messages STATIC precompiled.cpp ${generated} batch.cpp configuration.cpp message.cpp operations.cpp recent_blocks.cpp roles.cpp status.cpp)
 set_target_properties(synod_messages PROPERTIES EXPORT_NAME messages)
 add_library(synod::messages ALIAS synod_messages)
-set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON)
+set_source_files_properties(${generated} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 target_compile_features(synod_messages PUBLIC cxx_std_20)
 target_link_libraries(synod_messages PUBLIC CapnProto::capnp CapnProto::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
 target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # No absolute path, so that checkouts share the compiler cache.

@@ -27,9 +27,13 @@
 #define SYNOD_INSTANTIATED extern template
 #endif
 #define SYNOD_VALUE(...) SYNOD_INSTANTIATED class caf::detail::type_erased_value_impl<__VA_ARGS__>;
+// The specialization keeps `dispose` from being instantiated. CAF never calls that function, and its body does not compile.
 #define SYNOD_SENT(...)                                                                                                          \
   SYNOD_INSTANTIATED class caf::detail::tuple_vals_impl<caf::detail::message_data, __VA_ARGS__>;                                 \
   SYNOD_INSTANTIATED class caf::detail::tuple_vals_impl<caf::type_erased_tuple, __VA_ARGS__>;                                    \
+  template <>                                                                                                                    \
+  void caf::mailbox_element_vals<__VA_ARGS__>::dispose() noexcept;                                                               \
+  SYNOD_INSTANTIATED class caf::mailbox_element_vals<__VA_ARGS__>;                                                               \
   SYNOD_INSTANTIATED class caf::detail::tuple_vals<__VA_ARGS__>;
 #define SYNOD_SENT_ALONE(...) SYNOD_VALUE(__VA_ARGS__) SYNOD_SENT(__VA_ARGS__)
 #define SYNOD_MESSAGE(SCHEMA) SYNOD_SENT_ALONE(synod::message<synod::schema::SCHEMA>)
@@ -38,6 +42,8 @@ SYNOD_MESSAGE(P1a)
 SYNOD_MESSAGE(P1b)
 SYNOD_MESSAGE(P2b)
 SYNOD_MESSAGE(AskLease)
+SYNOD_MESSAGE(Lease)
+SYNOD_MESSAGE(HigherBallot)
 SYNOD_MESSAGE(Leading)
 SYNOD_MESSAGE(Received)
 SYNOD_MESSAGE(DecideAgain)
@@ -56,6 +62,7 @@ SYNOD_MESSAGE(Responses)
 SYNOD_MESSAGE(Answers)
 SYNOD_MESSAGE(Ping)
 SYNOD_MESSAGE(Pong)
+SYNOD_MESSAGE(Hello)
 SYNOD_MESSAGE(RoleStatus)
 SYNOD_SENT_ALONE(synod::peer)
 SYNOD_SENT_ALONE(synod::io_completed)
@@ -66,7 +73,10 @@ SYNOD_SENT_ALONE(std::string)
 SYNOD_VALUE(uint64_t)
 SYNOD_VALUE(std::vector<caf::strong_actor_ptr>)
 SYNOD_VALUE(synod::message<synod::schema::Pvalue>)
+SYNOD_VALUE(synod::message<synod::schema::Operations>)
 SYNOD_SENT(caf::atom_value, uint64_t)
+SYNOD_SENT(caf::atom_value, synod::message<synod::schema::Operations>)
+SYNOD_SENT(caf::atom_value, synod::message<synod::schema::Request>, uint64_t)
 SYNOD_SENT(caf::atom_value, synod::message<synod::schema::Pvalue>, uint64_t)
 
 #undef SYNOD_MESSAGE

@@ -140,7 +140,7 @@ target_link_libraries(unit-tests PRIVATE mutants synod_ctl synod_bench doctest::
 target_compile_options(unit-tests PRIVATE -O0)
 target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp> <doctest/doctest.h>)
 target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS) # An exception in an assertion ends its test case.
-synod_unity(unit-tests "replica|gateway|client" "acceptor|leader|role|messages")
+synod_unity(unit-tests "node|simulation|ctl|bench" "replica|gateway|client")
 # Three parts that can run in parallel.
 add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*)
 add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/*)
