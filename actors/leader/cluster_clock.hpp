@@ -12,8 +12,9 @@
 
 namespace synod {
 
-/// Computes the median of the acceptors' wall clocks, so that a single wrong clock cannot move log time. Readings are stored as
-/// offsets from the local steady clock, which never jumps. The active leader computes the median and sends it to the others.
+/// Computes the median of the acceptors' wall clocks, so that a single wrong clock cannot make keys and sessions expire.
+/// Readings are stored as offsets from the local steady clock, which never jumps. The active leader computes the median and sends
+/// it to the others.
 ///
 /// Wall clock times are milliseconds since 1970. Bound: one reading for each acceptor.
 class cluster_clock {

@@ -36,7 +36,7 @@ private:
 
   void on_credit(const credit& granted);
 
-  event_reporter events_; // `install_child_error_handlers` keeps the environment alive
+  event_reporter events_; // points to the environment, which this actor's error handlers keep alive
   leader_actor leader_;
   peer_view_ptr peers_;
   message<schema::Pvalue> pvalue_;

@@ -12,7 +12,8 @@ namespace synod {
 /// A lost message or a failed host therefore leaves no stale entry.
 ///
 /// If the other acceptors form a quorum, the leader skips the full ones. If a quorum needs full acceptors, the leader starts no
-/// new slots. Slots in flight are still decided, using the acceptors' disk reserve, because reads wait for every accepted slot.
+/// new slots. Slots in flight are still decided, using the acceptors' disk reserve. Otherwise reads would stop too, because a
+/// replica answers a read only after it has performed the highest accepted slot.
 class full_acceptors {
 public:
   using time_point = backoff::time_point;
@@ -49,7 +50,7 @@ public:
     return result;
   }
 
-  /// Returns whether the acceptors without a report form a quorum. Another leader may be connected to them.
+  /// Returns whether the acceptors without a report form a quorum. Another leader that reaches them could then decide new slots.
   bool quorum_may_have_space(const node_set& all, const quorum& accept) const {
     node_set rest;
     for (auto each : all)

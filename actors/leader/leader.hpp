@@ -162,6 +162,7 @@ private:
   /// Returns the leader to which the current message should be forwarded, or null if no active leader is connected or the message
   /// was already forwarded once.
   const peers<leader_actor>::entry* forwarding_target();
+  /// Flow control: records how many bytes the current sender has sent so far, to acknowledge them later.
   void note_ack_offset(uint64_t ack_offset);
   void on_received(const message<schema::Received>& received);
   void on_send_blocked(const send_blocked& blocked);
@@ -171,6 +172,7 @@ private:
 
   /// Becomes a candidate with a new ballot, and logs `cause`. If `requested`, the election continues even though the active
   /// leader is alive. If `planned`, as for `move-leader` or a new configuration, the preempted leader's timeout does not grow.
+  /// An election is requested but not planned if another leader asks for it after a timeout.
   void start_election(std::string_view cause, bool requested = false, bool planned = false);
   void restart_election(const candidate& before);
   void on_leader_timeout();
@@ -209,9 +211,9 @@ private:
   /// Returns when the lease expires without renewal, or 0 if there is no lease.
   synod::lease::time holds_lease_until(const active& leading) const;
   bool holds_lease(const active& leading) const { return environment_->boot_clock() < holds_lease_until(leading); }
-  /// Sends the local replica the lease's expiry time and its slot limit. Local reads must wait for all slots below that limit.
+  /// Sends the local replica the lease's expiry time and the first free slot. Local reads wait for all earlier slots.
   void publish_lease(active& leading);
-  /// Raises the published slot limit, so that local reads wait for all slots below `slot`.
+  /// Raises the published free slot, so that local reads wait for all slots below `slot`.
   void publish_lease_limit(active& leading, slot_number slot);
   void send_leased(active& leading, synod::lease::time until, slot_number free_slot);
 
@@ -255,7 +257,7 @@ private:
   cluster_clock clock_;
   full_acceptors full_;
   time_point last_tick_{};
-  bool deferred_timer_set_ = false; // a `later_atom` is scheduled
+  bool deferred_timer_set_ = false; // a timer for `send_deferred` is running
   pending_acks acks_;               // for received proposals
   size_t transfer_requests_ = 0;
   uint64_t scouts_ = 0;

@@ -11,8 +11,9 @@
 
 namespace synod {
 
-/// Chooses a successor for an active leader whose local replica lags. That replica proposes for the whole cluster, but only
-/// within WINDOW slots of its `slot_out` (R5). If it lags further, all writes would wait until it has caught up.
+/// Chooses a successor for an active leader whose local replica lags. Unlike in the paper, the other replicas forward their
+/// requests to that replica. It proposes only within WINDOW slots of its `slot_out` (R5). If it lags further, all writes would
+/// wait until it has caught up.
 ///
 /// The progress of a replica is its `slot_out`, or 0 if the node has no replica or the replica has not reported.
 class leader_transfer {

@@ -40,7 +40,7 @@ private:
   node_set complete() const;
   slot_number end() const { return task_.end_slot != 0 ? task_.end_slot : configurations::no_end; }
 
-  event_reporter events_; // `install_child_error_handlers` keeps the environment alive
+  event_reporter events_; // points to the environment, which this actor's error handlers keep alive
   leader_actor leader_;
   peer_view_ptr peers_;
   task task_;
