@@ -10,7 +10,7 @@ option(SYNOD_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_UNITY "Compile several sources together: a whole build takes a third of the time, a small change takes longer" OFF)
 option(SYNOD_WERROR "Stop at compiler warnings" OFF)
 option(SYNOD_FUZZERS "Build the fuzz targets; needs Clang and the address sanitizer" OFF)
-option(SYNOD_MIMALLOC "Link the servers with mimalloc, which keeps their heap in huge pages" ON)
+option(SYNOD_MIMALLOC "Link the servers and the simulator with the allocator mimalloc" ON)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -141,9 +141,10 @@ target_compile_options(unit-tests PRIVATE -O0)
 target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp> <doctest/doctest.h>)
 target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS) # An exception in an assertion ends its test case.
 synod_unity(unit-tests "node|simulation|ctl|bench" "replica|gateway|client")
-# Three parts that can run in parallel.
+# Four parts that can run in parallel.
 add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*)
-add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/*)
+add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/* --test-case-exclude=*seed*)
+add_test(NAME unit-seeds COMMAND unit-tests --source-file=*/simulation/* --test-case=*seed*)
 add_test(NAME unit-roles COMMAND unit-tests --source-file-exclude=*/node/*,*/simulation/*)
 
 add_executable(find-mutants simulation/find_mutants.cpp)

@@ -16,6 +16,6 @@ target_sources(synod_simulation PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYN
 
 if(SYNOD_APPS)
   add_executable(synod-sim main.cpp)
-  target_link_libraries(synod-sim PRIVATE synod_simulation)
+  target_link_libraries(synod-sim PRIVATE synod_simulation $<TARGET_NAME_IF_EXISTS:synod::mimalloc>)
   target_precompile_headers(synod-sim REUSE_FROM synod_messages)
 endif()
