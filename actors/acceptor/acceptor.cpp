@@ -252,8 +252,14 @@ void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
   retry_blocked_ballot();
   if (!lease_.enabled())
     return events_.ignored("lease request", "leases are disabled", {{"ballot", by}});
+  // This acceptor missed the leader's p1a. Without writes, no p2a would raise its ballot, and it would never grant a lease.
+  if (by > ballot_ && by.round <= max_round && !cannot_promise_now(by)) {
+    promise(by);
+    sync_soon();
+  }
   if (by != ballot_)
-    return events_.ignored("lease request", "another ballot was promised", {{"ballot", by}, {"promised", ballot_}});
+    return events_.ignored("lease request", by < ballot_ ? "a higher ballot was promised" : "the ballot cannot be promised now",
+                           {{"ballot", by}, {"promised", ballot_}});
   if (by != replies_.durable_ballot()) // After a restart, only the durable ballot identifies the lease holder.
     return events_.ignored("lease request", "the promise is not durable", {{"ballot", by}});
   leader_ = current_sender();

@@ -65,6 +65,18 @@ TEST_CASE_FIXTURE(fixture, "only the leader of the promised ballot is granted a 
   CHECK_FALSE(is_granted(low));
 }
 
+TEST_CASE_FIXTURE(fixture, "an acceptor that missed an election grants the new leader a lease after the old lease expires") {
+  p1a(low);
+  restart();
+  CHECK_FALSE(is_granted(high));
+  CHECK(is_granted(low));
+  wait(milliseconds{505});
+  CHECK_FALSE(is_granted(high)); // The promise must be durable first.
+  CHECK(is_granted(high));
+  restart();
+  CHECK_FALSE(is_granted(low));
+}
+
 TEST_CASE_FIXTURE(fixture, "another leader's p1a waits for the lease to expire, and needs no retransmission") {
   p1a(low);
   CHECK(is_granted(low));
