@@ -98,6 +98,11 @@ std::string hello_exchange::refusal_of_members(schema::Hello::Reader hello) cons
       "the nodes belong to different clusters: local configuration {} conflicts with the peer's configuration {}",
       latest().number(), configuration_number_of(hello));
   std::string here = shared_settings_, there = hello.getAgreement().cStr();
+  if (origin_in(here) != origin_in(there)) {
+    auto described = [](const std::string& origin) { return origin.empty() ? "not restored" : "restored from " + origin; };
+    return fmt::format("the data directories differ: local=\"{}\" peer=\"{}\"; restore the same backup for every node",
+                       described(origin_in(here)), described(origin_in(there)));
+  }
   auto differs = same ? disagreement(here, there) : disagreement(without_members(here), without_members(there));
   if (differs)
     return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);

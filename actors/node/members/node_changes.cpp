@@ -56,7 +56,7 @@ void node::advance(pending_change& pending) {
   else if (pending.outcome == schema::ChangeState::Outcome::WAITS)
     events_.delayed("change", pending.text.c_str());
   else
-    events_.changed("done with a change", pending.text.c_str());
+    events_.changed("done with an operator's request", pending.text.c_str());
 }
 
 caf::actor node::role(const std::string& name) const {

@@ -102,7 +102,8 @@ private:
     std::string list;
     for (auto& each : known)
       list += (list.empty() ? "" : ", ") + each;
-    refuse(where, "unknown key '" + key + "' in " + in + "; expected one of: " + (list.empty() ? "(no keys)" : list));
+    auto* hint = in.starts_with('[') ? ". Keys for the whole cluster belong above the first table" : "";
+    refuse(where, "unknown key '" + key + "' in " + in + "; expected one of: " + (list.empty() ? "(no keys)" : list) + hint);
   }
 
   void read_document(const toml::table& document) {
@@ -260,7 +261,8 @@ private:
       as_text = node.as_string()->get();
     else
       refuse(node.source(),
-             "key '" + spec.name + "' in [" + table_name + "]: a " + type_of(node) + " is of the wrong type; the default is "
+             "key '" + spec.name + "' in [" + table_name + "]: the value has the wrong type (" + type_of(node)
+               + "); the default is "
                + (is_plain_number || spec.type == option_spec::kind::flag ? spec.initial : "\"" + spec.initial + "\""));
     std::variant<int64_t, std::string> value;
     if (auto problem = option_values::parse(spec, as_text, value))
@@ -290,7 +292,10 @@ private:
       } else if (name == "name") {
         node.name = text(value, name);
         if (!is_name(node.name))
-          refuse(value.source(), "key 'name': expected letters, digits, '-', '_' and '.', found '" + node.name + "'");
+          refuse(value.source(), fmt::format("key 'name': expected 1 to {} letters, digits, '-', '_' and '.', found '{}'",
+                                             max_name_bytes, node.name));
+        if (node.name == "." || node.name == "..")
+          refuse(value.source(), "key 'name': '" + node.name + "' cannot be the name of a data directory");
       } else if (name == "address") {
         auto where = parse_endpoint(text(value, name));
         if (!where || where->port == 0)

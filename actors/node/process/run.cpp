@@ -297,7 +297,7 @@ int run_node(const registry& known, int argc, char** argv) {
   app.add_option("--node", name, "This node's name in the cluster file")->required();
   app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
   std::string secret_file;
-  app.add_option("--secret-file", secret_file, "Overrides secret-file of the cluster file, unless the given file is empty");
+  app.add_option("--secret-file", secret_file, "Overrides secret-file of the cluster file, unless the given file has no content");
   bool joins = false;
   app.add_flag("--join", joins,
                "Join a running cluster as a new node. The cluster file must list at least one running member. The node "

@@ -26,7 +26,8 @@ const char* meaning_of_alert(int alert) {
     case SSL_AD_UNKNOWN_PSK_IDENTITY:
       return "it uses another secret; compare the secret-file on both hosts";
     case SSL_AD_ACCESS_DENIED:
-      return "the connection leads back to this process; check the addresses in the cluster file";
+      return "the connection leads back to this process; check the addresses in the cluster file, unless this node replaces the "
+             "other one";
     case SSL_AD_NO_APPLICATION_PROTOCOL:
       return "it has no protocol version in common with this program; upgrade the older one, one release at a time";
     default:

@@ -99,6 +99,7 @@ TEST_CASE("a node with another cluster name, other members or an unlisted name i
   side a{"a", 5};
   CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.name = "other"; })}), "cluster 'other'"));
   CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.nodes[2].roles = {"gateway"}; })}), "the cluster files differ"));
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.origin = "backup 1"; })}), "the data directories differ"));
   CHECK(has(a.refusal_for({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
   CHECK(has(a.refusal_for(a), "'a' is not listed as a peer"));
 }

@@ -63,7 +63,9 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
   CHECK_ERROR(replaced(valid, "roles = [\"acceptor\"]", "rolles = [\"acceptor\"]"),
               "file.conf:10: unknown key 'rolles' in [[node]]; expected one of: name, id, address");
   CHECK_ERROR(valid + "[replica]\nwindw = 5\n", "file.conf:12: unknown key 'windw' in [replica]; expected one of: window");
-  CHECK_ERROR(valid + "[replica]\nwindow = \"x\"\n", "file.conf:12: key 'window' in [replica]: a string is of the wrong type");
+  CHECK_ERROR(valid + "[replica]\nwindow = \"x\"\n",
+              "file.conf:12: key 'window' in [replica]: the value has the wrong type (string)");
+  CHECK_ERROR(valid + "[[node]]\nname = \"..\"\n", "'..' cannot be the name of a data directory");
   CHECK_ERROR(valid + "[replica]\nwindow = 0\n", "out of range (1 to 1024)");
   CHECK_ERROR(valid + "[leader]\nping-interval = \"5 minutes\"\n", "expected a duration like");
   CHECK_ERROR(valid + "[leader]\nping-interval = 5\n", "wrong type");
