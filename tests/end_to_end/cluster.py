@@ -14,6 +14,7 @@ import time
 
 BIN = os.environ.get("SYNOD_BIN", os.path.join(os.path.dirname(__file__), "../../build/release/bin"))
 CONFIG = os.path.join(os.path.dirname(__file__), "../../config")
+LOG_LEVEL = os.environ.get("SYNOD_LOG_LEVEL")
 EVERY_ROLE = ["replica", "leader", "acceptor", "gateway"]
 
 
@@ -221,7 +222,7 @@ class Cluster:
                 path = self.log(name)
                 if os.path.exists(path):
                     print("---- log of node %s" % name)
-                    print(open(path, errors="replace").read()[-4000:])
+                    print(open(path, errors="replace").read()[-1_000_000 if LOG_LEVEL else -4000:])
         if not self.keep:
             shutil.rmtree(self.dir, ignore_errors=True)
 
@@ -263,6 +264,8 @@ class Cluster:
 
     def launch(self, name, *options, config=None):
         args = [self.program, "--config-file=" + (config or self.config), "--node=" + self.node_name(name), "--data-dir=" + self.data(name)]
+        if LOG_LEVEL:
+            args.append("--log-level=" + LOG_LEVEL)
         with open(self.log(name), "a") as log:
             self.processes[name] = subprocess.Popen([*args, *options], stdout=subprocess.PIPE, stderr=self.stderr.get(name, log),
                                                     text=True, env={**os.environ, **self.environment.get(name, {})})
