@@ -123,7 +123,7 @@ void connection::end_pending(pending_reply& awaited, std::string bytes) {
   if (awaited.what == kind::transaction)
     transaction_.end_execution();
   auto& in_flight = awaited.as_read ? reads_in_flight_ : logged_in_flight_;
-  check_invariant(in_flight > 0, "commands under way", "connection {} has no command in flight but received reply {}", client_.id,
+  check_invariant(in_flight > 0, "commands in flight", "connection {} has no command in flight but received reply {}", client_.id,
                   awaited.ticket);
   --in_flight;
   while (!pending_.empty() && pending_.front().done) {
