@@ -6,7 +6,7 @@ if(SYNOD_APPS OR SYNOD_TESTS)
   target_precompile_headers(synod_ctl REUSE_FROM synod_messages)
   synod_unity(synod_ctl)
   # The same for synod-bench.
-  find_package(Boost REQUIRED)
+  find_package(Boost CONFIG REQUIRED)
   synod_import(synod::hiredis hiredis hiredis/hiredis.h)
   add_library(synod_bench STATIC synod-bench/client_connection.cpp synod-bench/command_source.cpp synod-bench/latencies.cpp synod-bench/load.cpp synod-bench/own_cluster.cpp synod-bench/report.cpp synod-bench/resp_connection.cpp synod-bench/stages.cpp)
   target_link_libraries(synod_bench PUBLIC synod synod::uv synod::hiredis Boost::boost nlohmann_json::nlohmann_json)

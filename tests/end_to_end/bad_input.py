@@ -370,9 +370,10 @@ def few_threads():
         cluster.kill("a")
         os.chmod(scratch, 0o777)
         os.chmod(cluster.dir, 0o755)
+        program = shutil.copy(cluster.program, scratch)  # The other user may have no access to the checkout.
         refusals = 0
         for count in range(1, 24):
-            args = [cluster.program, *options(cluster, data=os.path.join(scratch, str(count)))]
+            args = [program, *options(cluster, data=os.path.join(scratch, str(count)))]
             process = subprocess.Popen(["setpriv", "--reuid=%d" % user, "--clear-groups", "prlimit", "--nproc=%d" % count, *args],
                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
             started = process.stdout.readline().startswith("ready")

@@ -82,7 +82,11 @@ struct bare_peer {
   }
   std::string read(size_t size) {
     std::string all(size, '\0');
-    REQUIRE(::recv(socket, all.data(), size, MSG_WAITALL) == static_cast<ssize_t>(size));
+    for (size_t at = 0; at < size;) { // Even with MSG_WAITALL, an interrupted call would return only a part.
+      auto received = ::recv(socket, all.data() + at, size - at, 0);
+      REQUIRE(received > 0);
+      at += static_cast<size_t>(received);
+    }
     return all;
   }
 
