@@ -13,7 +13,7 @@ foreach(schema ${schemas})
   list(APPEND generated_headers ${out}/${schema}.capnp.h)
 endforeach()
 
-add_library(synod_messages STATIC precompiled.cpp ${generated} batch.cpp configuration.cpp message.cpp operations.cpp recent_blocks.cpp roles.cpp status.cpp)
+add_library(synod_messages STATIC)
 set_target_properties(synod_messages PROPERTIES EXPORT_NAME messages)
 add_library(synod::messages ALIAS synod_messages)
 set_source_files_properties(${generated} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
@@ -21,7 +21,8 @@ target_compile_features(synod_messages PUBLIC cxx_std_20)
 target_link_libraries(synod_messages PUBLIC CapnProto::capnp CapnProto::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
 target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # No absolute path, so that checkouts share the compiler cache.
 set_source_files_properties(precompiled.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON) # Compiles at the same time as the header.
-synod_unity(synod_messages)
+synod_sources(synod_messages all
+  precompiled.cpp ${generated} batch.cpp configuration.cpp message.cpp operations.cpp recent_blocks.cpp roles.cpp status.cpp)
 
 # The installed headers.
 set(api ballot.hpp batch.hpp configuration.hpp message.hpp operations.hpp roles.hpp status.hpp versions.hpp)

@@ -1,154 +1,73 @@
 find_package(doctest REQUIRED)
-add_library(mutants OBJECT simulation/mutants.cpp simulation/mutants/acceptors.cpp simulation/mutants/leaders.cpp
-  simulation/mutants/replicas.cpp simulation/mutants/gateways.cpp)
-target_include_directories(mutants PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(mutants PUBLIC synod_simulation)
-target_precompile_headers(mutants REUSE_FROM synod_messages)
-synod_unity(mutants)
 
-add_executable(unit-tests
-  main.cpp
-  acceptor/accepted_test.cpp
+add_executable(unit-tests main.cpp)
+# Tests that include environment.hpp.
+synod_sources(unit-tests roles
+  acceptor/acceptor_explain_test.cpp acceptor/acceptor_full_test.cpp acceptor/acceptor_lease_test.cpp acceptor/acceptor_test.cpp
   acceptor/acceptor_truncation_test.cpp
-  acceptor/acceptor_full_test.cpp
-  acceptor/acceptor_explain_test.cpp
-  acceptor/acceptor_lease_test.cpp
-  acceptor/acceptor_test.cpp
-  acceptor/log_truncation_test.cpp
-  acceptor/pending_replies_test.cpp
-  acceptor/granted_lease_test.cpp
-  acceptor/learners_test.cpp
-  acceptor/log_test.cpp
-  acceptor/recovery_test.cpp
-  acceptor/disk_space_test.cpp
-  acceptor/segments_test.cpp
-  acceptor/surviving_slots_test.cpp
-  bench/command_source_test.cpp
-  bench/latencies_test.cpp
-  bench/stages_test.cpp
-  ctl/download_test.cpp
-  ctl/explain_test.cpp
-  ctl/status_test.cpp
   client/client_test.cpp
-  gateway/command_table_test.cpp
-  gateway/connection_login_test.cpp
-  gateway/connection_test.cpp
-  gateway/connection_transaction_test.cpp
-  gateway/gateway_test.cpp
-  gateway/gateway_unread_test.cpp
-  gateway/local_commands_test.cpp
-  gateway/resp_test.cpp
-  gateway/transaction_test.cpp
-  leader/cluster_clock_test.cpp
-  leader/commander_test.cpp
-  leader/decided_slots_test.cpp
-  leader/full_acceptors_test.cpp
-  leader/leader_lease_test.cpp
-  leader/leader_members_test.cpp
-  leader/leader_thrifty_test.cpp
-  leader/leader_full_disk_test.cpp
-  leader/leader_test.cpp
-  leader/leader_elections_test.cpp
-  leader/leadership_test.cpp
-  leader/lease_test.cpp
-  leader/pvalues_test.cpp
-  leader/thrifty_quorum_test.cpp
-  leader/leader_transfer_test.cpp
-  leader/slot_recovery_test.cpp
-  leader/scout_test.cpp
-  leader/in_flight_proposals_test.cpp
-  leader/waiting_for_credit_test.cpp
-  messages/configuration_test.cpp
-  messages/message_test.cpp
-  messages/operations_test.cpp
-  messages/recent_blocks_test.cpp
+  gateway/command_table_test.cpp gateway/gateway_test.cpp gateway/gateway_unread_test.cpp
+  leader/commander_test.cpp leader/leader_elections_test.cpp leader/leader_full_disk_test.cpp leader/leader_lease_test.cpp
+  leader/leader_members_test.cpp leader/leader_test.cpp leader/leader_thrifty_test.cpp leader/scout_test.cpp
+  replica/replica_lease_test.cpp replica/replica_members_test.cpp replica/replica_reading_test.cpp
+  replica/replica_routing_test.cpp replica/replica_sessions_test.cpp replica/replica_snapshot_test.cpp replica/replica_test.cpp
+  role/error_handlers_test.cpp role/events_test.cpp)
+synod_sources(unit-tests node
   node/transport/actor_directory_test.cpp
-  node/members/shared_settings_test.cpp
-  node/members/change_test.cpp
-  node/process/cluster_file_test.cpp
-  node/transport/connector_test.cpp
+  node/members/hello_test.cpp node/members/membership_test.cpp node/members/node_test.cpp node/members/shared_settings_test.cpp
+  node/process/cluster_file_test.cpp node/process/process_test.cpp node/process/run_test.cpp
+  node/storage/restore_test.cpp node/storage/verify_test.cpp
+  simulation/network_test.cpp simulation/simulator_test.cpp)
+# Tests that do not include environment.hpp.
+synod_sources(unit-tests node-classes
+  bench/command_source_test.cpp bench/latencies_test.cpp bench/stages_test.cpp
+  ctl/download_test.cpp ctl/explain_test.cpp ctl/status_test.cpp
+  messages/configuration_test.cpp messages/message_test.cpp messages/operations_test.cpp messages/recent_blocks_test.cpp
+  node/members/change_test.cpp node/members/peer_identities_test.cpp
+  node/transport/basp_codec_test.cpp node/transport/bulk_queue_test.cpp node/transport/connector_test.cpp
+  node/transport/link_broker_test.cpp node/transport/link_handshake_test.cpp node/transport/loop_scheduler_test.cpp
+  node/transport/peer_listener_test.cpp node/transport/rejected_peers_test.cpp node/transport/remote_link_test.cpp
+  node/transport/socket_server_test.cpp node/transport/tcp_test.cpp
   node/process/credentials_test.cpp
-  node/storage/data_directory_test.cpp
-  node/storage/restore_test.cpp
-  node/storage/disk_ring_test.cpp
-  node/transport/peer_listener_test.cpp
-  node/members/hello_test.cpp
-  node/members/peer_identities_test.cpp
-  node/storage/local_disk_test.cpp
-  node/transport/loop_scheduler_test.cpp
-  node/members/membership_test.cpp
-  node/members/node_test.cpp
-  node/process/process_test.cpp
-  node/transport/link_broker_test.cpp
-  node/transport/remote_link_test.cpp
-  node/transport/link_handshake_test.cpp
-  node/transport/basp_codec_test.cpp
-  node/transport/bulk_queue_test.cpp
-  node/process/run_test.cpp
-  node/transport/socket_server_test.cpp
-  node/transport/tcp_test.cpp
-  node/transport/rejected_peers_test.cpp
-  node/storage/verify_test.cpp
-  replica/catch_up_test.cpp
-  replica/clients_test.cpp
-  replica/common_rules_test.cpp
-  replica/decisions_test.cpp
-  replica/execution_test.cpp
-  replica/followers_test.cpp
-  replica/key_value_entry_test.cpp
-  replica/key_value_snapshot_test.cpp
-  replica/key_value_test.cpp
-  replica/key_value_versions_test.cpp
-  replica/log_clock_test.cpp
-  replica/proposer_test.cpp
-  replica/read_rounds_test.cpp
-  replica/replica_lease_test.cpp
-  replica/replica_members_test.cpp
-  replica/replica_reading_test.cpp
-  replica/replica_routing_test.cpp
-  replica/replica_sessions_test.cpp
-  replica/replica_test.cpp
-  replica/request_table_test.cpp
-  replica/sessions_test.cpp
-  replica/replica_snapshot_test.cpp
-  replica/snapshot_copy_test.cpp
-  replica/snapshot_file_test.cpp
-  replica/snapshots_test.cpp
-  role/internal/client_session_test.cpp
-  role/internal/operation_buffer_test.cpp
-  role/backoff_test.cpp
-  role/internal/durable_message_test.cpp
-  role/internal/error_text_test.cpp
-  role/internal/explained_test.cpp
-  role/events_test.cpp
-  role/flow_control_test.cpp
-  role/peers_test.cpp
-  role/progress_test.cpp
-  role/internal/recent_slots_test.cpp
-  role/internal/record_test.cpp
-  role/error_handlers_test.cpp
-  role/check_invariant_test.cpp
-  role/internal/user_table_test.cpp
-  simulation/linearizability_test.cpp
-  simulation/network_test.cpp
-  simulation/platter_test.cpp
-  simulation/simulator_test.cpp)
+  node/storage/data_directory_test.cpp node/storage/disk_ring_test.cpp node/storage/local_disk_test.cpp
+  role/internal/client_session_test.cpp role/internal/durable_message_test.cpp role/internal/error_text_test.cpp
+  role/internal/explained_test.cpp role/internal/operation_buffer_test.cpp role/internal/recent_slots_test.cpp
+  role/internal/record_test.cpp role/internal/user_table_test.cpp
+  role/backoff_test.cpp role/check_invariant_test.cpp role/flow_control_test.cpp role/peers_test.cpp role/progress_test.cpp
+  simulation/linearizability_test.cpp simulation/platter_test.cpp)
+synod_sources(unit-tests role-classes
+  acceptor/accepted_test.cpp acceptor/disk_space_test.cpp acceptor/granted_lease_test.cpp acceptor/learners_test.cpp
+  acceptor/log_test.cpp acceptor/log_truncation_test.cpp acceptor/pending_replies_test.cpp acceptor/recovery_test.cpp
+  acceptor/segments_test.cpp acceptor/surviving_slots_test.cpp
+  gateway/connection_login_test.cpp gateway/connection_test.cpp gateway/connection_transaction_test.cpp
+  gateway/local_commands_test.cpp gateway/resp_test.cpp gateway/transaction_test.cpp
+  leader/cluster_clock_test.cpp leader/decided_slots_test.cpp leader/full_acceptors_test.cpp leader/in_flight_proposals_test.cpp
+  leader/leader_transfer_test.cpp leader/leadership_test.cpp leader/lease_test.cpp leader/pvalues_test.cpp
+  leader/slot_recovery_test.cpp leader/thrifty_quorum_test.cpp leader/waiting_for_credit_test.cpp
+  replica/catch_up_test.cpp replica/clients_test.cpp replica/common_rules_test.cpp replica/decisions_test.cpp
+  replica/execution_test.cpp replica/followers_test.cpp replica/key_value_entry_test.cpp replica/key_value_snapshot_test.cpp
+  replica/key_value_test.cpp replica/key_value_versions_test.cpp replica/log_clock_test.cpp replica/proposer_test.cpp
+  replica/read_rounds_test.cpp replica/request_table_test.cpp replica/sessions_test.cpp replica/snapshot_copy_test.cpp
+  replica/snapshot_file_test.cpp replica/snapshots_test.cpp)
 set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG_DIRECTORY="${PROJECT_SOURCE_DIR}/config"
-  SKIP_PRECOMPILE_HEADERS ON COMPILES_ALONE ON)
-target_link_libraries(unit-tests PRIVATE mutants synod_ctl synod_bench doctest::doctest)
+  SKIP_PRECOMPILE_HEADERS ON)
+target_include_directories(unit-tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(unit-tests PRIVATE synod_simulation synod_ctl synod_bench doctest::doctest)
 # Optimizing the tests takes much longer than it saves. Because of -O0, they need their own precompiled header.
 target_compile_options(unit-tests PRIVATE -O0)
 target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp> <doctest/doctest.h>)
 target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS) # An exception in an assertion ends its test case.
-synod_unity(unit-tests "node|simulation|ctl|bench" "replica|gateway|client")
 # Four parts that can run in parallel.
 add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*)
 add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/* --test-case-exclude=*seed*)
 add_test(NAME unit-seeds COMMAND unit-tests --source-file=*/simulation/* --test-case=*seed*)
 add_test(NAME unit-roles COMMAND unit-tests --source-file-exclude=*/node/*,*/simulation/*)
 
-add_executable(find-mutants simulation/find_mutants.cpp)
-target_link_libraries(find-mutants PRIVATE mutants)
+add_executable(find-mutants)
+synod_sources(find-mutants all simulation/find_mutants.cpp simulation/mutants.cpp simulation/mutants/acceptors.cpp
+  simulation/mutants/gateways.cpp simulation/mutants/leaders.cpp simulation/mutants/replicas.cpp)
+target_include_directories(find-mutants PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(find-mutants PRIVATE synod_simulation)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/simulation/mutants.md)
 add_test(NAME simulation COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/check $<TARGET_FILE:synod-sim>)
@@ -211,6 +130,7 @@ endif()
 add_executable(log-benchmark benchmarks/log_benchmark.cpp)
 target_include_directories(log-benchmark PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(log-benchmark PRIVATE synod)
+target_precompile_headers(log-benchmark REUSE_FROM synod_messages)
 
 add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A script named `format` would shadow <format>.
 set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)

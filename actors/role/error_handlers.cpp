@@ -1,6 +1,7 @@
 #include "synod/actors/role/error_handlers.hpp"
 
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/hosted_flag.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 
 #include <spdlog/spdlog.h>

@@ -25,10 +25,6 @@ void install_error_handlers(caf::scheduled_actor& self, std::function<void(const
 
 /// The part of `hosted_actor` that does not depend on the actor's class.
 class actor_host {
-public:
-  /// Returns whether `actor` is a `hosted_actor`. Links ask this for every message, so it is a flag and not a `dynamic_cast`.
-  static bool is_host_of(const caf::abstract_actor& actor) { return actor.getf(hosted_flag); }
-
 protected:
   /// An exception from a handler of `self` stops that actor, and its monitors receive the text. For roles,
   /// `install_error_handlers` replaces this.
@@ -40,9 +36,6 @@ protected:
   void check_types(caf::mailbox_element& incoming) const;
 
   environment_ptr host_environment_;
-
-private:
-  static constexpr int hosted_flag = 0x0010'0000; // CAF 0.17 does not use this bit.
 };
 
 /// A user's actor on a node. In synod-dev it reports unregistered message types, which would be lost between real hosts.

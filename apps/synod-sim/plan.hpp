@@ -3,7 +3,7 @@
 
 #include "random.hpp"
 
-#include "synod/actors/role/registry.hpp"
+#include "synod/actors/role/cluster.hpp"
 
 #include <algorithm>
 #include <array>
@@ -11,6 +11,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+
+namespace synod {
+class registry;
+}
 
 namespace synod::simulation {
 

@@ -11,6 +11,7 @@
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/role/registry.hpp"
 
 #include <spdlog/logger.h>
 

@@ -1,19 +1,16 @@
 #include "simulator.hpp"
 
 #include "processes.hpp"
+#include "program_options.hpp"
 #include "shrink.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
-
-#include <CLI/CLI.hpp>
 
 #include <sys/resource.h>
 
 #include <cstring>
 #include <filesystem>
 #include <iostream>
-#include <random>
-#include <thread>
 
 namespace synod::simulation {
 
@@ -91,59 +88,16 @@ int trace_one(const run_options& options, const registry& known, const std::stri
   return exit_status::failed;
 }
 
-int simulate(const registry& known, run_options options, int argc, char** argv) {
-  std::string faults = "all", trace_file;
-  uint64_t runs = 1;
-  unsigned nodes = 0, clients = 0, seconds = 60;
-  auto jobs = std::max(1u, std::thread::hardware_concurrency());
-  CLI::App app{"Runs the real roles in virtual time, injects faults, and checks the Paxos invariants after every step.",
-               options.program};
-  auto* seed = app.add_option("--seed", options.seed, "Seed that determines the whole run (default: random, and printed)");
-  app.add_option("--runs", runs, "Number of consecutive seeds to run, starting at --seed")
-    ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
-    ->capture_default_str();
-  app.add_option("--nodes", nodes, "Number of acceptors (default: 3, 5 or 7, depending on the seed)")->check(CLI::Range(1, 7));
-  app.add_option("--clients", clients, "Number of clients (default: 1 to 12, depending on the seed)")->check(CLI::Range(1, 60));
-  app
-    .add_option(
-      "--faults", faults,
-      "Faults to inject: 'all' (each run picks about half), 'all,-NAME' (never NAME), 'NAME,NAME' (exactly these) or 'none'")
-    ->capture_default_str();
-  app
-    .add_option("--virtual-seconds", seconds,
-                "Duration of faults and load in each run; afterwards all pending operations must complete")
-    ->check(CLI::Range(1, 86400))
-    ->capture_default_str();
-  app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
-  app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
-  app.set_version_flag("--version", SYNOD_VERSION);
-  std::string footer = "Faults:\n";
-  for (auto& each : fault_descriptions())
-    footer += fmt::format("  {:12} {}\n", each.name, each.help);
-  footer += "\nExit status: 0 all runs passed, 1 a run failed (a minimized command to repeat it is printed), 2 invalid options.";
-  app.footer(footer);
-  if (auto status = parse_command_line(app, argc, argv))
+int simulate(const registry& known, const run_options& defaults, int argc, char** argv) {
+  program_options given{defaults};
+  if (auto status = parse_options(given, argc, argv))
     return *status;
-  options.draws_faults = faults.starts_with("all") || faults.starts_with('-');
-  if (auto problem = parse_faults(faults, options.faults))
-    return bad_arguments(*problem + "\nSee " + options.program + " --help.");
-  if (!trace_file.empty() && runs > 1)
-    return bad_arguments("--trace requires --runs=1");
-  if (options.seed + (runs - 1) < options.seed)
-    return bad_arguments(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
-  options.virtual_time = std::chrono::seconds{seconds};
-  if (nodes > 0)
-    options.nodes = nodes;
-  if (clients > 0)
-    options.clients = clients;
-  if (seed->count() == 0)
-    options.seed = std::random_device{}();
-  if (!trace_file.empty())
-    return trace_one(options, known, trace_file);
+  if (!given.trace_file.empty())
+    return trace_one(given.options, known, given.trace_file);
   run_statistics numbers;
-  if (auto failed = run_all(options, runs, jobs, known, numbers))
-    return report(options, *failed, known);
-  print_numbers(options, numbers);
+  if (auto failed = run_all(given.options, given.runs, given.jobs, known, numbers))
+    return report(given.options, *failed, known);
+  print_numbers(given.options, numbers);
   return std::fflush(stdout) == 0 ? exit_status::clean : exit_status::failed;
 }
 

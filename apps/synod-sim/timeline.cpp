@@ -1,5 +1,7 @@
 #include "timeline.hpp"
 
+#include "synod/actors/role/registry.hpp"
+
 #include "synod/messages/roles.hpp"
 
 #include <algorithm>

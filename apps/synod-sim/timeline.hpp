@@ -3,7 +3,7 @@
 
 #include "random.hpp"
 
-#include "synod/actors/role/registry.hpp"
+#include "synod/messages/roles.hpp"
 
 #include <caf/all.hpp>
 #include <caf/scheduler/test_coordinator.hpp>
@@ -13,6 +13,10 @@
 #include <memory>
 #include <unordered_map>
 #include <vector>
+
+namespace synod {
+class registry;
+}
 
 namespace synod::simulation {
 

@@ -1,34 +1,36 @@
-# synod_unity(TARGET [PATTERN ...])
-# With SYNOD_UNITY, compiles the sources of a target in groups, so that each group instantiates shared templates only once.
-# A source belongs to the first regular expression that matches the start of its path. The remaining sources form the last group.
-# List the slowest group first. Sources with the property COMPILES_ALONE are left out.
+# synod_sources(TARGET GROUP [COLD] SOURCE ...)
+# Adds sources to a target. With SYNOD_UNITY they are compiled as one translation unit, which instantiates shared templates once.
+# COLD marks code that does not run for every command, such as parsing options. Its unit is compiled with -O1, in 30 % less time.
+#
+# A change in any source or header of a group compiles the whole group again. So a group should compile in about 20 s, and
+# sources that include actors/role/environment.hpp should not share a group with many sources that do not.
+#
 # CMake's own unity builds use absolute paths. These groups do not, so a compiler cache recognizes them in another checkout.
-function(synod_unity target)
+function(synod_sources target group)
+  cmake_parse_arguments(PARSE_ARGV 2 is COLD "" "")
+  set(sources ${is_UNPARSED_ARGUMENTS})
+  target_sources(${target} PRIVATE ${sources})
   if(NOT SYNOD_UNITY)
     return()
   endif()
+  set(unit ${CMAKE_CURRENT_BINARY_DIR}/${target}-${group}.cpp)
+  set(text "")
+  if(is_COLD)
+    # A precompiled header is valid for one optimization level only.
+    set_source_files_properties(${unit} PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+    string(APPEND text "#include \"synod/messages/precompiled.hpp\"\n")
+  endif()
   file(REAL_PATH ${CMAKE_CURRENT_BINARY_DIR} here) # Relative paths start from here, even if build/ is a link.
-  get_target_property(remaining ${target} SOURCES)
-  set(number 0)
-  foreach(pattern ${ARGN} ".")
-    set(group ${CMAKE_CURRENT_BINARY_DIR}/${target}-${number}.cpp)
-    set(text "")
-    foreach(source IN LISTS remaining)
-      get_source_file_property(alone ${source} COMPILES_ALONE)
-      if(NOT alone AND source MATCHES "^(${pattern})")
-        get_filename_component(path ${source} ABSOLUTE)
-        file(RELATIVE_PATH path ${here} ${path})
-        string(APPEND text "#include \"${path}\"\n")
-        set_source_files_properties(${source} PROPERTIES HEADER_FILE_ONLY ON)
-        list(REMOVE_ITEM remaining ${source})
-        get_source_file_property(skips_header ${source} SKIP_PRECOMPILE_HEADERS)
-        if(skips_header)
-          set_source_files_properties(${group} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
-        endif()
-      endif()
-    endforeach()
-    file(CONFIGURE OUTPUT ${group} CONTENT "${text}" @ONLY)
-    target_sources(${target} PRIVATE ${group})
-    math(EXPR number "${number} + 1")
+  foreach(source IN LISTS sources)
+    get_filename_component(path ${source} ABSOLUTE)
+    file(RELATIVE_PATH path ${here} ${path})
+    string(APPEND text "#include \"${path}\"\n")
+    get_source_file_property(skips_header ${source} SKIP_PRECOMPILE_HEADERS)
+    if(skips_header)
+      set_source_files_properties(${unit} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+    endif()
   endforeach()
+  set_source_files_properties(${sources} PROPERTIES HEADER_FILE_ONLY ON)
+  file(CONFIGURE OUTPUT ${unit} CONTENT "${text}" @ONLY)
+  target_sources(${target} PRIVATE ${unit})
 endfunction()

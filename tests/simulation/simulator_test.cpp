@@ -1,4 +1,4 @@
-#include "simulation/mutants.hpp"
+#include "simulation/mutants/without_a_ballot.hpp"
 
 #include "shrink.hpp"
 #include "workload.hpp"
@@ -29,10 +29,12 @@ std::string traced(const run_options& options, const registry& known = built_in(
   return text;
 }
 
-registry with_mutant(const std::string& name) {
-  auto found = std::find_if(test::mutants().begin(), test::mutants().end(), [&](auto& x) { return x.name == name; });
-  REQUIRE(found != test::mutants().end());
-  return test::registry_with(*found);
+registry with_acceptor(decltype(role_definition::spawn) spawn) {
+  auto known = built_in();
+  auto role = acceptor_role();
+  role.spawn = std::move(spawn);
+  known.add(role);
+  return known;
 }
 
 run_options seed(uint64_t number) {
@@ -143,7 +145,7 @@ TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes l
 }
 
 TEST_CASE("a failing seed is reproducible and can be minimized") {
-  auto known = with_mutant("forgets-ballot");
+  auto known = with_acceptor(test::without_a_ballot);
   auto first = run(seed(1), known, {true, nullptr});
   REQUIRE(first.broken);
   auto again = run(seed(1), known, {true, nullptr});
@@ -162,13 +164,10 @@ TEST_CASE("a failing seed is reproducible and can be minimized") {
 }
 
 TEST_CASE("a run that crashes is reported as a failure") {
-  auto known = built_in();
-  auto role = *known.role("acceptor");
-  role.spawn = [](const role_context&) -> caf::expected<caf::actor> {
+  auto known = with_acceptor([](const role_context&) -> caf::expected<caf::actor> {
     std::signal(SIGABRT, SIG_DFL); // doctest has a handler
     std::abort();
-  };
-  known.add(role);
+  });
   auto x = run_in_child(seed(1), known);
   CHECK(x.what == outcome::kind::crashed);
   CHECK(x.signal == SIGABRT);

@@ -5,13 +5,13 @@
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/process.hpp"
+#include "synod/actors/node/process/program_options.hpp"
 #include "synod/actors/node/process/service_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/transport/peer_listener.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
-#include <CLI/CLI.hpp>
 #include <spdlog/fmt/fmt.h>
 
 #include <fcntl.h>
@@ -43,24 +43,6 @@ constexpr int removal_tries = 5;
 // Set before the second thread starts.
 std::string error_prefix;        // "node NAME: "
 std::string temporary_directory; // synod-dev's temporary data directory, or empty
-
-struct common_options {
-  std::string config_file;
-  std::string data_directory;
-  std::string log_level = "info";
-  bool log_json = false;
-};
-
-void add_common(CLI::App& app, common_options& options) {
-  app
-    .add_option("--log-level", options.log_level,
-                "Minimum level of the log on standard error. debug adds each message that a role ignores, refuses or "
-                "delays, with the reason, and each change of a role's state; trace prints the same")
-    ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
-    ->capture_default_str();
-  app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
-  app.set_version_flag("--version", std::string{SYNOD_VERSION});
-}
 
 std::string describe_options(const registry& known) {
   std::string text = "Options of the cluster file, with their defaults:\n";
@@ -290,24 +272,12 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
 int run_node(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
   report_uncaught_exceptions();
-  common_options options;
-  std::string name;
-  CLI::App app{"Runs one node of a Synod cluster until SIGTERM, SIGINT or SIGHUP.", "synod-node"};
-  app.add_option("--config-file", options.config_file, "The cluster file")->required();
-  app.add_option("--node", name, "This node's name in the cluster file")->required();
-  app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
-  std::string secret_file;
-  app.add_option("--secret-file", secret_file, "Overrides secret-file of the cluster file, unless the given file has no content");
-  bool joins = false;
-  app.add_flag("--join", joins,
-               "Join a running cluster as a new node. The cluster file must list at least one running member. The node "
-               "becomes a member after synod-ctl add-node or replace-node");
-  add_common(app, options);
-  app.footer(describe_options(known));
-  if (auto status = parse_command_line(app, argc, argv))
+  node_program_options options;
+  if (auto status = parse_options(options, describe_options(known), argc, argv))
     return *status;
+  auto& name = options.node;
 
-  auto config = read_cluster(options.config_file, known, secret_file);
+  auto config = read_cluster(options.config_file, known, options.secret_file);
   if (!config)
     return bad_arguments(text_of(config.error()));
   if (!config->find(name)) {
@@ -319,7 +289,7 @@ int run_node(const registry& known, int argc, char** argv) {
   error_prefix = "node " + name + ": ";
   auto& signal = *new stop_signal{block_signals()}; // Never freed, like `running` below.
   raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"));
-  auto members = known_members(*config, name, options.data_directory, joins);
+  auto members = known_members(*config, name, options.data_directory, options.joins);
   if (!members)
     return bad_arguments(text_of(members.error()));
   auto file = std::make_shared<const cluster>(std::move(*config));
@@ -352,22 +322,12 @@ int run_node(const registry& known, int argc, char** argv) {
 int run_dev(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
   report_uncaught_exceptions();
-  common_options options;
-  size_t count = 3;
-  uint16_t first_port = 7101;
-  CLI::App app{"Runs a whole Synod cluster in one process, for development and experiments.", "synod-dev"};
-  app.add_option("--nodes", count, "Number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
-  app.add_option("--data-dir", options.data_directory,
-                 "Where the nodes keep their data (default: a temporary directory, deleted at exit)");
-  app.add_option("--resp-port", first_port, "Redis port of the first node; the other nodes use the following ports")
-    ->check(CLI::Range(1, 65527))
-    ->capture_default_str();
-  app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
-  add_common(app, options);
-  if (auto status = parse_command_line(app, argc, argv))
+  dev_program_options options;
+  if (auto status = parse_options(options, argc, argv))
     return *status;
 
-  auto config = options.config_file.empty() ? local_cluster(count, first_port, known) : read_cluster(options.config_file, known);
+  auto config = options.config_file.empty() ? local_cluster(options.nodes, options.first_port, known)
+                                            : read_cluster(options.config_file, known);
   if (!config)
     return bad_arguments(text_of(config.error()));
   auto waited_for = block_signals();

@@ -3,8 +3,8 @@
 #include "synod/actors/node/transport/basp_codec.hpp"
 #include "synod/actors/node/transport/link_broker.hpp"
 #include "synod/actors/node/transport/message_writer.hpp"
-#include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/hosted_flag.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -54,7 +54,7 @@ caf::error basp_link::check_capacity() const {
 
 bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& element) {
   auto& sender = *element.sender;
-  if (!is_open() || !element.mid.is_async() || !element.stages.empty() || actor_host::is_host_of(*sender.get())
+  if (!is_open() || !element.mid.is_async() || !element.stages.empty() || is_hosted(*sender.get())
       || bulk_.has_sender(sender.id()))
     return false;
   header frame{basp::message_type::direct_message, 0, 0, element.mid.integer_value(), sender.id(), to};
@@ -68,7 +68,7 @@ bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& elem
 caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content) {
   auto& sender = envelope.sender;
   auto is_own = sender && sender->node() == unit_.system().node();
-  auto is_protocol = is_protocol_message(content) && !(sender && actor_host::is_host_of(*sender->get()));
+  auto is_protocol = is_protocol_message(content) && !(sender && is_hosted(*sender->get()));
   if (auto problem = check_sendable(unit_.system(), content))
     return problem;
   if (!is_protocol && !must_not_be_dropped(envelope, content))

@@ -3,6 +3,8 @@
 #include "node/transport/processes.hpp"
 #include "test_environment.hpp"
 
+#include <caf/io/middleman.hpp>
+
 namespace synod::actor_directory_test {
 
 namespace {

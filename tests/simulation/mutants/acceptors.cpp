@@ -1,5 +1,6 @@
 // Mutants of the acceptor.
 #include "simulation/mutants.hpp"
+#include "simulation/mutants/without_a_ballot.hpp"
 #include "simulation/rewriting.hpp"
 
 #include "synod/actors/acceptor/acceptor_role.hpp"
@@ -11,15 +12,6 @@ namespace synod::test {
 namespace {
 
 // -- altered state and options ------------------------------------------------
-
-caf::expected<caf::actor> without_a_ballot(const role_context& context) {
-  auto before = acceptor_memory(context);
-  if (!before)
-    return before.error();
-  before->promised = {};
-  return caf::actor_cast<caf::actor>(
-    context.environment->system().spawn<acceptor>(std::move(*before), acceptor_options(context), context.environment));
-}
 
 /// Recovers the accepted pvalues but not the first kept slot.
 caf::expected<caf::actor> without_first_kept(const role_context& context) {

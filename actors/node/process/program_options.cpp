@@ -1,0 +1,52 @@
+#include "synod/actors/node/process/program_options.hpp"
+
+#include "synod/actors/node/process/command_line.hpp"
+
+#include <CLI/CLI.hpp>
+
+namespace synod {
+
+namespace {
+
+void add_common(CLI::App& app, common_program_options& options) {
+  app
+    .add_option("--log-level", options.log_level,
+                "Minimum level of the log on standard error. debug adds each message that a role ignores, refuses or "
+                "delays, with the reason, and each change of a role's state; trace prints the same")
+    ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
+    ->capture_default_str();
+  app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
+  app.set_version_flag("--version", std::string{SYNOD_VERSION});
+}
+
+} // namespace
+
+std::optional<int> parse_options(node_program_options& options, const std::string& footer, int argc, char** argv) {
+  CLI::App app{"Runs one node of a Synod cluster until SIGTERM, SIGINT or SIGHUP.", "synod-node"};
+  app.add_option("--config-file", options.config_file, "The cluster file")->required();
+  app.add_option("--node", options.node, "This node's name in the cluster file")->required();
+  app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
+  app.add_option("--secret-file", options.secret_file,
+                 "Overrides secret-file of the cluster file, unless the given file has no content");
+  app.add_flag("--join", options.joins,
+               "Join a running cluster as a new node. The cluster file must list at least one running member. The node "
+               "becomes a member after synod-ctl add-node or replace-node");
+  add_common(app, options);
+  app.footer(footer);
+  return parse_command_line(app, argc, argv);
+}
+
+std::optional<int> parse_options(dev_program_options& options, int argc, char** argv) {
+  CLI::App app{"Runs a whole Synod cluster in one process, for development and experiments.", "synod-dev"};
+  app.add_option("--nodes", options.nodes, "Number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
+  app.add_option("--data-dir", options.data_directory,
+                 "Where the nodes keep their data (default: a temporary directory, deleted at exit)");
+  app.add_option("--resp-port", options.first_port, "Redis port of the first node; the other nodes use the following ports")
+    ->check(CLI::Range(1, 65527))
+    ->capture_default_str();
+  app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
+  add_common(app, options);
+  return parse_command_line(app, argc, argv);
+}
+
+} // namespace synod

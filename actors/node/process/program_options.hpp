@@ -1,0 +1,34 @@
+// The command lines of synod-node and synod-dev. The help texts in program_options.cpp describe each field.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace synod {
+
+struct common_program_options {
+  std::string config_file;
+  std::string data_directory;
+  std::string log_level = "info";
+  bool log_json = false;
+};
+
+struct node_program_options : common_program_options {
+  std::string node;
+  std::string secret_file;
+  bool joins = false;
+};
+
+struct dev_program_options : common_program_options {
+  size_t nodes = 3;
+  uint16_t first_port = 7101;
+};
+
+/// Reads the command line into `options`. Returns the exit status after --help, --version or a bad option, or `nullopt` if the
+/// program should run. --help prints `footer` after the options.
+std::optional<int> parse_options(node_program_options& options, const std::string& footer, int argc, char** argv);
+std::optional<int> parse_options(dev_program_options& options, int argc, char** argv);
+
+} // namespace synod
