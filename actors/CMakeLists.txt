@@ -1,30 +1,33 @@
-add_library(synod STATIC node/transport/tcp.cpp)
+add_library(synod STATIC)
 add_library(synod::synod ALIAS synod)
 target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11>)
 target_precompile_headers(synod REUSE_FROM synod_messages)
-set_source_files_properties(node/transport/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON) # <linux/tcp.h> conflicts with libc's header.
 
-# Groups that include role/environment.hpp: the actors, and the code that starts them.
-synod_sources(synod node COLD
+# This source belongs to no group, because <linux/tcp.h> conflicts with libc's header.
+target_sources(synod PRIVATE node/transport/tcp.cpp)
+set_source_files_properties(node/transport/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+
+# Groups that include role/environment.hpp, even indirectly: the actors of the roles, and the code that starts them.
+synod_sources(synod node-actors COLD
   node/members/join.cpp node/members/node.cpp node/members/node_changes.cpp node/members/node_members.cpp
   node/process/built_in.cpp node/process/cluster_file.cpp node/process/process.cpp node/process/run.cpp
   node/storage/restore.cpp node/storage/verify.cpp
   node/transport/actor_directory.cpp node/transport/system_config.cpp)
-synod_sources(synod acceptor-gateway
+synod_sources(synod other-actors
   role/error_handlers.cpp role/events.cpp role/progress.cpp
   acceptor/acceptor.cpp acceptor/acceptor_role.cpp
   client/client.cpp
   gateway/gateway.cpp gateway/gateway_replica.cpp gateway/gateway_role.cpp gateway/gateway_views.cpp)
-synod_sources(synod leader
+synod_sources(synod leader-actors
   leader/commander.cpp leader/leader.cpp leader/leader_acceptors.cpp leader/leader_elections.cpp leader/leader_lease.cpp
   leader/leader_peers.cpp leader/leader_role.cpp leader/scout.cpp)
-synod_sources(synod replica
+synod_sources(synod replica-actor
   replica/replica.cpp replica/replica_catch_up.cpp replica/replica_peers.cpp replica/replica_reads.cpp
   replica/replica_requests.cpp replica/replica_role.cpp replica/replica_snapshots.cpp
   replica/key_value/key_value.cpp)
 
-# Groups that do not include role/environment.hpp.
-synod_sources(synod node-classes COLD
+# Groups that do not include role/environment.hpp: the plain classes of the roles, and most of node/.
+synod_sources(synod setup COLD
   role/options.cpp role/internal/user_table.cpp
   acceptor/surviving_slots.cpp
   node/members/change.cpp node/members/hello.cpp node/members/membership.cpp node/members/peer_identities.cpp
@@ -34,7 +37,7 @@ synod_sources(synod node-classes COLD
   node/storage/data_directory.cpp
   node/transport/cluster_keys.cpp node/transport/connector.cpp node/transport/link_handshake.cpp node/transport/peer_listener.cpp
   node/transport/rejected_peers.cpp)
-synod_sources(synod role-classes
+synod_sources(synod other-classes
   role/check_invariant.cpp role/cluster.cpp role/disk.cpp role/redis_text.cpp role/state_machine.cpp
   role/internal/client_session.cpp role/internal/digest.cpp role/internal/durable_message.cpp role/internal/error_text.cpp
   role/internal/explained.cpp role/internal/message_types.cpp role/internal/operation_buffer.cpp role/internal/record.cpp
@@ -49,7 +52,7 @@ synod_sources(synod replica-classes
   replica/snapshot_serving.cpp replica/snapshots.cpp
   replica/key_value/entry.cpp replica/key_value/information.cpp replica/key_value/keys.cpp replica/key_value/machine.cpp
   replica/key_value/snapshot.cpp replica/key_value/store.cpp replica/key_value/strings.cpp)
-synod_sources(synod transport
+synod_sources(synod io
   node/storage/disk_ring.cpp node/storage/local_disk.cpp node/storage/local_file.cpp
   node/transport/basp_codec.cpp node/transport/basp_link.cpp node/transport/link_broker.cpp node/transport/link_middleman.cpp
   node/transport/link_socket.cpp node/transport/loop_clock.cpp node/transport/loop_scheduler.cpp node/transport/socket_server.cpp

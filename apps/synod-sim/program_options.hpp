@@ -10,7 +10,7 @@
 namespace synod::simulation {
 
 struct program_options {
-  run_options options; ///< of the first run; each further run uses the next seed
+  run_options first_run; ///< each further run uses the next seed
   uint64_t runs = 1;
   unsigned jobs = 1;           ///< number of parallel runs
   std::string trace_file = {}; ///< empty: no trace

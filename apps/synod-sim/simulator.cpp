@@ -93,11 +93,11 @@ int simulate(const registry& known, const run_options& defaults, int argc, char*
   if (auto status = parse_options(given, argc, argv))
     return *status;
   if (!given.trace_file.empty())
-    return trace_one(given.options, known, given.trace_file);
+    return trace_one(given.first_run, known, given.trace_file);
   run_statistics numbers;
-  if (auto failed = run_all(given.options, given.runs, given.jobs, known, numbers))
-    return report(given.options, *failed, known);
-  print_numbers(given.options, numbers);
+  if (auto failed = run_all(given.first_run, given.runs, given.jobs, known, numbers))
+    return report(given.first_run, *failed, known);
+  print_numbers(given.first_run, numbers);
   return std::fflush(stdout) == 0 ? exit_status::clean : exit_status::failed;
 }
 

@@ -1,7 +1,6 @@
 #include "timeline.hpp"
 
 #include "synod/actors/role/registry.hpp"
-
 #include "synod/messages/roles.hpp"
 
 #include <algorithm>

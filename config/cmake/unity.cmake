@@ -1,9 +1,10 @@
 # synod_sources(TARGET GROUP [COLD] SOURCE ...)
-# Adds sources to a target. With SYNOD_UNITY they are compiled as one translation unit, which instantiates shared templates once.
-# COLD marks code that does not run for every command, such as parsing options. Its unit is compiled with -O1, in 30 % less time.
+# Adds sources to a target. With SYNOD_UNITY, they are compiled as one translation unit, which instantiates shared templates once.
+# GROUP names that unit, and must be unique in the target. COLD marks a unit that has no notable share in the time of a command,
+# such as option parsing. An optimized build gives that unit only -O1, which compiles about 20 % faster.
 #
-# A change in any source or header of a group compiles the whole group again. So a group should compile in about 20 s, and
-# sources that include actors/role/environment.hpp should not share a group with many sources that do not.
+# A change in any source or header of a group compiles the whole group again, so keep a group's compile time near 20 s.
+# Sources that include actors/role/environment.hpp depend on most interfaces of the roles. They have separate groups.
 #
 # CMake's own unity builds use absolute paths. These groups do not, so a compiler cache recognizes them in another checkout.
 function(synod_sources target group)
@@ -15,9 +16,10 @@ function(synod_sources target group)
   endif()
   set(unit ${CMAKE_CURRENT_BINARY_DIR}/${target}-${group}.cpp)
   set(text "")
-  if(is_COLD)
-    # A precompiled header is valid for one optimization level only.
-    set_source_files_properties(${unit} PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+  string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
+  if(is_COLD AND CMAKE_CXX_FLAGS_${build_type} MATCHES "-O[23]")
+    # A precompiled header is valid for one optimization level only. The unit reads it as text, for its `extern template` lines.
+    set_source_files_properties(${unit} PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -O1)
     string(APPEND text "#include \"synod/messages/precompiled.hpp\"\n")
   endif()
   file(REAL_PATH ${CMAKE_CURRENT_BINARY_DIR} here) # Relative paths start from here, even if build/ is a link.

@@ -2,6 +2,7 @@
 #include "synod/actors/node/transport/basp_link.hpp"
 #include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 
 #include <caf/io/basp/all.hpp>
 #include <fuzzer/FuzzedDataProvider.h>

@@ -18,7 +18,7 @@ public:
 
   /// Registers Synod's own message types.
   system_config();
-  /// Also registers the message types of `known`.
+  /// Registers Synod's own message types and those of `known`.
   explicit system_config(const registry& known);
 };
 

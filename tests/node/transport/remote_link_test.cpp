@@ -2,6 +2,8 @@
 
 #include "node/transport/processes.hpp"
 
+#include <caf/io/middleman.hpp>
+
 namespace synod::remote_link_test {
 
 namespace {
