@@ -1,11 +1,12 @@
 cmake_minimum_required(VERSION 3.25)
 project(synod VERSION 0.1.0 LANGUAGES C CXX
   DESCRIPTION "A replicated state machine: Paxos Made Moderately Complex as typed actors")
+include(CMakeDependentOption)
 include(GNUInstallDirs)
 
 # As a subproject, Synod builds only its libraries and enables no compiler warnings.
 option(SYNOD_APPS "Build the executables" ${PROJECT_IS_TOP_LEVEL})
-option(SYNOD_TESTS "Build the tests and their dependencies" ${PROJECT_IS_TOP_LEVEL})
+cmake_dependent_option(SYNOD_TESTS "Build the tests and their dependencies" ${PROJECT_IS_TOP_LEVEL} SYNOD_APPS OFF)
 option(SYNOD_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_UNITY "Compile several sources together: a whole build takes a third of the time, a small change takes longer" OFF)
 option(SYNOD_WERROR "Stop at compiler warnings" OFF)

@@ -1,4 +1,4 @@
-if(SYNOD_APPS OR SYNOD_TESTS)
+if(SYNOD_APPS)
   # The parts of synod-ctl and synod-bench that have unit tests are libraries.
   find_package(nlohmann_json REQUIRED)
   add_library(synod_ctl STATIC)
@@ -11,8 +11,7 @@ if(SYNOD_APPS OR SYNOD_TESTS)
   target_link_libraries(synod_bench PUBLIC synod Boost::boost)
   target_precompile_headers(synod_bench REUSE_FROM synod_messages)
   target_include_directories(synod_bench INTERFACE synod-bench)
-endif()
-if(SYNOD_APPS)
+
   add_executable(synod-dev synod-dev/main.cpp)
   add_executable(synod-node synod-node/main.cpp)
   add_executable(synod-ctl)
