@@ -82,7 +82,7 @@ struct bare_peer {
   }
   std::string read(size_t size) {
     std::string all(size, '\0');
-    for (size_t at = 0; at < size;) { // Even with MSG_WAITALL, an interrupted call would return only a part.
+    for (size_t at = 0; at < size;) { // MSG_WAITALL may return a part: closing an earlier loop of libuv 1.50 interrupts it.
       auto received = ::recv(socket, all.data() + at, size - at, 0);
       REQUIRE(received > 0);
       at += static_cast<size_t>(received);
