@@ -37,7 +37,6 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr std::chrono::seconds max_shutdown_time{5};
-constexpr std::chrono::seconds max_dev_start_time{5}; // Enough on a busy machine if there is no log to read.
 constexpr int removal_tries = 5;
 
 // Set before the second thread starts.
@@ -67,7 +66,7 @@ void hold_standard_descriptors() {
       static_cast<void>(::open("/dev/null", each == STDIN_FILENO ? O_RDONLY : O_WRONLY)); // Gets the lowest free number.
 }
 
-/// Tries several times, because roles may still be writing when a failure or a signal stops the process.
+/// Tries several times, because roles may still be writing when a failure stops the process.
 void remove_temporary_directory() try {
   if (temporary_directory.empty())
     return;
@@ -83,6 +82,14 @@ void remove_temporary_directory() try {
 [[noreturn]] void exit_now(int status) {
   remove_temporary_directory();
   ::_exit(status);
+}
+
+/// Exits with status 0 while nodes are still starting.
+[[noreturn]] void abandon_start() {
+  // exec stops all other threads first. Otherwise they would report the deleted files as errors, or create them again.
+  if (!temporary_directory.empty())
+    ::execl("/bin/rm", "rm", "-rf", "--", temporary_directory.c_str(), static_cast<char*>(nullptr));
+  exit_now(exit_status::clean);
 }
 
 /// Exits after all roles have stopped or failed to start. Skips CAF's shutdown, which waits until every detached actor is freed;
@@ -162,7 +169,6 @@ public:
   void mark_started() {
     std::lock_guard guard{mutex_};
     has_started_ = true;
-    changed_.notify_one();
   }
 
   void wait() {
@@ -175,12 +181,9 @@ private:
     int received = 0;
     sigwait(&waited_for_, &received);
     {
-      std::unique_lock guard{mutex_};
-      // Exiting deletes the temporary directory. Let the nodes finish starting, or they would report that as an error.
-      if (!temporary_directory.empty())
-        changed_.wait_for(guard, max_dev_start_time, [this] { return has_started_; });
+      std::lock_guard guard{mutex_};
       if (!has_started_)
-        exit_now(exit_status::clean);
+        abandon_start();
       was_received_ = true;
       changed_.notify_one();
     }

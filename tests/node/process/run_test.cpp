@@ -97,6 +97,18 @@ TEST_CASE_FIXTURE(fixture, "the temporary directory is deleted when the process 
         ::pause();
     };
   }
+  SUBCASE("by a signal, while a starting role writes to it") {
+    spawn = [this](const role_context& context) -> caf::expected<caf::actor> {
+      auto& host = *context.environment;
+      for (int i = 0; i < 1000; ++i) // Makes the deletion slow enough for the role to notice it.
+        std::ofstream{host.data_directory() / std::to_string(i)};
+      notify_parent();
+      for (int i = 0; std::filesystem::exists(host.data_directory() / std::to_string(i)); i = (i + 1) % 1000)
+        std::ofstream{host.data_directory() / "output"};
+      host.fatal("a file is missing");
+      return caf::sec::runtime_error;
+    };
+  }
   SUBCASE("by a failure") {
     expected = 1;
     spawn = [this](const role_context& context) -> caf::expected<caf::actor> {
