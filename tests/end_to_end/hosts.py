@@ -117,9 +117,22 @@ class Hosts:
         return out, time.monotonic() - begin
 
     def increment(self, name, expected, within):
-        out, took = self.command(name, "INCR", "n")
-        check(out == str(expected) and took < within, "INCR at %s: %s after %.2f s, expected %s within %s s"
-              % (name, out, took, expected, within))
+        """Increments the key n exactly once. An election can make any command fail, so this handles errors as an application would."""
+        begin = time.monotonic()
+
+        def send(*args):
+            out, _ = self.command(name, *args)
+            check(time.monotonic() - begin < within, "INCR at %s takes more than %s s; %s returns: %s" % (name, within, args[0], out))
+            return out
+
+        while (out := send("INCR", "n")).startswith(("TRYAGAIN", "TIMEOUT", "UNKNOWN")):
+            while send("SET", "probe", "1") != "OK":  # A gateway has one session, so this write makes the outcome of the INCR final.
+                pass
+            while (out := send("GET", "n")).startswith(("TRYAGAIN", "TIMEOUT", "UNKNOWN")):
+                pass
+            if int(out or 0) != expected - 1:
+                break
+        check(out == str(expected), "INCR at %s: %s, expected %s" % (name, out, expected))
 
     def leader(self):
         """Returns the node that has logged an active leader with the highest round."""

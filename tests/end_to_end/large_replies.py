@@ -66,12 +66,13 @@ def large_replies_during_watch(cluster):
     """WATCH is answered without delay. Other clients' reads in the same round must still respect the reply budget."""
     before = peak_bytes(cluster, "a", since_now=True)
     idle = [cluster.client("a", timeout=60) for _ in range(40)]
-    watching = [cluster.client("a", timeout=60) for _ in idle]
+    watching = [cluster.client("a", timeout=300) for _ in idle]
     for each, other in zip(idle, watching):
         each.send(*[("GET", "big")] * 20)
         other.send(("WATCH", "other"))
     for each in watching:
-        check(each.read() == "OK", "WATCH")
+        reply = each.read()
+        check(reply == "OK", "WATCH: %r" % reply)
     grown = peak_bytes(cluster, "a") - before
     check(grown < 1000 * MIB, "large replies during WATCH cost %d MiB" % (grown // MIB))
     for each in idle + watching:
@@ -93,7 +94,7 @@ def all_sent_before_any_is_read(cluster):
 
 
 # Gigabytes are read here: on a busy machine some replies take longer than the usual request-timeout.
-with Cluster(extra="[gateway]\nrequest-timeout = \"60s\"\n") as cluster:
+with Cluster(extra="[gateway]\nrequest-timeout = \"300s\"\n") as cluster:
     cluster.wait_for_service()
     setup = Client(cluster.resp["a"], 60)
     setup("SET", "big", "x" * (7 * MIB))

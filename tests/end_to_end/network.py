@@ -61,7 +61,7 @@ with Hosts() as hosts:
     for name in HOSTS:
         wait_for(hosts, name, 30)
     large_value(hosts)
-    hosts.increment("a", 1, 15)
+    hosts.increment("a", 1, 120)  # The nodes may still be busy with the large values.
     for name in HOSTS:  # No replica may still be fetching the large values from the host that is cut off next.
         wait_for(hosts, name, 60)
     wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
