@@ -121,7 +121,7 @@ def use_redis_benchmark(port):
 
 
 def use_redis_py(port):
-    r = redis.Redis(port=port, decode_responses=True)
+    r = redis.Redis(host="127.0.0.1", port=port, decode_responses=True)
     r.flushall()
     check(r.set("k", "v", ex=100, nx=True) and not r.set("k", "w", nx=True), "SET NX")
     check(0 < r.ttl("k") <= 100, "TTL")
@@ -157,14 +157,14 @@ def use_redis_py(port):
             check(False, "%s was accepted" % wrong)
         except redis.ResponseError:
             pass
-    binary = redis.Redis(port=port)
+    binary = redis.Redis(host="127.0.0.1", port=port)
     key = bytes(range(256))
     check(binary.set(key, key) and binary.get(key) == key, "binary keys and values")
     check(r.client_id() > 0 and r.client_setname("me") and r.client_getname() == "me", "CLIENT")
     check(r.config_get("maxclients")["maxclients"] == "10000", "CONFIG GET")
-    check(len(r.time()) == 2 and r.dbsize() > 500 and redis.Redis(port=port).randomkey(), "TIME, DBSIZE, RANDOMKEY")
+    check(len(r.time()) == 2 and r.dbsize() > 500 and redis.Redis(host="127.0.0.1", port=port).randomkey(), "TIME, DBSIZE, RANDOMKEY")
     r.pexpire("k", 50)
-    r2 = redis.Redis(port=port, decode_responses=True)
+    r2 = redis.Redis(host="127.0.0.1", port=port, decode_responses=True)
     wait_until(lambda: not r2.exists("k"), "a key expires in an idle cluster", 5)
     check(r.pttl("k") == -2, "PTTL of an expired key")
     r.flushdb()
