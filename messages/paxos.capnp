@@ -16,7 +16,7 @@ struct Batch {
   # The value of one slot: requests that are performed in order, in one step. An empty batch is a no-op.
   time @0 :Int64;            # log time, in milliseconds since 1970; 0 leaves the log time unchanged
   requests @1 :List(Client.Request);
-  rules @2 :UInt16;          # version of the rules for performing commands (versions.hpp); 0 in batches older than version 1
+  rules @2 :UInt16;          # version of the rules for performing commands (versions.hpp); 0 in a leader's no-op
   lost @3 :Bool;             # no surviving log had a value for this slot (synod-ctl restore --past-gaps)
   fails @4 :Bool;            # all commands count as failed (synod-ctl restore --fail-slot)
 }

@@ -15,10 +15,7 @@ struct version_range {
 constexpr version_range protocol_versions{9, 9};
 
 /// Versions of the rules by which a replica performs commands. Each batch carries its version, so that every replica gets the
-/// same result. A new batch has a version in this range (actors/replica/common_rules.hpp); stored batches may be older.
-///
-/// Version 1 checks command names and argument counts, treats an exception as a failed command, and limits the stored results of
-/// a session by size only.
+/// same result. actors/replica/common_rules.hpp chooses the version of a new batch.
 constexpr version_range rules_versions{1, 1};
 
 } // namespace synod

@@ -42,6 +42,10 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   check_invariant(batch.getRules() <= rules_versions.newest, "rules",
                   "slot {} needs version {} of the rules, and this program supports up to {}; upgrade this node", slot_out,
                   batch.getRules(), rules_versions.newest);
+  check_invariant(batch.getRules() >= rules_versions.oldest || batch.getRequests().size() == 0, "rules",
+                  "slot {} has version {} of the rules, and this program supports {} and later; keep the data directory, and "
+                  "use it with the program that wrote it",
+                  slot_out, batch.getRules(), rules_versions.oldest);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
@@ -170,7 +174,7 @@ void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
   auto result = state_.commands_failed == failed_before ? built.finish() : compact_copy(built->asReader());
   answer.copy(*result);
   if (budget.taken() <= session_table::result_limit_bytes)
-    state_.sessions.keep(session, cid, std::move(result), rules_ == 0 ? session_table::former_results_limit : SIZE_MAX);
+    state_.sessions.keep(session, cid, std::move(result));
 }
 
 void execution::apply_operation(uint64_t session, const operation& requested, reply answer) {
@@ -219,8 +223,6 @@ void execution::apply_command(arguments command, reply answer) {
     ++state_.commands_failed;
     return answer.error(redis::errors::failed);
   }
-  if (rules_ == 0)
-    return state_.machine->apply(command, answer);
   if (auto wrong = refusal_of(command); !wrong.empty())
     return answer.error(wrong);
   if (!succeeds(command, answer, [&] { state_.machine->apply(command, answer); }))

@@ -73,7 +73,7 @@ public:
   /// operation. A query that reads key versions is answered completely, so that versions and values come from the same state.
   unsigned answer(schema::Query::Reader asked, unsigned first, reply_sink<query_format>& sink);
 
-  /// Returns the version of the rules of the last batch, or 0 if none was performed since the start.
+  /// Returns the version of the rules of the last batch, or 0 after a start or a leader's no-op.
   uint16_t rules() const { return rules_; }
 
   /// Replaces the state by that of a snapshot. Returns the previous state.

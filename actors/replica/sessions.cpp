@@ -76,7 +76,7 @@ bool session_table::keeps_results(uint64_t id) const {
   return found != sessions_.end() && found->second.keep_results;
 }
 
-void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> result, size_t max_results) {
+void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> result) {
   auto found = sessions_.find(id);
   if (found == sessions_.end())
     return;
@@ -85,7 +85,7 @@ void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> resul
   x.results_bytes += held_bytes(result);
   all_results_bytes_ += held_bytes(result);
   x.results.emplace_back(cid, std::move(result));
-  while (x.results.size() > max_results || (x.results_bytes > results_limit_bytes && x.results.size() > 1)
+  while ((x.results_bytes > results_limit_bytes && x.results.size() > 1)
          || (all_results_bytes_ > all_results_limit_ && !x.results.empty()))
     forget_first_result(x);
 }

@@ -23,7 +23,6 @@ namespace synod {
 class session_table {
 public:
   static constexpr size_t limit = 65536;
-  static constexpr size_t former_results_limit = 128; ///< results per session under version 0 of the rules
   static constexpr size_t results_limit_bytes = 1u << 20;
   static constexpr size_t result_limit_bytes = 256u << 10;
   static constexpr size_t result_overhead_bytes = 512; ///< counted for each kept result in addition to its size
@@ -50,8 +49,8 @@ public:
   bool advance(uint64_t id, int64_t now);
 
   bool keeps_results(uint64_t id) const;
-  /// Stores a result for retries. The session keeps at most `max_results`.
-  void keep(uint64_t id, uint64_t cid, message<schema::Reply> result, size_t max_results = SIZE_MAX);
+  /// Stores a result for retries.
+  void keep(uint64_t id, uint64_t cid, message<schema::Reply> result);
   /// Returns the result of a command, or null if it is not kept.
   message<schema::Reply> result(uint64_t id, uint64_t cid) const;
 

@@ -174,9 +174,8 @@ public:
 private:
   /// The state machine must compute the same state again, so its options must not differ.
   static std::string mismatch(const fs::path& directory, schema::Identity::Reader x, const cluster& file) {
-    if (x.getFormatVersion() != data_directory::format_version && x.getFormatVersion() != data_directory::oldest_format_version)
-      return fmt::format("{}: has format version {}, but this program supports version {}", directory.string(),
-                         x.getFormatVersion(), data_directory::format_version);
+    if (auto reason = data_directory::check_format(x))
+      return directory.string() + ": " + *reason;
     auto same = file;
     same.origin = origin_in(x.getAgreement().cStr());
     auto differs = change_since(without_members(x.getAgreement().cStr()), without_members(shared_settings_of(same)));

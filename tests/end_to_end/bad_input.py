@@ -78,17 +78,13 @@ def content_of(directory):
 
 def conflicts_at_startup(cluster):
     refused(1, "another process uses this data directory", *options(cluster))
-    lock = os.path.join(cluster.data("a"), "lock")  # Earlier versions created this file.
 
-    def changes_nothing(with_lock):
-        if with_lock:
-            open(lock, "w").close()
+    def changes_nothing():
         before = content_of(cluster.data("a"))
         refused(1, "another process uses this data directory", *options(cluster))
         return content_of(cluster.data("a")) == before
-    for has_lock in (False, True):  # Retry, because the running node also writes occasionally.
-        wait_until(lambda: changes_nothing(has_lock), "a refused start leaves the directory unchanged", 60)
-    os.remove(lock)
+    # Retry, because the running node also writes occasionally.
+    wait_until(changes_nothing, "a refused start leaves the directory unchanged", 60)
     cluster.kill("b")
     refused(2, "belongs to node 'b'", *options(cluster, data=cluster.data("b")))
     other = os.path.join(cluster.dir, "other.conf")

@@ -1,6 +1,7 @@
 #include "fresh_state.hpp"
 #include "harness.hpp"
 
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/redis_text.hpp"
 #include "synod/simulation/history.hpp"
 
@@ -210,18 +211,24 @@ TEST_CASE_FIXTURE(fixture, "sessions are scanned for expiry once per hundredth o
   CHECK(subject.sessions().size() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a session keeps all results of a large request, but only the last ones under rules version 0") {
-  constexpr auto max_count = session_table::former_results_limit;
+TEST_CASE_FIXTURE(fixture, "a session keeps all results of a large request") {
+  constexpr size_t count = 256;
   perform({open_request(5, true)});
-  perform({request_of(first_session, 1, std::vector<std::vector<std::string>>(2 * max_count, {"INCR", "n"}))});
+  perform({request_of(first_session, 1, std::vector<std::vector<std::string>>(count, {"INCR", "n"}))});
   CHECK(subject.sessions().result(first_session, 1)->getInteger() == 1);
-  CHECK(subject.sessions().result(first_session, 2 * max_count)->getInteger() == 2 * max_count);
-  perform({open_request(6, true)});
-  auto another = 3 * max_requests;
-  perform({request_of(another, 1, std::vector<std::vector<std::string>>(max_count + 1, {"INCR", "n"}))}, 0, 0);
-  CHECK_FALSE(subject.sessions().result(another, 1));
-  CHECK(subject.sessions().result(another, 2)->getInteger() == 2 * max_count + 2);
-  CHECK(subject.sessions().result(another, max_count + 1));
+  CHECK(subject.sessions().result(first_session, count)->getInteger() == count);
+}
+
+TEST_CASE("requests under unsupported rules are not performed, but a no-op needs no version") {
+  auto before = set_violation_handler([](auto invariant, auto&) { throw std::runtime_error{std::string{invariant}}; });
+  for (auto rules : {rules_versions.oldest - 1, rules_versions.newest + 1}) {
+    fixture x;
+    x.perform({}, 0, 0);
+    CHECK_THROWS_WITH(x.perform({open_request(5)}, 0, static_cast<uint16_t>(rules)), "rules");
+    CHECK(x.subject.slot_out() == 2);
+    CHECK(x.subject.sessions().size() == 0);
+  }
+  set_violation_handler(before);
 }
 
 /// A state machine whose APPEND changes the state and then throws. The appended value selects the exception.
@@ -258,8 +265,6 @@ TEST_CASE("a command that throws returns an error, and its changes remain") {
   REQUIRE(log.size() == 1);
   CHECK(log[0] == "slot 2: command 'APPEND' has thrown: a bad day");
   CHECK(x.subject.state().commands_failed == 1);
-  CHECK_THROWS_AS(x.perform({request_of(first_session, 4, {{"APPEND", "k", "w"}})}, 0, 0),
-                  std::runtime_error); // Rules version 0 does not catch exceptions.
 }
 
 TEST_CASE("an exception that may be specific to this host propagates, with slot and command") {
@@ -348,11 +353,11 @@ public:
   void prefetch(std::span<const arguments> commands) const override {
     max_count = std::max(max_count, commands.size());
     for (auto& each : commands)
-      prefetched.emplace_back(each[0]);
+      prefetched.emplace_back(each[1]);
   }
   void apply(arguments command, reply) override {
     REQUIRE_FALSE(prefetched.empty());
-    CHECK(prefetched.front() == command[0]);
+    CHECK(prefetched.front() == command[1]);
     prefetched.pop_front();
     ++performed;
   }
@@ -373,10 +378,10 @@ TEST_CASE("every command is prefetched before it is applied, in groups of bounde
   client_replies client;
   operation_writer operations;
   for (int i = 0; i < 40; ++i) {
-    operations.command({std::to_string(i)});
+    operations.command({"GET", std::to_string(i)});
     operations.keep_alive();
   }
-  subject.perform(pvalue_of({1, 0, 1}, 1, {open_request(5), request_of(first_session, 1, operations)}, 0, 1, 0), client);
+  subject.perform(pvalue_of({1, 0, 1}, 1, {open_request(5), request_of(first_session, 1, operations)}), client);
   CHECK(machine.performed == 40);
   CHECK(machine.prefetched.empty());
   CHECK(machine.max_count > 1);

@@ -21,26 +21,6 @@ namespace {
 constexpr size_t max_nodes = 64;
 constexpr size_t max_name_bytes = 64;
 
-/// An option whose former name is still accepted in cluster files.
-struct renamed_option {
-  std::string_view table;
-  std::string_view old_name;
-  std::string_view name;
-};
-
-constexpr renamed_option renamed_options[] = {
-  {"gateway", "most-clients", "max-clients"},
-  {"leader", "largest-timeout", "max-timeout"},
-  {"leader", "smallest-timeout", "min-timeout"},
-};
-
-std::string_view current_option_name(std::string_view table, std::string_view key) {
-  for (auto& each : renamed_options)
-    if (each.table == table && each.old_name == key)
-      return each.name;
-  return key;
-}
-
 bool is_name(const std::string& text) {
   return !text.empty() && text.size() <= max_name_bytes && std::all_of(text.begin(), text.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
@@ -233,10 +213,7 @@ private:
     if (!table)
       refuse(value.source(), "key '" + table_name + "': expected a table of options, found a value of type " + type_of(value));
     for (auto&& [key, node] : *table) {
-      std::string name{current_option_name(table_name, key.str())};
-      if (name != key.str() && table->contains(name))
-        refuse(key.source(), fmt::format("key '{}' in [{}] is the old name of '{}', and both are given: remove the old one",
-                                         key.str(), table_name, name));
+      std::string name{key.str()};
       if (std::find(others.begin(), others.end(), name) != others.end())
         continue;
       auto spec = std::find_if(specs.begin(), specs.end(), [&](auto& x) { return x.name == name; });

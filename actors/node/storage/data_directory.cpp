@@ -24,8 +24,6 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* former_lock_file = "lock";
-
 using fault = data_directory::fault;
 
 data_directory::failure unusable(const fs::path& path, const std::string& what) {
@@ -43,7 +41,7 @@ bool is_ignored_entry(const std::string& name) {
 
 /// Returns whether a newly created data directory cannot contain this entry.
 bool is_foreign(const std::string& name) {
-  return name != data_directory::identity_file && name != former_lock_file && !is_ignored_entry(name);
+  return name != data_directory::identity_file && !is_ignored_entry(name);
 }
 
 /// Returns whether a required entry is a file. All others are folders of roles.
@@ -106,6 +104,14 @@ std::optional<data_directory::failure> data_directory::make(disk& files, const f
   return seal(files, roles);
 }
 
+std::optional<std::string> data_directory::check_format(schema::Identity::Reader identity) {
+  if (identity.getFormatVersion() == format_version)
+    return std::nullopt;
+  return fmt::format("has format version {}, but this program supports only version {}; keep the directory, and use it with the "
+                     "program that wrote it",
+                     identity.getFormatVersion(), format_version);
+}
+
 std::string data_directory::origin_of(disk& files, const fs::path& path) {
   auto found = read_message<schema::Identity>(files, path / identity_file);
   return found ? origin_in((*found)->getAgreement().cStr()) : std::string{}; // `check` reports the error.
@@ -122,9 +128,8 @@ std::optional<data_directory::failure> data_directory::check_identity(disk& file
   if (!found)
     return failure_of(found.error());
   auto& known = **found;
-  if (known.getFormatVersion() != format_version && known.getFormatVersion() != oldest_format_version)
-    return wrong_directory("has format version " + std::to_string(known.getFormatVersion()) + ", this program supports version "
-                           + std::to_string(format_version));
+  if (auto reason = check_format(known))
+    return wrong_directory(*reason);
   if (known.getCluster() != owner_.cluster.c_str() || known.getNode() != owner_.node.c_str())
     return wrong_directory(std::string{"belongs to node '"} + known.getNode().cStr() + "' of cluster '"
                            + known.getCluster().cStr() + "', not to node '" + owner_.node + "' of cluster '" + owner_.cluster
@@ -142,7 +147,7 @@ std::optional<data_directory::failure> data_directory::check_identity(disk& file
       "was created with \"" + differs->first + "\", but the cluster file says \"" + differs->second
       + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. Only synod-ctl changes "
         "members; a node that missed such a change must start with its previous member list");
-  is_identity_current_ = known.getAgreement() == owner_.shared_settings.c_str() && known.getFormatVersion() == format_version;
+  is_identity_current_ = known.getAgreement() == owner_.shared_settings.c_str();
   token_ = known.getToken();
   for (auto each : known.getHolds())
     required_entries_.emplace(each.cStr());

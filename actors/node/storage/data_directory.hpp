@@ -4,6 +4,7 @@
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/messages/ballot.hpp"
+#include "synod/messages/log.capnp.h"
 
 #include <cstdint>
 #include <filesystem>
@@ -19,7 +20,7 @@ namespace synod {
 ///
 /// The files are `identity` (schema::Identity), `incarnation` (schema::Incarnation), `nodes` (peer_identities) and
 /// `configurations` (membership). The first three are written in place, so that a node can start on a full disk. Each role that
-/// stores data has a folder with the role's name. A file `lock` from an earlier version is ignored.
+/// stores data has a folder with the role's name.
 ///
 /// `identity` contains a random token, by which peers detect a wiped directory. It also lists the entries that existed at the
 /// last start, so that a missing entry is detected instead of being created again.
@@ -47,7 +48,6 @@ public:
   };
 
   static constexpr uint32_t format_version = 6;
-  static constexpr uint32_t oldest_format_version = 5; ///< lacks the history of starts; upgraded when the node starts
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
 
@@ -62,6 +62,8 @@ public:
   /// interrupted restore leaves no valid data directory. Blocks.
   std::optional<failure> make(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token,
                               const std::vector<std::string>& roles);
+  /// Returns why this program cannot use the format of a directory, or `nullopt` if it can.
+  static std::optional<std::string> check_format(schema::Identity::Reader identity);
   /// Returns the stored `cluster::origin`, or an empty string if there is none or `identity` is unreadable. Blocks.
   static std::string origin_of(disk& files, const std::filesystem::path& path);
   /// Records the existing entries as required for later starts. Call it after the roles have started and before they talk to

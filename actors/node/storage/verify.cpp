@@ -18,7 +18,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Checks owner and completeness. Returns false if the format is too old for further checks.
+/// Checks owner and completeness. Returns false if the format is not supported, so that further checks are meaningless.
 bool verify_identity(disk& files, const fs::path& directory, const message<schema::Identity>& found,
                      const std::function<void(const finding&)>& on_finding) {
   data_directory checked;
@@ -26,7 +26,7 @@ bool verify_identity(disk& files, const fs::path& directory, const message<schem
                              {found->getCluster().cStr(), found->getNode().cStr(), found->getId(), found->getAgreement().cStr()});
   if (wrong) {
     on_finding({"identity", wrong->text, true});
-    return found->getFormatVersion() >= data_directory::oldest_format_version;
+    return !data_directory::check_format(*found);
   }
   auto origin = origin_in(found->getAgreement().cStr());
   on_finding({"identity", fmt::format("belongs to node '{}' (id {}) of cluster '{}', data directory {:016x}{}",

@@ -1,7 +1,6 @@
 #include "config_directory.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "temporary_directory.hpp"
@@ -123,20 +122,6 @@ TEST_CASE("a node's id is explicit or derived from its name, and does not depend
   CHECK_ERROR(with_ids("7", "0"), "key 'id': expected a whole number from 1 to 4294967295");
   CHECK_ERROR(with_ids("7", "4294967296"), "key 'id': expected a whole number");
   CHECK_ERROR(with_ids("7", "\"x\""), "key 'id': expected a whole number");
-}
-
-TEST_CASE("the old name of a renamed option is accepted, but not together with the new name") {
-  auto old = parse_cluster(valid + "[gateway]\nmost-clients = 7\n[leader]\nsmallest-timeout = '2s'\nlargest-timeout = '9s'\n",
-                           "file.conf", built_in());
-  REQUIRE(old);
-  CHECK(old->options_of("gateway").number("max-clients") == 7);
-  CHECK(old->options_of("leader").duration("min-timeout").count() == 2000);
-  CHECK(old->options_of("leader").duration("max-timeout").count() == 9000);
-  // Data directories store the shared settings, so these must not depend on a renamed option.
-  CHECK(shared_settings_of(*old) == shared_settings_of(*parse_cluster(valid, "file.conf", built_in())));
-  CHECK_ERROR(valid + "[gateway]\nmost-clients = 7\nmax-clients = 7\n",
-              "file.conf:12: key 'most-clients' in [gateway] is the old name of 'max-clients', and both are given");
-  CHECK_ERROR(valid + "[leader]\nmost-clients = 7\n", "unknown key 'most-clients' in [leader]");
 }
 
 TEST_CASE("a mutated cluster file is read or refused") {

@@ -160,7 +160,7 @@ TEST_CASE_FIXTURE(fixture, "a directory of another node or cluster is refused") 
 
 TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refused, and both versions are named") {
   builder<schema::Identity> older;
-  older->setFormatVersion(1);
+  older->setFormatVersion(5);
   older->setCluster("test");
   older->setNode("a");
   auto content = older.finish();
@@ -171,12 +171,11 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("has format version 1, this program supports version 6") != std::string::npos);
+  CHECK(wrong->text.find("has format version 5, but this program supports only version 6") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {
   files = on.plug();
-  REQUIRE(files->create("/data/lock"));
   REQUIRE(files->create("/data/identity.new"));
   REQUIRE(files->create("/data/photo.jpg"));
   auto wrong = open();
