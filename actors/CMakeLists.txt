@@ -38,13 +38,13 @@ synod_sources(synod setup COLD
   node/transport/cluster_keys.cpp node/transport/connector.cpp node/transport/link_handshake.cpp node/transport/peer_listener.cpp
   node/transport/rejected_peers.cpp)
 synod_sources(synod other-classes
-  role/check_invariant.cpp role/cluster.cpp role/disk.cpp role/redis_text.cpp role/state_machine.cpp
+  role/check_invariant.cpp role/cluster.cpp role/command_table.cpp role/disk.cpp role/redis_text.cpp role/state_machine.cpp
   role/internal/client_session.cpp role/internal/digest.cpp role/internal/durable_message.cpp role/internal/error_text.cpp
   role/internal/explained.cpp role/internal/message_types.cpp role/internal/operation_buffer.cpp role/internal/record.cpp
   role/internal/record_window.cpp
   acceptor/accepted.cpp acceptor/pending_replies.cpp acceptor/log/log.cpp acceptor/log/recovery.cpp acceptor/log/segments.cpp
   leader/cluster_clock.cpp leader/leadership.cpp leader/pvalues.cpp leader/slot_recovery.cpp
-  gateway/client_commands.cpp gateway/command_table.cpp gateway/connection.cpp gateway/connection_replies.cpp
+  gateway/client_commands.cpp gateway/gateway_commands.cpp gateway/connection.cpp gateway/connection_replies.cpp
   gateway/local_commands.cpp gateway/resp.cpp gateway/transaction.cpp)
 synod_sources(synod replica-classes
   replica/catch_up.cpp replica/decisions.cpp replica/execution.cpp replica/learner.cpp replica/log_clock.cpp replica/proposer.cpp
@@ -59,7 +59,7 @@ synod_sources(synod io
   node/transport/tls_stream.cpp)
 
 # Installed headers: the interfaces for roles and state machines, and the functions that main() calls.
-set(api role/backoff.hpp role/internal/client_session.hpp role/cluster.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/events.hpp role/flow_control.hpp role/internal/operation_buffer.hpp role/options.hpp
+set(api role/backoff.hpp role/internal/client_session.hpp role/cluster.hpp role/command_table.hpp role/definition.hpp role/disk.hpp role/environment.hpp role/events.hpp role/flow_control.hpp role/internal/operation_buffer.hpp role/options.hpp
   role/peers.hpp role/progress.hpp role/redis_text.hpp role/registry.hpp role/remote_actors.hpp role/error_handlers.hpp role/sockets.hpp role/state_machine.hpp role/check_invariant.hpp
   client/client.hpp node/process/built_in.hpp node/process/run.hpp)
 list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/actors/)

@@ -6,7 +6,7 @@ synod_sources(unit-tests roles
   acceptor/acceptor_explain_test.cpp acceptor/acceptor_full_test.cpp acceptor/acceptor_lease_test.cpp acceptor/acceptor_test.cpp
   acceptor/acceptor_truncation_test.cpp
   client/client_test.cpp
-  gateway/command_table_test.cpp gateway/gateway_test.cpp gateway/gateway_unread_test.cpp
+  gateway/gateway_commands_test.cpp gateway/gateway_test.cpp gateway/gateway_unread_test.cpp
   leader/commander_test.cpp leader/leader_elections_test.cpp leader/leader_full_disk_test.cpp leader/leader_lease_test.cpp
   leader/leader_members_test.cpp leader/leader_test.cpp leader/leader_thrifty_test.cpp leader/scout_test.cpp
   replica/replica_lease_test.cpp replica/replica_members_test.cpp replica/replica_reading_test.cpp
@@ -33,7 +33,7 @@ synod_sources(unit-tests node-classes
   role/internal/client_session_test.cpp role/internal/durable_message_test.cpp role/internal/error_text_test.cpp
   role/internal/explained_test.cpp role/internal/operation_buffer_test.cpp role/internal/recent_slots_test.cpp
   role/internal/record_test.cpp role/internal/user_table_test.cpp
-  role/backoff_test.cpp role/check_invariant_test.cpp role/flow_control_test.cpp role/peers_test.cpp role/progress_test.cpp
+  role/backoff_test.cpp role/check_invariant_test.cpp role/command_table_test.cpp role/flow_control_test.cpp role/peers_test.cpp role/progress_test.cpp
   simulation/linearizability_test.cpp simulation/platter_test.cpp)
 synod_sources(unit-tests role-classes
   acceptor/accepted_test.cpp acceptor/disk_space_test.cpp acceptor/granted_lease_test.cpp acceptor/learners_test.cpp

@@ -35,7 +35,7 @@ void client_setinfo(local_context& caller, arguments args, resp::writer out) {
   auto is_name = equals_ignoring_case(args[2], "lib-name");
   if (!is_name && !equals_ignoring_case(args[2], "lib-ver"))
     return out.error("ERR Unrecognized option '" + std::string{args[2]} + "'");
-  if (auto problem = problem_with_client_text(redis::lower_case(args[2]), args[3]); !problem.empty())
+  if (auto problem = problem_with_client_text(lower_case(args[2]), args[3]); !problem.empty())
     return out.error(problem);
   (is_name ? caller.client.library_name : caller.client.library_version) = args[3];
   out.status("OK");

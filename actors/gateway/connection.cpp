@@ -107,7 +107,7 @@ void connection::give_up(const char* error) {
   arguments args{parser_.arguments()};
   if (transaction_.open())
     transaction_.discard(); // The command was EXEC, which ends the transaction even if it fails.
-  else if (services_.commands().find(args)->how == gateway_command::kind::watch)
+  else if (services_.commands().find(args[0])->how == gateway_command::kind::watch)
     transaction_.watch_failed(args.subspan(1));
   reply_error(error);
   resume();
@@ -124,31 +124,31 @@ bool connection::dispatch(arguments args) {
   if (transaction_.waits())
     return false;
   auto found = services_.commands().look_up(args);
-  if (found.error.empty() && services_.users())
+  if (!found.error && services_.users())
     found.error = denial_of(*found.command);
   auto done = true;
-  if (found.error.empty())
+  if (!found.error)
     done = perform(*found.command, args);
   else
-    refuse(found.command, found.error);
+    refuse(found.command, *found.error);
   if (done)
     waits_for_session_ = false;
   return done;
 }
 
-/// Returns the error for a command that this client may not use, or an empty string.
-std::string connection::denial_of(const gateway_command& command) const {
+/// Returns the error for a command that this client may not use, or `nullopt`.
+std::optional<std::string> connection::denial_of(const gateway_command& command) const {
   if (command.needs == gateway_command::requirement::nothing)
-    return {};
+    return std::nullopt;
   if (!client_.login)
     return "NOAUTH Authentication required.";
   if (!command.is_permitted(client_.login->rights))
     return std::string{"NOPERM this user has no permissions to run the '"} + command.spec.name + "' command";
   if (command.how == gateway_command::kind::exec) // The rights may have changed since the commands were queued.
     for (auto& each : transaction_.commands())
-      if (auto denial = denial_of(*each.command); !denial.empty())
+      if (auto denial = denial_of(*each.command))
         return denial;
-  return {};
+  return std::nullopt;
 }
 
 bool connection::renew_login(const user_table& users) {

@@ -111,7 +111,7 @@ private:
   bool exec();
   bool wait_for_session();
 
-  std::string denial_of(const gateway_command& command) const;
+  std::optional<std::string> denial_of(const gateway_command& command) const;
   void refuse(const gateway_command* command, std::string_view error);
   void refuse_without_majority();
   void report_refused(const char* reason) { services_.report_refused(client_.id, reason); }

@@ -105,7 +105,7 @@ private:
   bool has_majority() const override;
   bool can_watch() const override { return options_.machine->version({}) != state_machine::no_versions; }
   const user_table* users() const override { return users_.get(); }
-  const command_table& commands() const override { return commands_; }
+  const gateway_commands& commands() const override { return commands_; }
   time_point now() const override { return clock().now(); }
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
   void warn(std::string_view warning, const std::string& client) override;
@@ -158,7 +158,7 @@ private:
   event_reporter events_{*environment_, "gateway"};
   std::shared_ptr<sockets> sockets_;
   options options_;
-  command_table commands_;
+  gateway_commands commands_;
   std::shared_ptr<const user_table> users_ = environment_->users();
 
   std::unordered_map<uint64_t, client_entry> clients_;

@@ -16,7 +16,7 @@ namespace {
 
 void ping(local_context&, arguments args, resp::writer out) {
   if (args.size() > 2)
-    out.error(errors::wrong_arity("ping"));
+    out.error(wrong_arity_error("ping"));
   else if (args.size() == 2)
     out.bulk(args[1]);
   else
@@ -60,7 +60,7 @@ bool apply_hello_options(local_context& caller, arguments options, resp::writer 
       caller.client.name = options[i + 1];
       i += 2;
     } else {
-      return refuse("ERR Syntax error in HELLO option '" + redis::before_nul(options[i]) + "'");
+      return refuse("ERR Syntax error in HELLO option '" + excerpt(options[i], SIZE_MAX) + "'");
     }
   }
   return true;
@@ -205,7 +205,7 @@ void config_get(local_context& caller, arguments args, resp::writer out) {
   uint64_t pattern_bytes_left = 1u << 20; // Limits how long matching blocks other clients.
   std::map<const setting*, std::string_view> matching;
   for (auto each : args.subspan(2)) {
-    auto pattern = redis::lower_case(each);
+    auto pattern = lower_case(each);
     for (auto& x : caller.services.settings())
       if (redis::matches(pattern, x.name, pattern_bytes_left))
         matching.emplace(&x, redis::equals_ignoring_case(each, x.name) ? each : x.name);
@@ -292,7 +292,7 @@ std::span<const gateway_command> local_commands() {
 }
 
 void subcommand_help(local_context& caller, arguments args, resp::writer out) {
-  auto subcommands = caller.services.commands().find(args.first(1))->subcommands();
+  auto subcommands = caller.services.commands().find(args[0])->subcommands();
   out.array(subcommands.size());
   for (auto& each : subcommands) {
     std::string_view name = each.spec.name; // "client|id"

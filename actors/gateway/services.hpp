@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/gateway/client_state.hpp"
-#include "synod/actors/gateway/command_table.hpp"
+#include "synod/actors/gateway/gateway_commands.hpp"
 #include "synod/actors/gateway/transaction.hpp"
 #include "synod/actors/role/internal/client_session.hpp"
 
@@ -38,7 +38,7 @@ public:
   virtual bool can_watch() const = 0;
   /// Returns the users that may log in, or null if clients need no password.
   virtual const user_table* users() const = 0;
-  virtual const command_table& commands() const = 0;
+  virtual const gateway_commands& commands() const = 0;
   virtual client_state::time_point now() const = 0;
   virtual int64_t wall_clock_us() const = 0;
   /// Logs a warning with the client's address, rate-limited for each `warning`. `warning` must be a string literal.

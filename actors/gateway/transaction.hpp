@@ -1,7 +1,7 @@
 // A connection's transaction: MULTI to EXEC, and the keys that it depends on.
 #pragma once
 
-#include "synod/actors/gateway/command_table.hpp"
+#include "synod/actors/gateway/gateway_commands.hpp"
 
 #include <cstdint>
 #include <functional>

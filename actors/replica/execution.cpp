@@ -1,7 +1,6 @@
 #include "synod/actors/replica/execution.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/redis_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -29,9 +28,11 @@ message<schema::Reply> compact_copy(schema::Reply::Reader x) {
 
 } // namespace
 
-execution::execution(replicated_state initial) : state_{std::move(initial)} {
-  for (auto& each : state_.machine->commands())
-    commands_.emplace(each.name, each);
+execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine->commands()} {}
+
+replicated_state execution::install(replicated_state later) {
+  commands_ = command_table<>{later.machine->commands()}; // The names belong to the state machine.
+  return std::exchange(state_, std::move(later));
 }
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
@@ -76,7 +77,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
 void execution::perform_configuration(schema::Configuration::Reader proposed) {
   auto& members = state_.members;
   auto next = configuration_of(proposed);
-  if (state_.slot_out >= members.latest_from() && synod::refusal_of(next, members.latest()).empty())
+  if (state_.slot_out >= members.latest_from() && refusal_of(next, members.latest()).empty())
     members.add(std::move(next), state_.slot_out + state_.window);
 }
 
@@ -209,22 +210,13 @@ void execution::apply_transaction(const operation& requested, reply answer) {
     apply_command(requested.command(i), answer.element(i));
 }
 
-/// Returns the error for an unknown command or a wrong arity, or an empty string. Gateways check this too, but other clients may
-/// not.
-std::string execution::refusal_of(arguments command) const {
-  auto found = command.empty() ? commands_.end() : commands_.find(folded_name{command[0]}.text());
-  if (found == commands_.end())
-    return "ERR unknown command '" + redis::before_nul(command.empty() ? "" : command[0].substr(0, 128)) + "'";
-  return found->second.accepts_count(command.size()) ? "" : redis::errors::wrong_arity(command[0]);
-}
-
 void execution::apply_command(arguments command, reply answer) {
   if (fails_) {
     ++state_.commands_failed;
-    return answer.error(redis::errors::failed);
+    return answer.error(command_failed_error);
   }
-  if (auto wrong = refusal_of(command); !wrong.empty())
-    return answer.error(wrong);
+  if (auto error = commands_.look_up(command).error) // Gateways check this too, but other clients may not.
+    return answer.error(*error);
   if (!succeeds(command, answer, [&] { state_.machine->apply(command, answer); }))
     ++state_.commands_failed;
 }
@@ -234,7 +226,7 @@ template <class Perform>
 bool execution::succeeds(arguments command, reply answer, Perform perform) const {
   auto taken = answer.taken();
   auto describe = [&](const std::string& why) {
-    return fmt::format("slot {}: command '{}' has thrown: {}", slot_out(), redis::before_nul(command[0].substr(0, 128)), why);
+    return fmt::format("slot {}: command '{}' has thrown: {}", slot_out(), excerpt(command[0]), why);
   };
   try {
     perform();
@@ -244,7 +236,7 @@ bool execution::succeeds(arguments command, reply answer, Perform perform) const
   } catch (const std::system_error& why) {
     throw std::runtime_error{describe(why.what()) + restore_hint};
   } catch (const std::exception& why) {
-    answer.replace_by_error(redis::errors::failed, taken);
+    answer.replace_by_error(command_failed_error, taken);
     if (on_failed)
       on_failed(describe(why.what()));
   } catch (...) {
@@ -278,8 +270,8 @@ unsigned execution::answer(schema::Query::Reader asked, unsigned first, reply_si
 
 void execution::answer_operation(const operation& requested, reply answer) const {
   if (requested.what() == operation::kind::command) {
-    if (auto wrong = refusal_of(requested.texts()); !wrong.empty())
-      answer.error(wrong);
+    if (auto error = commands_.look_up(requested.texts()).error)
+      answer.error(*error);
     else
       succeeds(requested.texts(), answer, [&] { state_.machine->query(requested.texts(), answer); });
   } else if (requested.what() == operation::kind::versions) {

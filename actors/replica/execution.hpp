@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/response_writer.hpp"
 #include "synod/actors/replica/sessions.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
@@ -13,7 +14,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -77,7 +77,7 @@ public:
   uint16_t rules() const { return rules_; }
 
   /// Replaces the state by that of a snapshot. Returns the previous state.
-  replicated_state install(replicated_state later) { return std::exchange(state_, std::move(later)); }
+  replicated_state install(replicated_state later);
 
   const replicated_state& state() const { return state_; }
   replicated_state& state() { return state_; }
@@ -105,7 +105,6 @@ private:
   void apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply answer);
   void apply_operation(uint64_t session, const operation& requested, reply answer);
   void apply_transaction(const operation& requested, reply answer);
-  std::string refusal_of(arguments command) const;
   void apply_command(arguments command, reply answer);
   template <class Perform>
   bool succeeds(arguments command, reply answer, Perform perform) const;
@@ -113,14 +112,10 @@ private:
   void answer_operation(const operation& requested, reply answer) const;
 
   replicated_state state_;
-  struct text_hash {
-    using is_transparent = void;
-    size_t operator()(std::string_view text) const { return std::hash<std::string_view>{}(text); }
-  };
-  std::unordered_map<std::string, command_spec, text_hash, std::equal_to<>> commands_; // of the state machine
-  uint16_t rules_ = 0;                                                                 // of the current batch
-  bool fails_ = false;                                                                 // the batch is marked as failed
-  std::array<operation, state_machine::max_prefetched> ahead_;                         // operations that were read ahead
+  command_table<> commands_;                                   // of the state machine
+  uint16_t rules_ = 0;                                         // of the current batch
+  bool fails_ = false;                                         // the batch is marked as failed
+  std::array<operation, state_machine::max_prefetched> ahead_; // operations that were read ahead
   std::vector<arguments> prefetched_;
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;

@@ -166,17 +166,6 @@ bool equals_ignoring_case(std::string_view text, std::string_view lower) {
                     [](char a, char b) { return std::tolower(static_cast<unsigned char>(a)) == b; });
 }
 
-std::string lower_case(std::string_view text) {
-  std::string result{text};
-  for (auto& c : result)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return result;
-}
-
-std::string errors::wrong_arity(std::string_view command) {
-  return "ERR wrong number of arguments for '" + lower_case(command) + "' command";
-}
-
 std::string errors::invalid_expire(std::string_view command) {
   return "ERR invalid expire time in '" + lower_case(command) + "' command";
 }

@@ -1,31 +1,13 @@
 // Redis-compatible numbers, patterns and error texts, for gateways and state machines.
 #pragma once
 
-#include <array>
+#include "synod/actors/role/command_table.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-
-namespace synod {
-
-/// A command name in lower case, without an allocation. Empty if the name is longer than 64 bytes.
-class folded_name {
-public:
-  explicit folded_name(std::string_view name) : size_{name.size() > bytes_.size() ? 0 : name.size()} {
-    for (size_t i = 0; i < size_; ++i)
-      bytes_[i] = name[i] >= 'A' && name[i] <= 'Z' ? static_cast<char>(name[i] | 0x20) : name[i];
-  }
-
-  std::string_view text() const { return {bytes_.data(), size_}; }
-
-private:
-  std::array<char, 64> bytes_;
-  size_t size_;
-};
-
-} // namespace synod
 
 namespace synod::redis {
 
@@ -57,22 +39,14 @@ std::string check_database_index(std::string_view number);
 /// Returns whether INFO with the arguments `sections` includes `section`, which must be in lower case.
 bool wants_section(std::span<const std::string_view> sections, std::string_view section);
 
-/// Returns `text` up to its first zero byte. Redis quotes client input in errors this way.
-inline std::string before_nul(std::string_view text) {
-  return std::string{text.substr(0, text.find('\0'))};
-}
-
 bool equals_ignoring_case(std::string_view text, std::string_view lower_case);
-std::string lower_case(std::string_view text);
 
 namespace errors {
-inline constexpr const char* failed = "ERR the command failed; the node's log has the reason";
 inline constexpr const char* syntax = "ERR syntax error";
 inline constexpr const char* not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr const char* no_such_key = "ERR no such key";
 inline constexpr const char* too_long = "ERR string exceeds maximum allowed size (value-limit)";
 inline constexpr const char* out_of_memory = "OOM command not allowed when used memory > 'maxmemory'.";
-std::string wrong_arity(std::string_view command);
 std::string invalid_expire(std::string_view command);
 } // namespace errors
 

@@ -41,6 +41,9 @@ private:
 /// The maximum size of the reply to a command or transaction. Leaves space for the other fields within the message size limit.
 constexpr size_t reply_limit_bytes = 60u << 20;
 
+/// The reply to a command that has thrown an exception.
+constexpr const char* command_failed_error = "ERR the command failed; the node's log has the reason";
+
 /// Writes the reply to one command. Call at most one setter; the default is nil. Setters copy their argument. On a replica where
 /// no client waits for the reply, they do nothing. Do not keep this object after `apply` or `query` returns.
 class reply {

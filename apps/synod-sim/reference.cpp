@@ -2,8 +2,6 @@
 
 #include "history.hpp"
 
-#include "synod/actors/role/redis_text.hpp"
-
 #include <xxhash.h>
 
 #include <algorithm>
@@ -159,7 +157,7 @@ void reference::apply(arguments command, reply answer, uint64_t& sum) {
   try {
     machine_->apply(command, answer);
   } catch (const std::exception&) {
-    answer.replace_by_error(redis::errors::failed, taken);
+    answer.replace_by_error(command_failed_error, taken);
     ++commands_failed_;
   }
 }

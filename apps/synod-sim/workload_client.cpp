@@ -2,7 +2,7 @@
 
 #include "workload.hpp"
 
-#include <strings.h>
+#include "synod/actors/role/command_table.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -73,19 +73,15 @@ std::vector<std::pair<unsigned, operation>> workload_client::final_reads() {
 operation workload_client::draw_user_operation() {
   operation x{index_, operation::kind::command, {context_.drawn.options.user_workload->next(random_, index_)}};
   auto& command = x.commands.front();
-  auto known = context_.checks->expected().machine().commands();
-  auto found = std::find_if(known.begin(), known.end(), [&](auto& spec) {
-    return !command.empty() && ::strcasecmp(spec.name, command.front().c_str()) == 0;
-  });
+  const command_table<> known{context_.checks->expected().machine().commands()};
+  auto found = known.look_up(std::vector<std::string_view>{command.begin(), command.end()});
   auto size =
     std::accumulate(command.begin(), command.end(), size_t{0}, [](size_t sum, auto& each) { return sum + each.size(); });
-  auto arity = found == known.end() ? 0 : found->arity;
-  auto count = static_cast<int>(command.size());
-  if (found == known.end() || (arity < 0 ? count < -arity : count != arity) || size > workload::max_command_bytes)
+  if (found.error || size > workload::max_command_bytes)
     context_.checks->fail("workload",
                           "the workload generated a command that is unknown, too large or has the wrong number of arguments: "
                             + describe(x));
-  x.reads = found != known.end() && found->access == command_spec::read;
+  x.reads = found.command && found.command->access == command_spec::read;
   return x;
 }
 

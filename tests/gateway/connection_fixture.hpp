@@ -49,7 +49,7 @@ struct test_services : gateway_services {
     std::string_view one = text;
     return take("transaction", origin, {&one, 1});
   }
-  const command_table& commands() const override { return table; }
+  const gateway_commands& commands() const override { return table; }
   int64_t wall_clock_us() const override { return 1'234'567; }
   void warn(std::string_view what, const std::string&) override { warned += what; }
   void report_refused(uint64_t, const char*) override {}
@@ -66,7 +66,7 @@ struct test_services : gateway_services {
   void disconnect_client(uint64_t id) override { ended.push_back(id); }
 
   key_value::machine machine{{}, 1};
-  command_table table{local_commands(), machine.commands()};
+  gateway_commands table{local_commands(), machine.commands()};
   std::vector<setting> known_settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}};
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;

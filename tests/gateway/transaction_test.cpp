@@ -40,7 +40,7 @@ struct fixture {
   }
 
   std::vector<command_spec> specs{{"set", -3, command_spec::write}};
-  command_table table{local_commands(), specs};
+  gateway_commands table{local_commands(), specs};
   transaction subject{400};
 };
 

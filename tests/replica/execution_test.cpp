@@ -2,7 +2,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/redis_text.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/simulation/history.hpp"
 
 #include <doctest/doctest.h>
@@ -261,7 +261,7 @@ TEST_CASE("a command that throws returns an error, and its changes remain") {
   x.perform({open_request(5)});
   x.client.waits = first_session;
   x.perform({request_of(first_session, 1, {{"APPEND", "k", "v"}, {"GET", "k"}, {"INCR", "n"}})});
-  CHECK(x.texts() == std::vector<std::string>{redis::errors::failed, "\"v\"", "1"});
+  CHECK(x.texts() == std::vector<std::string>{command_failed_error, "\"v\"", "1"});
   REQUIRE(log.size() == 1);
   CHECK(log[0] == "slot 2: command 'APPEND' has thrown: a bad day");
   CHECK(x.subject.state().commands_failed == 1);
@@ -285,7 +285,7 @@ TEST_CASE_FIXTURE(fixture, "an unknown command or a wrong arity returns an error
   perform({open_request(5)});
   client.waits = first_session;
   perform({request_of(first_session, 1, {{"nope"}, {"INCR"}, {"INCR", "n"}})});
-  CHECK(texts() == std::vector<std::string>{"ERR unknown command 'nope'", redis::errors::wrong_arity("incr"), "1"});
+  CHECK(texts() == std::vector<std::string>{"ERR unknown command 'nope'", wrong_arity_error("incr"), "1"});
   CHECK(subject.state().commands_failed == 0);
 }
 

@@ -4,6 +4,7 @@
 #include "synod/actors/replica/key_value/machine.hpp"
 
 #include "synod/actors/gateway/resp.hpp"
+#include "synod/actors/role/command_table.hpp"
 
 #include <string>
 #include <string_view>
@@ -18,6 +19,8 @@ struct key_value_fixture {
   std::string run(const std::vector<std::string>& command) {
     std::vector<std::string_view> args{command.begin(), command.end()};
     builder<schema::Reply> built;
+    if (auto error = command_table<>{subject.commands()}.look_up(args).error) // As a replica does.
+      return "-" + *error;
     subject.apply(args, reply{*built});
     auto message = built.finish();
     return text(*message);

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <array>
-#include <unordered_map>
+#include <stdexcept>
 
 namespace synod::key_value {
 
@@ -12,46 +12,34 @@ using namespace redis;
 
 namespace {
 
-const std::vector<command_spec>& all_specs() {
-  static const auto specs = [] {
-    std::vector<command_spec> list;
-    for (auto group : {string_commands(), key_commands(), information_commands()})
-      for (auto& each : group)
-        list.push_back(each.spec);
-    return list;
-  }();
-  return specs;
-}
-
-const command* find_command(std::string_view name) {
+const command_table<command>& all_commands() {
   static const auto table = [] {
-    std::unordered_map<std::string_view, const command*> map;
+    std::vector<command> rows;
     for (auto group : {string_commands(), key_commands(), information_commands()})
-      for (auto& each : group)
-        map.emplace(each.spec.name, &each);
-    return map;
+      rows.insert(rows.end(), group.begin(), group.end());
+    return command_table<command>{rows};
   }();
-  auto found = table.find(folded_name{name}.text());
-  return found == table.end() ? nullptr : found->second;
+  return table;
 }
 
-/// Returns the command, or null after writing an error if it is unknown or has a wrong number of arguments.
-const command* checked(arguments args, reply& answer) {
-  auto* found = args.empty() ? nullptr : find_command(args[0]);
+/// The replica has checked the name and the number of arguments.
+const command& command_of(arguments args) {
+  auto* found = all_commands().find(args[0]);
   if (!found)
-    answer.error("ERR unknown command '" + std::string{args.empty() ? "" : args[0].substr(0, 128)}
-                 + "', with args beginning with: ");
-  else if (!found->spec.accepts_count(args.size()))
-    answer.error(errors::wrong_arity(args[0]));
-  else
-    return found;
-  return nullptr;
+    throw std::invalid_argument{unknown_command_error(args[0])};
+  return *found;
 }
 
 } // namespace
 
 std::span<const command_spec> machine::commands() const {
-  return all_specs();
+  static const auto specs = [] {
+    std::vector<command_spec> list;
+    for (auto& row : all_commands())
+      list.push_back(row.spec);
+    return list;
+  }();
+  return specs;
 }
 
 void machine::begin_batch(int64_t now, uint64_t sequence) {
@@ -72,24 +60,21 @@ void machine::prefetch(std::span<const arguments> commands) const {
 
 void machine::apply(arguments args, reply answer) {
   ++decided_seed_;
-  auto* found = checked(args, answer);
-  if (!found)
-    return;
-  if (found->grows && data_.bytes() > limits_.store_bytes)
+  auto& found = command_of(args);
+  if (found.grows && data_.bytes() > limits_.store_bytes)
     return answer.error(errors::out_of_memory);
-  if (found->apply)
-    found->apply(*this, args, answer);
+  if (found.apply)
+    found.apply(*this, args, answer);
   else if (answer.wanted()) {
     random_.seed(static_cast<std::minstd_rand::result_type>(decided_seed_ % std::minstd_rand::max() + 1));
-    found->query(*this, args, answer);
+    found.query(*this, args, answer);
   }
 }
 
 void machine::query(arguments args, reply answer) const {
-  auto* found = checked(args, answer);
-  if (found && found->query)
-    found->query(*this, args, answer);
-  else if (found)
+  if (auto& found = command_of(args); found.query)
+    found.query(*this, args, answer);
+  else
     answer.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
 }
 

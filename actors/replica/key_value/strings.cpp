@@ -200,7 +200,7 @@ void getex(machine& m, arguments args, reply answer) {
 
 bool check_pairs(machine& m, arguments args, reply answer) {
   if (args.size() % 2 == 0) {
-    answer.error(errors::wrong_arity(args[0]));
+    answer.error(wrong_arity_error(args[0]));
     return false;
   }
   for (size_t i = 2; i < args.size(); i += 2)

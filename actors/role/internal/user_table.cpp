@@ -1,7 +1,7 @@
 #include "synod/actors/role/internal/user_table.hpp"
 
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/digest.hpp"
-#include "synod/actors/role/redis_text.hpp"
 
 #include <caf/all.hpp>
 
@@ -57,7 +57,7 @@ std::string user_table::add(const std::string& line) {
     return "expected NAME RIGHTS HASH, where RIGHTS is read, write or admin, or several of them joined by commas";
   std::vector<std::string> hashes;
   for (std::string word; words >> word;)
-    hashes.push_back(redis::lower_case(word));
+    hashes.push_back(lower_case(word));
   auto is_hash = [](auto& x) { return x.size() == hash_digits && x.find_first_not_of("0123456789abcdef") == x.npos; };
   if (hashes.empty() || !std::all_of(hashes.begin(), hashes.end(), is_hash))
     return "expected NAME RIGHTS HASH, where HASH is the 64 hexadecimal digits that synod-ctl hash-password prints";

@@ -2,15 +2,12 @@
 #pragma once
 
 #include "synod/actors/gateway/resp.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/user_table.hpp"
-#include "synod/actors/role/redis_text.hpp"
-#include "synod/actors/role/state_machine.hpp"
 
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
-#include <vector>
 
 namespace synod {
 
@@ -47,35 +44,27 @@ struct gateway_command {
   }
 };
 
-/// Finds commands by name, ignoring case. Contains the commands of the gateway and of the state machine; the gateway's command
-/// wins if both have the same name. Names are not copied and must outlive the table.
-class command_table {
+/// The commands of the gateway and of the state machine, with Redis's subcommands and errors. The gateway's command wins if both
+/// have the same name. Names are not copied and must outlive this object.
+class gateway_commands {
 public:
-  struct lookup_result {
-    const gateway_command* command; ///< the command or subcommand; null if it is unknown
-    std::string error;              ///< for an unknown command or a wrong number of arguments; otherwise empty
-  };
+  using table = command_table<gateway_command>;
 
-  command_table(std::span<const gateway_command> own, std::span<const command_spec> machine_commands);
-  command_table(const command_table&) = delete; // The maps point into `all_`.
-  command_table& operator=(const command_table&) = delete;
+  gateway_commands(std::span<const gateway_command> own, std::span<const command_spec> machine_commands);
 
   /// Finds the command or subcommand that `args` starts with, and checks the number of arguments.
-  lookup_result look_up(arguments args) const;
-  /// Returns the command or subcommand that `args` starts with, or null if it is unknown.
-  const gateway_command* find(arguments args) const;
+  table::lookup_result look_up(arguments args) const;
   /// Returns the command with this name, or null if it is unknown. Subcommands have names such as "client|id".
   const gateway_command* find(std::string_view name) const;
 
   // Iterates over the commands, sorted by name.
-  auto begin() const { return all_.begin(); }
-  auto end() const { return all_.end(); }
-  size_t size() const { return all_.size(); }
+  auto begin() const { return commands_.begin(); }
+  auto end() const { return commands_.end(); }
+  size_t size() const { return commands_.size(); }
 
 private:
-  std::vector<gateway_command> all_;
-  std::unordered_map<std::string_view, const gateway_command*> by_name_;
-  std::unordered_map<std::string_view, const gateway_command*> subcommands_; // by full name
+  table commands_;
+  table subcommands_; // by full name
 };
 
 } // namespace synod

@@ -1,4 +1,4 @@
-#include "synod/actors/gateway/command_table.hpp"
+#include "synod/actors/gateway/gateway_commands.hpp"
 
 #include "synod/actors/gateway/gateway_role.hpp"
 #include "synod/actors/gateway/local_commands.hpp"
@@ -9,7 +9,7 @@
 
 #include <algorithm>
 
-namespace synod::command_table_test {
+namespace synod::gateway_commands_test {
 
 namespace {
 
@@ -19,7 +19,7 @@ const std::vector<command_spec> machine_commands{
 } // namespace
 
 TEST_CASE("a command is found by its name in any case") {
-  command_table table{local_commands(), machine_commands};
+  gateway_commands table{local_commands(), machine_commands};
   REQUIRE(table.find("GeT"));
   CHECK(table.find("GeT")->how == gateway_command::kind::machine);
   REQUIRE(table.find("ping"));
@@ -32,19 +32,19 @@ TEST_CASE("a command is found by its name in any case") {
 }
 
 TEST_CASE("the gateway's command wins if the state machine has one with the same name") {
-  command_table table{local_commands(), machine_commands};
+  gateway_commands table{local_commands(), machine_commands};
   CHECK(table.size() == local_commands().size() + machine_commands.size() - 1);
   REQUIRE(table.find("echo"));
   CHECK(table.find("echo")->spec.arity == 2);
 }
 
 TEST_CASE("commands are sorted by name") {
-  command_table table{local_commands(), machine_commands};
+  gateway_commands table{local_commands(), machine_commands};
   CHECK(std::is_sorted(table.begin(), table.end(), [](auto& a, auto& b) { return std::string_view{a.spec.name} < b.spec.name; }));
 }
 
 TEST_CASE("a positive arity is the exact number of arguments, and a negative one the minimum") {
-  command_table table{{}, machine_commands};
+  gateway_commands table{{}, machine_commands};
   CHECK(table.find("get")->spec.accepts_count(2));
   CHECK_FALSE(table.find("get")->spec.accepts_count(3));
   CHECK_FALSE(table.find("add")->spec.accepts_count(1));
@@ -67,19 +67,19 @@ TEST_CASE("every local command has a function or subcommands with functions") {
 }
 
 TEST_CASE("a subcommand is found by two words, and a wrong one gets Redis's error") {
-  command_table table{local_commands(), machine_commands};
+  gateway_commands table{local_commands(), machine_commands};
   auto look_up = [&](std::vector<std::string_view> args) { return table.look_up(args); };
   CHECK(look_up({"CLIENT", "Id"}).command == table.find("client|id"));
-  CHECK(look_up({"CLIENT", "ID"}).error.empty());
+  CHECK_FALSE(look_up({"CLIENT", "ID"}).error);
   CHECK(look_up({"CLIENT", "ID", "x"}).error == "ERR wrong number of arguments for 'client|id' command");
   CHECK(look_up({"CLIENT"}).error == "ERR wrong number of arguments for 'client' command");
   CHECK(look_up({"CLIENT", "nope"}).error == "ERR unknown subcommand 'nope'. Try CLIENT HELP.");
-  CHECK(look_up({"COMMAND"}).error.empty());
+  CHECK_FALSE(look_up({"COMMAND"}).error);
   CHECK(look_up({"client|id", "x"}).error == "ERR unknown command 'client|id', with args beginning with: 'x' ");
 }
 
 TEST_CASE("the error for an unknown command quotes at most 128 bytes of its name and of its arguments") {
-  command_table table{local_commands(), machine_commands};
+  gateway_commands table{local_commands(), machine_commands};
   std::string longer(200, 'x');
   std::vector<std::string_view> args{longer, {"a\0b", 3}, longer, "more"};
   auto error = table.look_up(args).error;
@@ -100,9 +100,9 @@ TEST_CASE("a command of the state machine that a local command hides is reported
 }
 
 TEST_CASE("INFO is a local command if the state machine has no INFO") {
-  CHECK(command_table{local_commands(), machine_commands}.find("info")->how == gateway_command::kind::local);
+  CHECK(gateway_commands{local_commands(), machine_commands}.find("info")->how == gateway_command::kind::local);
   std::vector<command_spec> with_info{{"info", -1, command_spec::read}};
-  CHECK(command_table{local_commands(), with_info}.find("info")->how == gateway_command::kind::info);
+  CHECK(gateway_commands{local_commands(), with_info}.find("info")->how == gateway_command::kind::info);
 }
 
-} // namespace synod::command_table_test
+} // namespace synod::gateway_commands_test
