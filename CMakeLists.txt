@@ -39,10 +39,9 @@ endif()
 if(SYNOD_FUZZERS)
   add_compile_options(-fsanitize-coverage=inline-8bit-counters,pc-table) # Tracing comparisons too would slow down all other tests.
 endif()
-add_compile_definitions(SYNOD_VERSION="${PROJECT_VERSION}")
 
 include(config/cmake/synod-dependencies.cmake)
-include(config/cmake/unity.cmake)
+include(config/cmake/sources.cmake)
 find_package(CLI11 REQUIRED)
 
 # Symbolic links make include paths the same in this tree and in an installation: synod/FOLDER/FILE.
@@ -52,11 +51,12 @@ file(MAKE_DIRECTORY ${SYNOD_INCLUDE}/synod)
 foreach(folder actors messages)
   file(CREATE_LINK ${PROJECT_SOURCE_DIR}/${folder} ${SYNOD_INCLUDE}/synod/${folder} SYMBOLIC)
 endforeach()
-file(CREATE_LINK ${PROJECT_SOURCE_DIR}/apps/synod-sim ${SYNOD_INCLUDE}/synod/simulation SYMBOLIC)
 
 add_subdirectory(messages)
 add_subdirectory(actors)
-add_subdirectory(apps)
+if(SYNOD_APPS)
+  add_subdirectory(apps)
+endif()
 if(SYNOD_TESTS)
   enable_testing()
   add_subdirectory(tests)

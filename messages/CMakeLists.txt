@@ -21,11 +21,30 @@ target_compile_features(synod_messages PUBLIC cxx_std_20)
 target_link_libraries(synod_messages PUBLIC CapnProto::capnp CapnProto::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
 target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # No absolute path, so that checkouts share the compiler cache.
 set_source_files_properties(precompiled.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON) # Compiles at the same time as the header.
-synod_sources(synod_messages all
-  precompiled.cpp ${generated} batch.cpp configuration.cpp message.cpp operations.cpp recent_blocks.cpp roles.cpp status.cpp)
+synod_sources(synod_messages
+  precompiled.cpp
+  ${generated}
+  batch.cpp
+  configuration.cpp
+  message.cpp
+  operations.cpp
+  recent_blocks.cpp
+  roles.cpp
+  status.cpp
+)
 
-# The installed headers.
-set(api ballot.hpp batch.hpp configuration.hpp message.hpp operations.hpp roles.hpp status.hpp versions.hpp)
-list(TRANSFORM api PREPEND ${SYNOD_INCLUDE}/synod/messages/)
-target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} ${generated_root}
-  FILES ${api} ${generated_headers})
+# This source is compiled alone, so that a new version number compiles nothing else.
+target_sources(synod_messages PRIVATE versions.cpp)
+set_source_files_properties(versions.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_DEFINITIONS SYNOD_VERSION="${PROJECT_VERSION}")
+
+synod_headers(synod_messages
+  ballot.hpp
+  batch.hpp
+  configuration.hpp
+  message.hpp
+  operations.hpp
+  roles.hpp
+  status.hpp
+  versions.hpp
+)
+target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated_root} FILES ${generated_headers})

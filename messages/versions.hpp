@@ -5,6 +5,9 @@
 
 namespace synod {
 
+/// The version of this release of Synod, such as "0.1.0".
+extern const char* const release_version;
+
 /// Both ends are included. Versions start at 1.
 struct version_range {
   uint16_t oldest;

@@ -13,12 +13,12 @@
 #include "synod/actors/replica/proposer.hpp"
 #include "synod/actors/replica/read_rounds.hpp"
 #include "synod/actors/replica/request_table.hpp"
-#include "synod/actors/replica/snapshot_copy.hpp"
-#include "synod/actors/replica/snapshot_serving.hpp"
-#include "synod/actors/replica/snapshots.hpp"
+#include "synod/actors/replica/snapshots/snapshot_copy.hpp"
+#include "synod/actors/replica/snapshots/snapshot_serving.hpp"
+#include "synod/actors/replica/snapshots/snapshots.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
-#include "synod/actors/role/internal/log_throttle.hpp"
+#include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/peers.hpp"
 
 #include <functional>
@@ -38,7 +38,7 @@ namespace synod {
 ///     figure 1      request_table      `requests`, ordered within each session
 ///                   proposer           `slot_in`, `proposals`, batching
 ///                   decisions          `decisions` that are not performed yet
-///                   execution          `state`, `slot_out`; applies batches to the state machine (default: key_value/)
+///                   execution          `state`, `slot_out`; applies batches to the state machine
 ///                   session_table      performs each command once and in order (sessions.hpp)
 ///     batches       log_clock          the log time of a new batch
 ///                   common_rules       the version of the rules for a new batch

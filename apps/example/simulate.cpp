@@ -4,7 +4,7 @@
 #include "offices.hpp"
 
 #include <synod/actors/node/process/built_in.hpp>
-#include <synod/simulation/simulator.hpp>
+#include <synod/actors/simulation/simulator.hpp>
 
 namespace {
 

@@ -8,6 +8,7 @@
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -273,7 +274,7 @@ int main(int argc, char** argv) {
   add_credential_options(app, settings, credentials);
   app.add_flag("--json", json, "Prints the results as JSON");
   app.add_flag("--quiet", quiet, "Shows no progress");
-  app.set_version_flag("--version", std::string{SYNOD_VERSION});
+  app.set_version_flag("--version", synod::release_version);
   if (auto ended = synod::parse_command_line(app, argc, argv))
     return *ended;
   if (auto problem = load_credentials(credentials, settings))

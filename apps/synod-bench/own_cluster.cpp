@@ -1,11 +1,11 @@
 #include "own_cluster.hpp"
 
 #include "synod/actors/acceptor/acceptor_role.hpp"
-#include "synod/actors/gateway/gateway_role.hpp"
 #include "synod/actors/leader/leader_role.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/redis/gateway/gateway_role.hpp"
 #include "synod/actors/replica/replica_role.hpp"
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/status.hpp"

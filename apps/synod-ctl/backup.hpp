@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/process/terminal_progress.hpp"
-#include "synod/actors/replica/snapshot_file.hpp"
+#include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/cluster.hpp"
 
 #include <filesystem>

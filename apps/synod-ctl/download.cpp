@@ -1,6 +1,6 @@
 #include "download.hpp"
 
-#include "synod/actors/replica/snapshot_serving.hpp"
+#include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 
 namespace synod::ctl {
 

@@ -14,6 +14,7 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/verify.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -103,7 +104,7 @@ int run(int argc, char** argv) {
   app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)");
   app.add_option("--node", node, "Use only the node with this name");
   app.add_flag("--json", json, "Print JSON");
-  app.set_version_flag("--version", std::string{SYNOD_VERSION});
+  app.set_version_flag("--version", synod::release_version);
   auto* status = app.add_subcommand(
     "status", "Shows the active leader, the progress of each role, connections and problems; exits with 1 if there is a problem");
   auto* explain =

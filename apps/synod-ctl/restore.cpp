@@ -3,13 +3,13 @@
 #include "backup.hpp"
 #include "node_connection.hpp"
 
-#include "synod/actors/acceptor/surviving_slots.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/restore/restore.hpp"
+#include "synod/actors/node/restore/surviving_slots.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/node/storage/restore.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/internal/digest.hpp"
-#include "synod/actors/role/internal/user_table.hpp"
+#include "synod/actors/role/user_table.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

@@ -13,7 +13,7 @@ import tempfile
 from cluster import BIN, CONFIG, Cluster, check
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/gateway/README.md", "apps/example/README.md"
+OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/example/README.md"
 PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "apps/compare/README.md", "tests/README.md"]
 
 # The sections whose commands are tested. blocks() adds those that run here; other tests run the ones listed below.

@@ -16,7 +16,7 @@ from cluster import BIN, Client, Cluster, check, free_ports
 
 SECONDS = 4
 REPORTS = tempfile.mkdtemp(prefix="synod-reports-")
-SUPPRESSIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../threads/suppressions.txt")
+SUPPRESSIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tools/thread-suppressions.txt")
 os.environ["TSAN_OPTIONS"] = ":".join(("log_path=%s/report" % REPORTS, "suppressions=" + SUPPRESSIONS, "history_size=4",
                                        "second_deadlock_stack=1", os.environ.get("TSAN_OPTIONS", "")))
 

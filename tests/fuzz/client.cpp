@@ -1,5 +1,5 @@
 // Fuzzes client input: the parser, logins, the gateway's own commands and transactions.
-#include "gateway/connection_fixture.hpp"
+#include "redis/gateway/connection_fixture.hpp"
 
 #include <cstdlib>
 

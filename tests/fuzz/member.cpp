@@ -1,13 +1,13 @@
 // Fuzzes the acceptor, leader and replica of one node with well-formed messages from members that send nonsense. Paxos does not
 // tolerate lies, so a role may stop with the name of a broken invariant. Any other stop, a memory error or a hang is a finding.
 #include "harness.hpp"
-#include "platter.hpp"
 #include "test_environment.hpp"
 
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <fuzzer/FuzzedDataProvider.h>
 

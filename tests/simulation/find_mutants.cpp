@@ -4,8 +4,8 @@
 //        find-mutants --run NAME [OPTION ...]   runs synod-sim with that mutant
 #include "simulation/mutants.hpp"
 
-#include "processes.hpp"
-#include "simulator.hpp"
+#include "synod/actors/simulation/processes.hpp"
+#include "synod/actors/simulation/simulator.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -5,6 +5,7 @@
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/status.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -540,7 +541,7 @@ std::string node::problem_of(node_id other) const {
 message<schema::NodeStatus> node::write_status(const std::vector<message<schema::RoleStatus>>& roles) const {
   builder<schema::NodeStatus> built{8192};
   built->setNode(self().name);
-  built->setVersion(SYNOD_VERSION);
+  built->setVersion(release_version);
   built->setUptimeMs(
     static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(clock().now() - started_).count()));
   if (options_.resident_bytes)

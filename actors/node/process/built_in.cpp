@@ -1,9 +1,9 @@
 #include "synod/actors/node/process/built_in.hpp"
 
 #include "synod/actors/acceptor/acceptor_role.hpp"
-#include "synod/actors/gateway/gateway_role.hpp"
 #include "synod/actors/leader/leader_role.hpp"
-#include "synod/actors/replica/key_value/key_value.hpp"
+#include "synod/actors/redis/gateway/gateway_role.hpp"
+#include "synod/actors/redis/store/key_value.hpp"
 #include "synod/actors/replica/replica_role.hpp"
 
 namespace synod {

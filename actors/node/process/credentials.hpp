@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/transport/cluster_keys.hpp"
 #include "synod/actors/node/transport/tls_stream.hpp"
-#include "synod/actors/role/internal/user_table.hpp"
+#include "synod/actors/role/user_table.hpp"
 
 #include <chrono>
 #include <filesystem>

@@ -11,6 +11,7 @@
 #include "synod/actors/node/transport/tcp.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/status.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <caf/all.hpp>
 
@@ -204,8 +205,8 @@ std::optional<int> process::start(const node_description& self, const std::files
   }
   if (auto wrong = started.environment->seal(self.roles, started.record))
     return refuse(*wrong);
-  started.environment->log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", SYNOD_VERSION,
-                                  self.name, self.id, config_->name, started.environment->incarnation(),
+  started.environment->log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}",
+                                  release_version, self.name, self.id, config_->name, started.environment->incarnation(),
                                   fmt::join(self.roles, ","), directory.string());
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
     if (auto& why = loop.ring().problem(); !why.empty())

@@ -1,6 +1,7 @@
 #include "synod/actors/node/process/program_options.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -16,7 +17,7 @@ void add_common(CLI::App& app, common_program_options& options) {
     ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
     ->capture_default_str();
   app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
-  app.set_version_flag("--version", std::string{SYNOD_VERSION});
+  app.set_version_flag("--version", release_version);
 }
 
 } // namespace

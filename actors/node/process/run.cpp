@@ -11,6 +11,7 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/transport/peer_listener.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -199,7 +200,7 @@ private:
 };
 
 void print_dev_banner(const process& running, const cluster& config, const std::string& where) {
-  std::cout << "Synod " << SYNOD_VERSION << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
+  std::cout << "Synod " << release_version << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
   std::optional<endpoint> first;
   for (auto& each : config.nodes)
     if (auto clients = running.clients_at(each)) {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/transport/basp_link.hpp"
-#include "synod/actors/role/internal/log_throttle.hpp"
+#include "synod/actors/role/log_throttle.hpp"
 
 #include <absl/container/flat_hash_map.h>
 #include <caf/all.hpp>

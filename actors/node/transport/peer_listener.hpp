@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/rejected_peers.hpp"
-#include "synod/actors/role/internal/log_throttle.hpp"
+#include "synod/actors/role/log_throttle.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/internal/log_throttle.hpp"
+#include "synod/actors/role/log_throttle.hpp"
 
 #include <chrono>
 #include <map>

@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/transport/loop_scheduler.hpp"
 #include "synod/actors/node/transport/tls_stream.hpp"
-#include "synod/actors/role/internal/log_throttle.hpp"
+#include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/sockets.hpp"
 
 #include <uv.h>

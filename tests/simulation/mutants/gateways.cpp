@@ -2,8 +2,8 @@
 #include "simulation/mutants.hpp"
 #include "simulation/rewriting.hpp"
 
-#include "synod/actors/gateway/gateway.hpp"
-#include "synod/actors/gateway/gateway_role.hpp"
+#include "synod/actors/redis/gateway/gateway.hpp"
+#include "synod/actors/redis/gateway/gateway_role.hpp"
 
 #include <map>
 

@@ -3,7 +3,7 @@
 #include "simulation/rewriting.hpp"
 
 #include "synod/actors/replica/replica_role.hpp"
-#include "synod/simulation/reference.hpp"
+#include "synod/actors/simulation/checks/reference.hpp"
 
 #include <stdexcept>
 

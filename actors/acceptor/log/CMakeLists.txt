@@ -1,0 +1,5 @@
+synod_sources(synod
+  log.cpp
+  recovery.cpp
+  segments.cpp
+)

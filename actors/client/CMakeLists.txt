@@ -1,0 +1,2 @@
+synod_sources(synod client.cpp)
+synod_headers(synod client.hpp)

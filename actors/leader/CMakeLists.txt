@@ -1,0 +1,14 @@
+synod_sources(synod
+  cluster_clock.cpp
+  commander.cpp
+  leader.cpp
+  leader_acceptors.cpp
+  leader_elections.cpp
+  leader_lease.cpp
+  leader_peers.cpp
+  leader_role.cpp
+  leadership.cpp
+  pvalues.cpp
+  scout.cpp
+  slot_recovery.cpp
+)

@@ -1,0 +1,11 @@
+synod_sources(synod
+  change.cpp
+  hello.cpp
+  join.cpp
+  membership.cpp
+  node.cpp
+  node_changes.cpp
+  node_members.cpp
+  peer_identities.cpp
+  shared_settings.cpp
+)

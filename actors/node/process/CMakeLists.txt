@@ -1,0 +1,17 @@
+synod_sources(synod
+  built_in.cpp
+  cluster_file.cpp
+  command_line.cpp
+  config_files.cpp
+  credentials.cpp
+  logging.cpp
+  process.cpp
+  program_options.cpp
+  run.cpp
+  service_manager.cpp
+  terminal_progress.cpp
+)
+synod_headers(synod
+  built_in.hpp
+  run.hpp
+)

@@ -1,0 +1,4 @@
+synod_sources(synod
+  restore.cpp
+  surviving_slots.cpp
+)

@@ -1,0 +1,7 @@
+synod_sources(synod
+  data_directory.cpp
+  disk_ring.cpp
+  local_disk.cpp
+  local_file.cpp
+  verify.cpp
+)

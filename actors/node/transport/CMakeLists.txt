@@ -1,0 +1,22 @@
+synod_sources(synod
+  actor_directory.cpp
+  basp_codec.cpp
+  basp_link.cpp
+  cluster_keys.cpp
+  connector.cpp
+  link_broker.cpp
+  link_handshake.cpp
+  link_middleman.cpp
+  link_socket.cpp
+  loop_clock.cpp
+  loop_scheduler.cpp
+  peer_listener.cpp
+  rejected_peers.cpp
+  socket_server.cpp
+  system_config.cpp
+  tls_stream.cpp
+)
+
+# This source is compiled alone, because <linux/tcp.h> conflicts with libc's header.
+target_sources(synod PRIVATE tcp.cpp)
+set_source_files_properties(tcp.cpp TARGET_DIRECTORY synod PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

@@ -1,0 +1,5 @@
+synod_sources(synod
+  info.cpp
+  keys.cpp
+  strings.cpp
+)

@@ -1,0 +1,12 @@
+synod_sources(synod
+  client_commands.cpp
+  connection.cpp
+  connection_replies.cpp
+  gateway.cpp
+  gateway_commands.cpp
+  gateway_replica.cpp
+  gateway_role.cpp
+  gateway_status.cpp
+  local_commands.cpp
+  transaction.cpp
+)

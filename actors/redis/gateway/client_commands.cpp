@@ -1,0 +1,157 @@
+// CLIENT and its subcommands: this connection, and the other clients of this node.
+#include "synod/actors/redis/gateway/local_commands.hpp"
+#include "synod/actors/redis/protocol/redis_text.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <map>
+#include <optional>
+
+namespace synod {
+
+using redis::equals_ignoring_case;
+namespace errors = redis::errors;
+
+namespace {
+
+// -- this connection --------------------------------------------------------------
+
+void client_id(local_context& caller, arguments, resp::writer out) {
+  out.integer(static_cast<int64_t>(caller.client.id));
+}
+
+void client_getname(local_context& caller, arguments, resp::writer out) {
+  caller.client.name.empty() ? out.nil() : out.bulk(caller.client.name);
+}
+
+void client_setname(local_context& caller, arguments args, resp::writer out) {
+  if (auto problem = problem_with_client_text("Client names", args[2]); !problem.empty())
+    return out.error(problem);
+  caller.client.name = args[2];
+  out.status("OK");
+}
+
+void client_setinfo(local_context& caller, arguments args, resp::writer out) {
+  auto is_name = equals_ignoring_case(args[2], "lib-name");
+  if (!is_name && !equals_ignoring_case(args[2], "lib-ver"))
+    return out.error("ERR Unrecognized option '" + std::string{args[2]} + "'");
+  if (auto problem = problem_with_client_text(lower_case(args[2]), args[3]); !problem.empty())
+    return out.error(problem);
+  (is_name ? caller.client.library_name : caller.client.library_version) = args[3];
+  out.status("OK");
+}
+
+// -- all clients of this node -------------------------------------------------------
+
+/// A client's line in CLIENT LIST, with all fields of Redis 7. Fields that mean nothing for Synod are constant.
+std::string description(const client_view& x, client_state::time_point now) {
+  using std::chrono::duration_cast, std::chrono::seconds;
+  auto& client = x.state;
+  auto& queue = x.queue;
+  return fmt::format("id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db=0 sub=0 psub=0 ssub=0 multi={} watch={} "
+                     "qbuf={} qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r cmd={} "
+                     "user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
+                     client.id, client.remote_address, client.local_address, client.name,
+                     duration_cast<seconds>(now - client.created).count(), duration_cast<seconds>(now - client.used).count(),
+                     queue.open() ? "x" : "N", queue.open() ? static_cast<int64_t>(queue.commands().size()) : -1,
+                     queue.watched().size(), x.unparsed_bytes, queue.queued_bytes(), x.unsent_bytes,
+                     x.unparsed_bytes + x.unsent_bytes + queue.queued_bytes(), client.last_command, client.user(), client.version,
+                     client.library_name, client.library_version);
+}
+
+void client_info(local_context& caller, arguments, resp::writer out) {
+  for (auto& each : caller.services.clients())
+    if (each.state.id == caller.client.id)
+      return out.verbatim(description(each, caller.services.now()));
+  out.verbatim({}); // Another client has just disconnected this one.
+}
+
+void client_list(local_context& caller, arguments args, resp::writer out) {
+  if (args.size() > 2) // Redis's filters are not supported.
+    return out.error(errors::syntax);
+  std::map<uint64_t, client_view> by_id;
+  for (auto& each : caller.services.clients())
+    by_id.emplace(each.state.id, each);
+  std::string text;
+  for (auto& [id, each] : by_id) {
+    if (out.full() || text.size() > reply_limit_bytes)
+      break; // An error replaces the reply.
+    text += description(each, caller.services.now());
+  }
+  out.verbatim(text);
+}
+
+/// The options of CLIENT KILL. A client must match all of them.
+struct kill_filter {
+  std::optional<int64_t> id{};
+  std::optional<std::string_view> address{};
+  bool skips_caller = true;
+};
+
+/// Adds an option to `filter`. Returns the error for an unsupported or invalid option, or an empty string.
+std::string read_option(kill_filter& filter, std::string_view option, std::string_view value) {
+  if (equals_ignoring_case(option, "id")) {
+    filter.id = redis::parse_integer(value);
+    return filter.id > 0 ? "" : "ERR client-id should be greater than 0";
+  }
+  auto yes = equals_ignoring_case(value, "yes");
+  if (equals_ignoring_case(option, "addr"))
+    filter.address = value;
+  else if (equals_ignoring_case(option, "skipme") && (yes || equals_ignoring_case(value, "no")))
+    filter.skips_caller = yes;
+  else if (!(equals_ignoring_case(option, "type") && equals_ignoring_case(value, "normal"))) // All clients have this type.
+    return errors::syntax;
+  return {};
+}
+
+/// Disconnects the matching clients of this node, and returns their number.
+int64_t kill(local_context& caller, const kill_filter& filter) {
+  int64_t count = 0;
+  for (auto& each : caller.services.clients()) {
+    auto is_caller = each.state.id == caller.client.id;
+    if ((filter.id && static_cast<uint64_t>(*filter.id) != each.state.id)
+        || (filter.address && *filter.address != each.state.remote_address) || (is_caller && filter.skips_caller))
+      continue;
+    ++count;
+    if (is_caller)
+      caller.closes = true; // After the reply.
+    else
+      caller.services.disconnect_client(each.state.id);
+  }
+  return count;
+}
+
+/// CLIENT KILL ip:port, or CLIENT KILL with pairs of an option and a value.
+void client_kill(local_context& caller, arguments args, resp::writer out) {
+  if (args.size() == 3)
+    return kill(caller, {.address = args[2], .skips_caller = false}) > 0 ? out.status("OK") : out.error("ERR No such client");
+  kill_filter filter;
+  for (size_t i = 2; i < args.size(); i += 2) {
+    auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1]) : errors::syntax;
+    if (!problem.empty())
+      return out.error(problem);
+  }
+  out.integer(kill(caller, filter));
+}
+
+} // namespace
+
+std::span<const gateway_command> client_subcommands() {
+  constexpr auto l = gateway_command::kind::local;
+  constexpr auto r = command_spec::read;
+  constexpr auto admin = gateway_command::requirement::admin;
+
+  static constexpr gateway_command table[] = {
+    {{"client|getname", 2, r}, l, client_getname},
+    {{"client|help", 2, r}, l, subcommand_help},
+    {{"client|id", 2, r}, l, client_id},
+    {{"client|info", 2, r}, l, client_info},
+    {{"client|kill", -3, r}, l, client_kill, nullptr, admin},
+    {{"client|list", -2, r}, l, client_list, nullptr, admin},
+    {{"client|setinfo", 4, r}, l, client_setinfo},
+    {{"client|setname", 3, r}, l, client_setname},
+  };
+  return table;
+}
+
+} // namespace synod

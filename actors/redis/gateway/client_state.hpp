@@ -1,0 +1,46 @@
+// The state of one Redis client: its addresses, protocol version, names and login.
+#pragma once
+
+#include "synod/actors/role/user_table.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace synod {
+
+class transaction;
+
+struct client_state {
+  using time_point = std::chrono::steady_clock::time_point;
+
+  uint64_t id;
+  std::string remote_address;
+  std::string local_address;
+  time_point created;
+  time_point used; ///< when the client last sent or read bytes
+  const char* last_command = "NULL";
+
+  int version = 2; ///< of RESP: 2 or 3
+  std::string name{};
+  std::string library_name{};
+  std::string library_version{};
+  std::optional<synod::login> login{}; ///< `nullopt`: the client has not logged in, or the cluster has no users
+  time_point without_login_since = created;
+
+  /// The user of `AUTH PASSWORD`, and of every client in a cluster without users.
+  static constexpr std::string_view default_user = "default";
+  std::string_view user() const { return login ? std::string_view{login->user} : default_user; }
+};
+
+/// The data for one line of CLIENT LIST. Refers to the client's connection.
+struct client_view {
+  const client_state& state;
+  const transaction& queue;
+  size_t unparsed_bytes;
+  size_t unsent_bytes;
+};
+
+} // namespace synod

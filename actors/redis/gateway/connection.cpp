@@ -1,0 +1,332 @@
+#include "synod/actors/redis/gateway/connection.hpp"
+
+#include "synod/actors/redis/protocol/redis_text.hpp"
+
+#include <strings.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace synod {
+
+namespace {
+
+/// A web page can make a browser send an HTTP request to a local port. The lines of its body must not be performed as commands.
+bool is_http(std::string_view name) {
+  return (name.size() == 4 && ::strncasecmp(name.data(), "post", 4) == 0)
+         || (name.size() == 5 && ::strncasecmp(name.data(), "host:", 5) == 0);
+}
+
+constexpr const char* no_majority = "TRYAGAIN no majority answers: the command was not performed";
+
+/// Returns whether the gateway can produce all of these INFO sections by itself.
+bool needs_no_state_machine(arguments sections) {
+  constexpr std::string_view own[] = {"server", "clients", "persistence", "stats", "replication"};
+  return !sections.empty() && std::all_of(sections.begin(), sections.end(), [&](auto section) {
+    return std::any_of(std::begin(own), std::end(own), [&](auto x) { return redis::equals_ignoring_case(section, x); });
+  });
+}
+
+} // namespace
+
+connection::connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services)
+  : client_{id, std::move(where.remote), std::move(where.local), now, now},
+    services_{services},
+    parser_{limits},
+    transaction_{limits.command_bytes} {}
+
+void connection::receive(std::string_view bytes, time_point now) {
+  client_.used = now;
+  all_parsed_ = false;
+  if (closing_)
+    return report_refused("the connection is closing");
+  // The arguments of a waiting command point into the parser's buffer, which `feed` may move.
+  if (have_command_)
+    backlog_.append(bytes);
+  else
+    parser_.feed(bytes);
+  process();
+}
+
+bool connection::resume() {
+  blocked_ = false;
+  return process();
+}
+
+/// Dispatches commands until one has to wait. Returns whether there was any progress.
+bool connection::process() {
+  if (processing_)
+    return false;
+  processing_ = true;
+  auto progress = false;
+  while (!closing_ && !blocked() && (have_command_ || parse_command())) {
+    if (have_command_) {
+      have_command_ = !dispatch(parser_.arguments());
+      blocked_ = have_command_;
+    }
+    progress |= !blocked_;
+  }
+  processing_ = false;
+  return progress;
+}
+
+/// Parses the next command, and replies to invalid input with an error. Returns false if more bytes are needed.
+bool connection::parse_command() {
+  using outcome = resp::parser::outcome;
+  parser_.awaits_login(awaits_login());
+  switch (parser_.next()) {
+    case outcome::command:
+      have_command_ = true;
+      return true;
+    case outcome::incomplete:
+      all_parsed_ = backlog_.empty();
+      if (all_parsed_)
+        return false;
+      parser_.feed(std::exchange(backlog_, {}));
+      return true;
+    case outcome::too_large:
+      report_refused("the command exceeds command-limit");
+      reply_error(parser_.error());
+      transaction_.fail();
+      return true;
+    case outcome::broken:
+      report_refused("protocol error, so the connection closes");
+      reply_error("ERR " + parser_.error());
+      closing_ = true;
+      return true;
+  }
+  return false;
+}
+
+void connection::give_up(const char* error) {
+  if (!have_command_ || !waits_for_session_)
+    return;
+  report_refused("the session was full for longer than request-timeout");
+  waits_for_session_ = false;
+  have_command_ = false;
+  arguments args{parser_.arguments()};
+  if (transaction_.open())
+    transaction_.discard(); // The command was EXEC, which ends the transaction even if it fails.
+  else if (services_.commands().find(args[0])->how == gateway_command::kind::watch)
+    transaction_.watch_failed(args.subspan(1));
+  reply_error(error);
+  resume();
+}
+
+// -- dispatching --------------------------------------------------------------
+
+bool connection::dispatch(arguments args) {
+  if (is_http(args[0])) {
+    services_.warn("disconnected a client that sent an HTTP request to the Redis port", client_.remote_address);
+    closing_ = true;
+    return true;
+  }
+  if (transaction_.waits())
+    return false;
+  auto found = services_.commands().look_up(args);
+  if (!found.error && services_.users())
+    found.error = denial_of(*found.command);
+  auto done = true;
+  if (!found.error)
+    done = perform(*found.command, args);
+  else
+    refuse(found.command, *found.error);
+  if (done)
+    waits_for_session_ = false;
+  return done;
+}
+
+/// Returns the error for a command that this client may not use, or `nullopt`.
+std::optional<std::string> connection::denial_of(const gateway_command& command) const {
+  if (command.needs == gateway_command::requirement::nothing)
+    return std::nullopt;
+  if (!client_.login)
+    return "NOAUTH Authentication required.";
+  if (!command.is_permitted(client_.login->rights))
+    return std::string{"NOPERM this user has no permissions to run the '"} + command.spec.name + "' command";
+  if (command.how == gateway_command::kind::exec) // The rights may have changed since the commands were queued.
+    for (auto& each : transaction_.commands())
+      if (auto denial = denial_of(*each.command))
+        return denial;
+  return std::nullopt;
+}
+
+bool connection::renew_login(const user_table& users) {
+  if (!client_.login)
+    return true;
+  client_.login = users.authenticate(client_.login->user, client_.login->password_hash);
+  return client_.login.has_value();
+}
+
+void connection::refuse(const gateway_command* command, std::string_view error) {
+  // `error` may repeat the client's arguments, so it must not be logged.
+  report_refused(!command                    ? "unknown command"
+                 : error.starts_with("ERR ") ? "wrong number of arguments"
+                                             : "the client lacks a login or a permission");
+  if (command && command->how == gateway_command::kind::exec) {
+    transaction_.discard(); // EXEC ends the transaction even if it fails.
+    return reply_error("EXECABORT Transaction discarded because of: "
+                       + std::string{error.substr(error.starts_with("ERR ") ? 4 : 0)});
+  }
+  transaction_.fail();
+  reply_error(error);
+}
+
+void connection::refuse_without_majority() {
+  report_refused("no majority answers");
+  reply_error(no_majority);
+}
+
+bool connection::perform(const gateway_command& command, arguments args) {
+  client_.last_command = command.spec.name;
+  switch (command.how) {
+    case gateway_command::kind::info:
+      if (!transaction_.open() && (!services_.has_majority() || needs_no_state_machine(args.subspan(1)))) {
+        answer_locally(command, args);
+        return true;
+      }
+      [[fallthrough]];
+    case gateway_command::kind::machine:
+      if (transaction_.open())
+        queue(args, command);
+      else if (services_.has_majority())
+        return submit(args, command);
+      else
+        refuse_without_majority();
+      return true;
+    case gateway_command::kind::local:
+      transaction_.open() ? queue(args, command) : answer_locally(command, args);
+      return true;
+    case gateway_command::kind::immediate:
+      answer_locally(command, args);
+      return true;
+    case gateway_command::kind::watch:
+      return watch(args.subspan(1));
+    case gateway_command::kind::exec:
+      return exec();
+  }
+  return true;
+}
+
+bool connection::submit(arguments args, const gateway_command& command) {
+  auto as_read = command.spec.access == command_spec::read && logged_in_flight_ == 0;
+  if (!as_read && reads_in_flight_ > 0)
+    return false; // Earlier reads must not see the effect of this command.
+  if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
+    return wait_for_session();
+  auto is_info = command.how == gateway_command::kind::info;
+  begin_pending(is_info ? kind::info : kind::simple, as_read);
+  if (is_info)
+    pending_.back().bytes = services_.info(args.subspan(1));
+  return true;
+}
+
+bool connection::wait_for_session() {
+  if (!std::exchange(waits_for_session_, true))
+    services_.report_delayed(client_.id, "the session has too much in flight (outstanding-limit)");
+  return false;
+}
+
+void connection::queue(arguments args, const gateway_command& command) {
+  if (transaction_.queue(args, command))
+    return reply_status("QUEUED");
+  report_refused("the transaction exceeds command-limit");
+  reply_error("ERR the transaction is larger than the limit of " + std::to_string(transaction_.limit_bytes())
+              + " bytes (command-limit)");
+}
+
+bool connection::watch(arguments keys) {
+  if (transaction_.open()) {
+    reply_error("ERR WATCH inside MULTI is not allowed");
+    return true;
+  }
+  if (!services_.can_watch() || !services_.has_majority()) {
+    report_refused(services_.can_watch() ? "no majority answers" : "the state machine does not support WATCH");
+    transaction_.watch_failed(keys);
+    reply_error(services_.can_watch() ? no_majority : "ERR WATCH is not supported: the state machine has no key versions");
+    return true;
+  }
+  if (!transaction_.watch_fits_limit(keys)) {
+    report_refused("the watched keys exceed command-limit");
+    transaction_.watch_failed(keys);
+    reply_error("ERR the watched keys are larger than the limit of " + std::to_string(transaction_.limit_bytes())
+                + " bytes (command-limit)");
+    return true;
+  }
+  if (reads_in_flight_ > 0)
+    return false;
+  if (!services_.submit_versions(next_ticket(), keys, logged_in_flight_ > 0))
+    return wait_for_session();
+  transaction_.begin_watch(keys);
+  begin_pending(kind::versions, false);
+  return true;
+}
+
+bool connection::exec() {
+  if (!transaction_.open()) {
+    reply_error("ERR EXEC without MULTI");
+    return true;
+  }
+  if (!services_.has_majority()) {
+    transaction_.discard();
+    refuse_without_majority();
+    return true;
+  }
+  if (transaction_.failed()) {
+    transaction_.discard();
+    reply_error("EXECABORT Transaction discarded because of previous errors.");
+    return true;
+  }
+  if (reads_in_flight_ > 0)
+    return false;
+  if (!services_.submit_transaction(next_ticket(), transaction_))
+    return wait_for_session();
+  transaction_.begin_execution();
+  begin_pending(kind::transaction, false);
+  return true;
+}
+
+// -- local replies --------------------------------------------------------------
+
+void connection::answer_locally(const gateway_command& command, arguments args) {
+  std::string bytes;
+  auto out = writer_to(bytes);
+  perform_locally(command, args, out);
+  if (out.full()) {
+    resp::clear_and_free(bytes);
+    out.error("ERR the reply is larger than the limit of 60 MiB");
+  }
+  enqueue_reply(std::move(bytes));
+}
+
+void connection::perform_locally(const gateway_command& command, arguments args, resp::writer out) {
+  local_context context{client_, transaction_, services_};
+  command.answer(context, args, out);
+  closing_ |= context.closes;
+}
+
+/// Appends a reply to the output, or queues it if earlier replies are pending.
+void connection::enqueue_reply(std::string bytes) {
+  if (bytes.empty())
+    return;
+  if (pending_.empty()) {
+    output_ += bytes;
+  } else {
+    held_bytes_ += bytes.size();
+    pending_.push_back({next_ticket_++, kind::local, client_.version, false, true, std::move(bytes)});
+  }
+}
+
+void connection::reply_error(std::string_view text) {
+  std::string bytes;
+  writer_to(bytes).error(text);
+  enqueue_reply(std::move(bytes));
+}
+
+void connection::reply_status(std::string_view text) {
+  std::string bytes;
+  writer_to(bytes).status(text);
+  enqueue_reply(std::move(bytes));
+}
+
+} // namespace synod

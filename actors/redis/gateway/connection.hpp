@@ -1,0 +1,161 @@
+// The protocol logic for one Redis client. Works on bytes and knows no sockets.
+#pragma once
+
+#include "synod/actors/redis/gateway/local_commands.hpp"
+#include "synod/actors/redis/gateway/services.hpp"
+#include "synod/actors/redis/protocol/resp.hpp"
+
+#include <cstdint>
+#include <deque>
+#include <string>
+
+namespace synod {
+
+/// Parses a client's commands, submits them, and writes the replies in the order of the commands.
+///
+/// Each command sees the effects of all earlier commands of its connection, and of no later ones. Two rules ensure that:
+/// - A read bypasses the log only while no logged command (one that is decided in a slot) is in flight. Otherwise the read is
+///   logged too.
+/// - A logged command waits until the reads that bypassed the log are answered.
+///
+/// Bounds: `resp::parser` and `transaction` limit the input. A new connection may have `initial_pending` commands in flight. That
+/// number then adapts, up to `max_pending`, so that replies of the recent size add up to `pending_limit_bytes`. Replies are never
+/// dropped. No further command starts while `waiting_limit_bytes` of replies wait here, or while the connection is paused.
+class connection {
+public:
+  using time_point = client_state::time_point;
+
+  static constexpr size_t initial_pending = 8;
+  static constexpr size_t max_pending = 1024;
+  static constexpr size_t pending_limit_bytes = 4u << 20;
+  static constexpr size_t waiting_limit_bytes = 1u << 20;
+
+  struct address {
+    std::string remote;
+    std::string local;
+  };
+
+  connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services);
+
+  /// Parses bytes from the client and starts the commands that need not wait.
+  void receive(std::string_view bytes, time_point now);
+  /// Notes that the client has closed its sending side. The connection answers all complete commands before it is `finished`.
+  void end_input() { input_ended_ = true; }
+  /// Continues with buffered commands. Returns false if there are none, or if they still have to wait.
+  bool resume();
+  /// Drops the command that `waits_for_session`, if any, and replies with `error`.
+  void give_up(const char* error);
+  /// Accepts the reply to a submitted command. Does nothing if the command was answered already.
+  void deliver(uint64_t ticket, schema::Reply::Reader reply);
+  void deliver_error(uint64_t ticket, std::string_view text);
+
+  /// Returns whether the cluster has users and this client has not logged in.
+  bool awaits_login() const { return !client_.login && services_.users(); }
+  /// Returns whether the client has been without a login for longer than `limit`.
+  bool is_late_to_log_in(time_point now, std::chrono::seconds limit) const {
+    return awaits_login() && now - client_.without_login_since > limit;
+  }
+  /// Applies changed users to this client's login. Returns false if its user or password was deleted.
+  bool renew_login(const user_table& users);
+
+  /// Returns the bytes to send to the client. The caller removes the bytes that it sends.
+  std::string& output() { return output_; }
+  /// While paused, no further command is started. Replies to those in flight are still written.
+  void pause(bool on) { paused_ = on; }
+  bool paused() const { return paused_; }
+  /// Returns whether no further command can start now. The caller should then stop reading from the socket.
+  bool blocked() const {
+    return blocked_ || paused_ || pending_.size() >= pending_limit_ || waiting_bytes() >= waiting_limit_bytes;
+  }
+  /// Returns the size of the replies that the connection holds, including `output`.
+  size_t waiting_bytes() const { return output_.size() + held_bytes_; }
+  /// Returns whether the next command waits because the gateway's session has too much in flight.
+  bool waits_for_session() const { return waits_for_session_; }
+  /// Returns whether the connection ignores further input, for example after QUIT or a protocol error.
+  bool closing() const { return closing_; }
+  /// Returns whether the last reply is in `output`. The caller closes the socket after sending it.
+  bool finished() const {
+    auto all_read = input_ended_ && all_parsed_ && !have_command_ && !blocked();
+    return (closing_ || all_read) && pending_.empty();
+  }
+  const std::string& remote() const { return client_.remote_address; }
+  client_view view() const {
+    return {client_, transaction_, parser_.buffered_bytes() + backlog_.size(), output_.size() + held_bytes_};
+  }
+
+  time_point used() const { return client_.used; }
+  /// Restarts the idle time, because the client has read replies.
+  void note_used(time_point now) { client_.used = now; }
+  size_t pending() const { return pending_.size(); }
+
+private:
+  enum class kind : uint8_t { local, simple, info, versions, transaction };
+
+  struct pending_reply {
+    uint64_t ticket;
+    kind what;
+    int version;  // of RESP, when the command was dispatched
+    bool as_read; // bypasses the log
+    bool done = false;
+    std::string bytes; // the reply; for an unanswered INFO, the gateway's sections
+  };
+
+  bool process();
+  bool parse_command();
+
+  // These return false if the command has to wait.
+  bool dispatch(arguments args);
+  bool perform(const gateway_command& command, arguments args);
+  bool submit(arguments args, const gateway_command& command);
+  bool watch(arguments keys);
+  bool exec();
+  bool wait_for_session();
+
+  std::optional<std::string> denial_of(const gateway_command& command) const;
+  void refuse(const gateway_command* command, std::string_view error);
+  void refuse_without_majority();
+  void report_refused(const char* reason) { services_.report_refused(client_.id, reason); }
+  void queue(arguments args, const gateway_command& command);
+  void answer_locally(const gateway_command& command, arguments args);
+  void perform_locally(const gateway_command& command, arguments args, resp::writer out);
+
+  ticket next_ticket() const { return {client_.id, next_ticket_}; }
+  void begin_pending(kind reply_kind, bool as_read);
+  pending_reply* find_unanswered(uint64_t ticket);
+  void write_reply(pending_reply& awaited, schema::Reply::Reader reply);
+  void end_pending(pending_reply& awaited, std::string bytes);
+  void note_reply_size(size_t bytes);
+  std::string exec_reply(schema::Reply::Reader reply, int version);
+  void enqueue_reply(std::string bytes);
+  void reply_error(std::string_view text);
+  void reply_status(std::string_view text);
+  /// Returns a writer for a local reply, limited to `reply_limit_bytes`.
+  resp::writer writer_to(std::string& out) const { return {out, client_.version, reply_limit_bytes}; }
+  static resp::writer writer_to(std::string& out, const pending_reply& awaited) { return {out, awaited.version}; }
+
+  client_state client_;
+  gateway_services& services_;
+  resp::parser parser_;
+  std::string backlog_; // input that arrived while a parsed command was waiting
+  transaction transaction_;
+  std::string output_;
+
+  std::deque<pending_reply> pending_; // with consecutive tickets
+  size_t held_bytes_ = 0;             // of complete replies that wait for earlier ones
+  size_t pending_limit_ = initial_pending;
+  size_t reply_bytes_ = pending_limit_bytes / initial_pending; // moving average of the reply size
+  uint64_t next_ticket_ = 1;
+  size_t reads_in_flight_ = 0;
+  size_t logged_in_flight_ = 0; // includes EXEC and every WATCH
+
+  bool have_command_ = false; // a command is parsed and not dispatched
+  bool paused_ = false;
+  bool blocked_ = false; // the parsed command waits for `resume`
+  bool waits_for_session_ = false;
+  bool closing_ = false;
+  bool all_parsed_ = true; // the remaining input is at most an incomplete command
+  bool input_ended_ = false;
+  bool processing_ = false;
+};
+
+} // namespace synod

@@ -1,0 +1,442 @@
+#include "synod/actors/redis/gateway/gateway.hpp"
+
+#include "synod/actors/redis/gateway/local_commands.hpp"
+#include "synod/actors/role/error_handlers.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+namespace {
+
+constexpr std::chrono::milliseconds gateway_tick_interval{100};
+constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
+constexpr const char* not_performed =
+  "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
+
+std::string error_of(session_failure failure, std::string_view why) {
+  switch (failure) {
+    case session_failure::not_sent:
+      return "TRYAGAIN no majority answered within the time limit: the command was not performed";
+    case session_failure::refused:
+      return why.empty()
+               ? "TRYAGAIN the replica's queue is full: the command was not performed"
+               : "DISKFULL the command was not performed: " + std::string{why}; // Not TRYAGAIN, because a quick retry is useless.
+    case session_failure::too_many_sessions:
+      return "TRYAGAIN there are too many sessions: the command was not performed";
+    case session_failure::timed_out:
+      return "UNKNOWN no majority answered within the time limit: the command may or may not have been performed";
+    case session_failure::session_lost:
+      return "UNKNOWN the connection to the replica was lost: the command may or may not have been performed";
+    case session_failure::not_read:
+      return "TIMEOUT no majority answered within the time limit: nothing was read";
+    case session_failure::read_refused:
+      return "TRYAGAIN too many reads wait at the replica: nothing was read";
+  }
+  return "ERR";
+}
+
+} // namespace
+
+gateway::gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts)
+  : gateway_actor::base{config},
+    environment_{std::move(environment)},
+    sockets_{std::move(clients)},
+    options_{std::move(opts)},
+    commands_{local_commands(), options_.machine->commands()},
+    replicas_{options_.outstanding_limit_bytes},
+    local_backoff_{make_local_backoff()},
+    lagging_backoff_{gateway_tick_interval, options_.request_timeout},
+    session_{{.timeout = options_.request_timeout,
+              .lifetime = options_.session_lifetime,
+              .outstanding_limit_bytes = options_.outstanding_limit_bytes,
+              .seed = environment_->random()},
+             events_} {
+  sockets_->events(this);
+}
+
+gateway::behavior_type gateway::make_behavior() {
+  install_error_handlers(*this, environment_);
+  set_exit_handler([this](caf::exit_msg& x) { on_exit_message(x); });
+  started_ = clock().now();
+  delayed_send(this, gateway_tick_interval, tick_atom_v);
+  return {
+    [this](const peer& x) { on_peer(x); },
+    [this](status_atom) { return status(); },
+    [this](const message<schema::Opened>& opened) { on_opened(opened); },
+    [this](const message<schema::Responses>& responses) { on_responses(responses); },
+    [this](const message<schema::Answers>& answers) { on_answers(answers); },
+    [this](tick_atom) { on_tick(); },
+  };
+}
+
+/// Requests an `on_turn_end`, which sends the replies that the messages produced. Clears the context, because socket events
+/// arrive between calls of `resume`, outside of any execution unit.
+caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t max_messages) {
+  auto result = gateway_actor::base::resume(unit, max_messages);
+  sockets_->end_turn_soon();
+  context(nullptr);
+  return result;
+}
+
+void gateway::on_exit_message(const caf::exit_msg& exit_message) {
+  if (exit_message.source != address()) // See `install_error_handlers`.
+    return events_.ignored("exit message", "another actor sent it");
+  if (exit_message.reason != caf::exit_reason::normal)
+    return quit(exit_message.reason);
+  events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
+  shutdown_deadline_ = clock().now() + shutdown_timeout;
+  for (auto& [id, client] : clients_)
+    sockets_->read(id, false);
+  exit_if_drained();
+}
+
+void gateway::exit_if_drained() {
+  if (!shutdown_deadline_)
+    return;
+  auto late = clock().now() >= *shutdown_deadline_;
+  if (late)
+    session_.end(*this);
+  auto has_all = [this](auto& each) { return each.second.state.output().empty() && sockets_->unsent_bytes(each.first) == 0; };
+  if (late || (session_.idle() && std::all_of(clients_.begin(), clients_.end(), has_all)))
+    quit(caf::exit_reason::user_shutdown);
+}
+
+void gateway::on_exit() {
+  for (auto id : dirty_) // Send the last replies before the sockets close.
+    if (auto found = clients_.find(id); found != clients_.end())
+      send_output(id, found->second.state);
+  sockets_->stop();
+  clients_.clear();
+  replica_ = nullptr;
+  replicas_.clear();
+  acks_.take();
+}
+
+// -- sockets --------------------------------------------------------------------
+
+bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) {
+  if (shutdown_deadline_) {
+    events_.refused("connection", "the gateway is shutting down", {{"address", remote}});
+    return false;
+  }
+  evict_clients_without_login();
+  if (clients_.size() >= options_.max_clients) {
+    refusal = "-ERR max number of clients reached\r\n";
+    events_.refused("connection", "max-clients is reached", {{"address", remote}, {"clients", clients_.size()}});
+    ++rejected_;
+    return false;
+  }
+  ++connections_;
+  if (users_)
+    newcomers_.insert(id);
+  clients_.emplace(id, client_entry{connection{
+                         id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this}});
+  return true;
+}
+
+void gateway::evict_clients_without_login() {
+  while (!newcomers_.empty() && options_.max_clients <= clients_.size()) {
+    auto id = newcomers_.extract(newcomers_.begin()).value();
+    if (auto& oldest = clients_.at(id).state; oldest.awaits_login()) {
+      warn("disconnected the oldest client without a login because max-clients is reached", oldest.remote());
+      sockets_->close(id);
+    }
+  }
+}
+
+void gateway::on_bytes(uint64_t id, std::string_view bytes) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return events_.ignored("input", "the client is disconnected", {{"client", id}});
+  found->second.state.receive(bytes, clock().now());
+  mark_dirty(found->second, id);
+}
+
+void gateway::on_end(uint64_t id) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return events_.ignored("end of input", "the client is disconnected", {{"client", id}});
+  found->second.state.end_input();
+  mark_dirty(found->second, id);
+}
+
+void gateway::on_sent(uint64_t id) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return;
+  found->second.state.note_used(clock().now());
+  mark_dirty(found->second, id);
+}
+
+void gateway::on_close(uint64_t id) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return;
+  unread_bytes_ -= found->second.unread_bytes;
+  newcomers_.erase(id);
+  clients_.erase(found);
+}
+
+/// Counts the replies that the client has not read, and pauses the client while it has too many.
+void gateway::count_unread(uint64_t id, client_entry& entry) {
+  auto unsent = sockets_->unsent_bytes(id);
+  if (unsent < std::exchange(entry.unsent_bytes, unsent)) // The client has read some.
+    entry.state.note_used(clock().now());
+  auto unread = unsent + entry.state.waiting_bytes();
+  unread_bytes_ += unread - std::exchange(entry.unread_bytes, unread);
+  // Pause a client whose unread bytes exceed the unused part of the shared budget. A quarter of the limit is reserved for replies
+  // to commands that started before the pause.
+  auto has_too_many = unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3;
+  auto paused = has_too_many || (unsent > 0 && entry.state.awaits_login());
+  if (paused && !entry.state.paused())
+    events_.delayed("commands", "the client is paused because of unread replies", {{"client", id}, {"unread_bytes", unread}});
+  else if (!paused && entry.state.paused())
+    events_.changed("serving a paused client again", "fewer replies are unread", {{"client", id}, {"unread_bytes", unread}});
+  entry.state.pause(paused);
+}
+
+void gateway::limit_unread() {
+  while (unread_bytes_ > options_.unread_limit_bytes) {
+    auto largest = std::max_element(clients_.begin(), clients_.end(),
+                                    [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
+    warn("disconnected the client with the most unread replies because unread-limit is exceeded", largest->second.state.remote());
+    sockets_->close(largest->first);
+  }
+}
+
+void gateway::mark_dirty(client_entry& entry, uint64_t id) {
+  if (!std::exchange(entry.dirty, true))
+    dirty_.push_back(id);
+}
+
+void gateway::on_turn_end() {
+  // The loop uses an index, because serving one client may add others to `dirty_`.
+  for (size_t i = 0; i < dirty_.size(); ++i)
+    serve(dirty_[i]);
+  dirty_.clear();
+  limit_unread();
+  flush();
+}
+
+/// Sends a connection's output, resumes its commands, and decides whether to read from its socket.
+void gateway::serve(uint64_t id) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return;
+  auto& x = found->second;
+  if (x.ended)
+    return sockets_->close(id);
+  x.dirty = false;
+  do { // Sending the output may unblock further commands, which produce more output.
+    if (!send_output(id, x.state) || x.state.finished())
+      return;
+    count_unread(id, x);
+  } while (x.state.resume());
+  if (x.state.finished()) // `resume` has reached the end of the input.
+    send_output(id, x.state);
+  else
+    sockets_->read(id, !shutdown_deadline_ && !x.state.closing() && !x.state.blocked());
+}
+
+/// Passes the output to the socket, and closes a finished connection. Returns false if it was closed, which destroys `state`.
+bool gateway::send_output(uint64_t id, connection& state) {
+  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes))
+    sockets_->send(id, state.output());
+  if (!clients_.contains(id))
+    return false; // A failed send closes the connection.
+  if (!state.finished() || !state.output().empty() || sockets_->unsent_bytes(id) != 0)
+    return true;
+  sockets_->close(id);
+  return false;
+}
+
+void gateway::warn(std::string_view warning, const std::string& client) {
+  if (auto line = warning_throttles_[warning].line(std::string{warning} + "; address=" + client, clock().now()))
+    environment_->log().warn("gateway {}", *line);
+}
+
+void gateway::report_refused(uint64_t client_id, const char* reason) {
+  events_.refused("command", reason, {{"client", client_id}});
+}
+
+void gateway::report_delayed(uint64_t client_id, const char* reason) {
+  events_.delayed("command", reason, {{"client", client_id}});
+}
+
+// -- commands -------------------------------------------------------------------
+
+bool gateway::submit(ticket origin, arguments command) {
+  return flush_when_full(session_.submit(origin, clock().now(), [&](auto& to) { to.command(command); }));
+}
+
+bool gateway::submit_transaction(ticket origin, const transaction& whole) {
+  std::vector<std::span<const std::string>> commands;
+  for (auto& each : whole.commands())
+    if (!each.local())
+      commands.push_back(each.args);
+  return flush_when_full(session_.submit(origin, clock().now(), [&](auto& to) { to.transaction(whole.watched(), commands); }));
+}
+
+bool gateway::submit_read(ticket origin, arguments command) {
+  return flush_when_full(session_.read(origin, clock().now(), [&](auto& to) { to.command(command); }));
+}
+
+bool gateway::submit_versions(ticket origin, arguments keys, bool decided) {
+  auto now = clock().now();
+  auto pack = [&](auto& to) { to.versions(keys); };
+  return flush_when_full(decided ? session_.submit(origin, now, pack) : session_.read_alone(origin, now, pack));
+}
+
+bool gateway::flush_when_full(bool accepted) {
+  if (accepted && session_.full())
+    flush();
+  return accepted;
+}
+
+/// Sends the session's waiting requests and queries. Without a replica they stay in the session.
+void gateway::flush() {
+  if (!replica_)
+    return;
+  auto now = clock().now();
+  while (auto request = session_.next_request(now))
+    send(replica_, *request);
+  while (auto query = session_.next_query(now))
+    send(replica_, *query);
+}
+
+// -- replies --------------------------------------------------------------------
+
+void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
+  if (auto found = clients_.find(origin.connection); found != clients_.end()) {
+    found->second.state.deliver(origin.number, reply);
+    mark_dirty(found->second, origin.connection);
+  } else {
+    events_.ignored("reply", "no client waits for it (disconnected, timed out, or a keep-alive)",
+                    {{"client", origin.connection}});
+  }
+}
+
+void gateway::fail(ticket origin, session_failure failure, std::string_view why) {
+  if (auto found = clients_.find(origin.connection); found != clients_.end()) {
+    auto error = error_of(failure, why);
+    report_refused(origin.connection, error.c_str());
+    found->second.state.deliver_error(origin.number, error);
+    mark_dirty(found->second, origin.connection);
+  } else {
+    events_.ignored("failure of a command", "no client waits for it", {{"client", origin.connection}});
+  }
+}
+
+void gateway::on_opened(const message<schema::Opened>& opened) {
+  if (opened->isBehind())
+    return on_replica_lagging();
+  if (opened->isSession()) {
+    note_answer();
+    lagging_backoff_.reset();
+  }
+  session_.on_opened(opened, clock().now(), *this);
+  flush();
+}
+
+void gateway::on_responses(const message<schema::Responses>& responses) {
+  note_ack_offset(responses->getAckOffset());
+  if (responses->getAnswered() > 0)
+    note_answer();
+  if (session_.on_responses(responses, clock().now(), *this))
+    return;
+  auto* cause = responses->getRefused()        ? "the replica refused a write because of full disks or overload"
+                : responses->getSessionEnded() ? "the session expired"
+                                               : "replies are missing";
+  events_.changed("without a session", cause);
+  environment_->log().warn("gateway opens a new session: {}; each write in flight gets an error that states whether it may have "
+                           "been performed; replica={}",
+                           cause, name_of_node(replica_node_));
+  flush();
+}
+
+void gateway::on_answers(const message<schema::Answers>& answers) {
+  note_ack_offset(answers->getAckOffset());
+  if (answers->getAnswered() > 0)
+    note_answer(answers->getNumber() == probe_number);
+  if (answers->getNumber() != probe_number)
+    session_.on_answers(answers, clock().now(), *this);
+  else if (answers->getRefused())
+    events_.delayed("probe", "the replica refused it");
+}
+
+/// Flow control: the replica limits its unacknowledged bytes, so the gateway must return ack offsets. 0 means none.
+void gateway::note_ack_offset(uint64_t ack_offset) {
+  if (ack_offset == 0)
+    return;
+  acks_.note(current_sender(), ack_offset);
+  if (acks_.urgent())
+    send_acks(*this, acks_, options_.node);
+}
+
+// -- time -----------------------------------------------------------------------
+
+void gateway::on_tick() {
+  delayed_send(this, gateway_tick_interval, tick_atom_v);
+  auto now = clock().now();
+  auto timed_out = session_.timed_out();
+  session_.on_tick(now, *this);
+  check_replica(now, session_.timed_out() > timed_out);
+  probe_majority(now, session_.timed_out() > timed_out);
+  poll_replica_status(now);
+  give_up_waiting(now);
+  close_inactive(now);
+  renew_users();
+  send_acks(*this, acks_, options_.node);
+  flush();
+  exit_if_drained();
+}
+
+void gateway::renew_users() {
+  auto before = std::exchange(users_, environment_->users());
+  if (users_ == before)
+    return;
+  for (auto& [id, x] : clients_)
+    if (!x.state.renew_login(*users_)) {
+      warn("disconnected a client because its user or password was deleted", x.state.remote());
+      disconnect_client(id);
+    }
+}
+
+/// Retries blocked connections, and fails commands that have waited for a full session for longer than `request_timeout`.
+void gateway::give_up_waiting(time_point now) {
+  for (auto& [id, x] : clients_) {
+    if (x.state.blocked() || x.state.waits_for_session())
+      mark_dirty(x, id);
+    if (!x.state.waits_for_session() || x.state.paused()) // A paused connection waits for its client instead.
+      x.waits_since.reset();
+    else if (!x.waits_since)
+      x.waits_since = now;
+    else if (now - *x.waits_since > options_.request_timeout)
+      while (x.state.waits_for_session()) // The following commands have waited just as long.
+        x.state.give_up(not_performed);
+  }
+}
+
+/// Disconnects clients that are idle, do not read their replies, or do not log in.
+void gateway::close_inactive(time_point now) {
+  std::vector<uint64_t> silent;
+  for (auto& [id, x] : clients_) {
+    count_unread(id, x);
+    auto silence = now - x.state.used();
+    auto idle = options_.idle_timeout.count() > 0 && x.state.pending() == 0 && !x.state.waits_for_session()
+                && silence > options_.idle_timeout;
+    auto stuck = x.unsent_bytes > 0 && x.state.paused() && silence >= options_.unread_timeout;
+    if (stuck)
+      warn("disconnected a client that read no replies within unread-timeout", x.state.remote());
+    auto late = x.state.is_late_to_log_in(now, login_timeout);
+    if (idle || late)
+      events_.changed("disconnecting a client", idle ? "idle-timeout expired" : "it did not log in in time", {{"client", id}});
+    if (idle || stuck || late)
+      silent.push_back(id);
+  }
+  for (auto id : silent)
+    sockets_->close(id);
+}
+
+} // namespace synod

@@ -1,0 +1,193 @@
+// The gateway: lets Redis clients use the state machine.
+#pragma once
+
+#include "synod/actors/redis/gateway/connection.hpp"
+#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/client_session.hpp"
+#include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/events.hpp"
+#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/peers.hpp"
+#include "synod/messages/status.hpp"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace synod {
+
+/// Serves Redis clients. Each client has a `connection`, and all connections share one `client_session` with one replica. Socket
+/// events arrive between messages, in the actor's thread. Commands from one turn of the event loop go to the replica together.
+///
+/// Choice of replica: the gateway prefers the local replica, and switches to it when nothing is in flight. It switches to the
+/// next replica if the current one reports that it is lagging, or answers nothing for `request_timeout` while commands time out.
+/// After leaving the local replica it avoids that replica for twice `request_timeout`. Repeated failures double this backoff, up
+/// to ten times `request_timeout`.
+///
+/// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers the commands in flight, and
+/// exits. Commands without a reply after `shutdown_timeout` get an error. Any other reason stops the gateway immediately.
+///
+/// Bounds:
+/// - Connections above `max_clients` are refused. Each `connection` has bounds of its own.
+/// - While the session is full (`outstanding_limit_bytes`), commands wait. They fail after `request_timeout`.
+/// - Unread replies have a budget of three quarters of `unread_limit_bytes`. A client that has more than the free part of the
+///   budget is paused: the gateway stops reading from it. So a single client may have three eighths of the limit, and two clients
+///   a quarter each. A paused client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client
+///   with the most unread bytes is disconnected.
+/// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
+///   At `max_clients`, a new client replaces the oldest client without a login, so that strangers cannot lock others out.
+class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
+public:
+  /// gateway_role.cpp describes the limits and timeouts, and has their defaults.
+  struct options {
+    node_id node;
+    std::string node_name;
+    size_t command_limit_bytes;
+    size_t max_clients;
+    size_t outstanding_limit_bytes;
+    size_t unread_limit_bytes;
+    std::chrono::milliseconds unread_timeout;
+    std::chrono::milliseconds idle_timeout; ///< 0: none
+    std::chrono::milliseconds request_timeout;
+    std::chrono::milliseconds session_lifetime;
+    std::shared_ptr<const state_machine> machine; ///< only describes its commands; holds no data
+    std::vector<setting> settings;                ///< for CONFIG
+    std::shared_ptr<const cluster> config{};      ///< for node names in the log; may be null
+  };
+
+  static constexpr std::chrono::seconds shutdown_timeout{1};
+  static constexpr std::chrono::seconds login_timeout{30};
+
+  gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts);
+
+  behavior_type make_behavior() override;
+  void on_exit() override;
+  const char* name() const override { return "gateway"; }
+
+  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override;
+
+  // For the simulator's checks of bounds.
+  const options& limits() const { return options_; }
+  size_t outstanding_bytes() const { return session_.outstanding_bytes(); }
+  size_t read_bytes() const { return session_.read_bytes(); }
+  size_t unread_bytes() const { return unread_bytes_; }
+
+private:
+  using time_point = connection::time_point;
+
+  struct client_entry {
+    explicit client_entry(connection accepted) : state{std::move(accepted)} {}
+    connection state;
+    bool dirty = false;                      // is in dirty_
+    bool ended = false;                      // to be closed at the end of the turn
+    size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
+    size_t unread_bytes = 0;                 // counted in unread_bytes_
+    std::optional<time_point> waits_since{}; // the first tick that saw a command wait for a full session
+  };
+
+  // socket_events
+  bool on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) override;
+  void on_bytes(uint64_t id, std::string_view bytes) override;
+  void on_end(uint64_t id) override;
+  void on_sent(uint64_t id) override;
+  void on_close(uint64_t id) override;
+  void on_turn_end() override;
+
+  // gateway_services
+  bool submit(ticket origin, arguments command) override;
+  bool submit_transaction(ticket origin, const transaction& whole) override;
+  bool submit_read(ticket origin, arguments command) override;
+  bool submit_versions(ticket origin, arguments keys, bool decided) override;
+  bool has_majority() const override;
+  bool can_watch() const override { return options_.machine->version({}) != state_machine::no_versions; }
+  const user_table* users() const override { return users_.get(); }
+  const gateway_commands& commands() const override { return commands_; }
+  time_point now() const override { return clock().now(); }
+  int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
+  void warn(std::string_view warning, const std::string& client) override;
+  void report_refused(uint64_t client_id, const char* reason) override;
+  void report_delayed(uint64_t client_id, const char* reason) override;
+  std::string info(arguments sections) const override;
+  const std::vector<setting>& settings() const override { return options_.settings; }
+  std::vector<client_view> clients() const override;
+  void disconnect_client(uint64_t id) override;
+
+  // recipient
+  void deliver(ticket origin, schema::Reply::Reader reply) override;
+  void fail(ticket origin, session_failure failure, std::string_view why) override;
+
+  void on_exit_message(const caf::exit_msg& exit_message);
+  void exit_if_drained();
+  void on_peer(const peer& change);
+  void on_opened(const message<schema::Opened>& opened);
+  void on_responses(const message<schema::Responses>& responses);
+  void on_answers(const message<schema::Answers>& answers);
+  void on_tick();
+
+  void mark_dirty(client_entry& entry, uint64_t id);
+  void count_unread(uint64_t id, client_entry& entry);
+  void serve(uint64_t id);
+  bool send_output(uint64_t id, connection& state);
+  bool flush_when_full(bool accepted);
+  void flush();
+  /// Returns the backoff for the local replica. The first pause is long enough to try two other replicas.
+  backoff make_local_backoff() const { return {2 * options_.request_timeout, 10 * options_.request_timeout}; }
+  std::string name_of_node(node_id id) const { return name_or_id(id, options_.config.get()); }
+  void choose_replica(time_point now);
+  void lose_replica(const char* why);
+  void leave_replica(const char* why, time_point now);
+  void on_replica_lagging();
+  void check_replica(time_point now, bool timed_out);
+  static constexpr uint64_t probe_number = UINT64_MAX; // The session uses no such number for a query.
+  void probe_majority(time_point now, bool timed_out);
+  void poll_replica_status(time_point now);
+  void note_answer(bool to_probe = false);
+  void note_ack_offset(uint64_t ack_offset);
+  void give_up_waiting(time_point now);
+  void close_inactive(time_point now);
+  void limit_unread();
+  void renew_users();
+  void evict_clients_without_login();
+  message<schema::RoleStatus> status() const;
+
+  environment_ptr environment_;
+  event_reporter events_{*environment_, "gateway"};
+  std::shared_ptr<sockets> sockets_;
+  options options_;
+  gateway_commands commands_;
+  std::shared_ptr<const user_table> users_ = environment_->users();
+
+  std::unordered_map<uint64_t, client_entry> clients_;
+  std::set<uint64_t> newcomers_; // clients that may not have logged in; the oldest has the lowest id
+  std::vector<uint64_t> dirty_;  // clients to serve at the end of the turn
+  size_t unread_bytes_ = 0;      // sum over all clients
+
+  peers<replica_actor> replicas_;
+  node_id replica_node_ = 0;
+  replica_actor replica_; // the current replica; null if none is connected
+  time_point chosen_{};
+  time_point answered_{};                      // last answer of the current replica except to probes; at least `chosen_`
+  time_point last_answer_{};                   // from any replica, also to a probe
+  std::optional<time_point> unanswered_since_; // start of the silence in which a command timed out; reset by any answer
+  time_point probed_{};                        // when the last probe was sent
+  time_point status_requested_{};              // when the replica's status was last requested
+  std::string leader_ = "-";                   // name of the active leader's node, for INFO
+  int64_t slots_behind_ = 0;
+  backoff local_backoff_;   // until the local replica may be used again
+  backoff lagging_backoff_; // limits how often the gateway leaves a lagging replica
+  client_session session_;
+  pending_acks acks_; // to be returned to replicas
+
+  std::map<std::string_view, log_throttle> warning_throttles_; // by the text of the warning
+
+  time_point started_{};
+  std::optional<time_point> shutdown_deadline_; // set during an orderly shutdown
+  uint64_t connections_ = 0;
+  uint64_t rejected_ = 0;
+};
+
+} // namespace synod

@@ -1,0 +1,66 @@
+#include "synod/actors/redis/gateway/gateway_commands.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <vector>
+
+namespace synod {
+
+namespace {
+
+std::string quoted_arguments(arguments args) {
+  std::string list;
+  for (size_t i = 1; i < args.size() && list.size() < max_quoted_bytes; ++i)
+    list += "'" + excerpt(args[i], max_quoted_bytes - list.size()) + "' ";
+  return list;
+}
+
+std::string unknown_subcommand(const command_spec& parent, std::string_view name) {
+  std::string upper{parent.name};
+  std::ranges::transform(upper, upper.begin(), [](char letter) { return static_cast<char>(std::toupper(letter)); });
+  return "ERR unknown subcommand '" + excerpt(name) + "'. Try " + upper + " HELP.";
+}
+
+std::vector<gateway_command> combined(std::span<const gateway_command> own, std::span<const command_spec> machine_commands) {
+  const command_table<> of_machine{machine_commands};
+  std::vector<gateway_command> rows{own.begin(), own.end()};
+  for (auto& row : rows)
+    if (row.how == gateway_command::kind::info && !of_machine.find(row.spec.name))
+      row.how = gateway_command::kind::local;
+  for (auto& spec : machine_commands)
+    rows.push_back({spec});
+  return rows;
+}
+
+std::vector<gateway_command> subcommands_of(std::span<const gateway_command> commands) {
+  std::vector<gateway_command> rows;
+  for (auto& command : commands)
+    if (command.subcommands)
+      std::ranges::copy(command.subcommands(), std::back_inserter(rows));
+  return rows;
+}
+
+} // namespace
+
+gateway_commands::gateway_commands(std::span<const gateway_command> own, std::span<const command_spec> machine_commands)
+  : commands_{combined(own, machine_commands)}, subcommands_{subcommands_of(own)} {}
+
+const gateway_command* gateway_commands::find(std::string_view name) const {
+  auto* command = commands_.find(name);
+  return command ? command : subcommands_.find(name);
+}
+
+gateway_commands::table::lookup_result gateway_commands::look_up(arguments args) const {
+  auto found = commands_.look_up(args);
+  if (!found.command) {
+    *found.error += ", with args beginning with: " + quoted_arguments(args);
+  } else if (found.command->subcommands && args.size() > 1) {
+    auto& parent = found.command->spec;
+    found = subcommands_.look_up(std::string{parent.name}.append("|").append(args[1]), args.size());
+    if (!found.command)
+      found.error = unknown_subcommand(parent, args[1]);
+  }
+  return found;
+}
+
+} // namespace synod

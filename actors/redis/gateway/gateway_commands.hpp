@@ -1,0 +1,70 @@
+// All commands that a gateway knows, by name.
+#pragma once
+
+#include "synod/actors/redis/protocol/resp.hpp"
+#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/user_table.hpp"
+
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace synod {
+
+struct local_context;
+
+/// Answers a command without the replicas.
+using local_function = void (*)(local_context& caller, arguments args, resp::writer out);
+
+/// Describes a command: its name and arity, the component that performs it, and the rights that it needs.
+struct gateway_command {
+  enum class kind : uint8_t {
+    machine,   ///< performed by the state machine
+    local,     ///< answered by the gateway; queued after MULTI
+    immediate, ///< answered by the gateway; never queued, even after MULTI
+    info,      ///< answered by both, if the state machine has a command of this name; otherwise `local`
+    watch,     ///< the connection asks the replica for versions
+    exec,      ///< the connection submits the queued commands
+  };
+
+  /// The requirement in a cluster with users. Commands of the state machine also need the right to read or to write.
+  enum class requirement : uint8_t { nothing, login, admin };
+
+  command_spec spec;
+  kind how = kind::machine;
+  local_function answer = nullptr; ///< for the kinds `local`, `immediate` and `info`
+  /// Returns the subcommands, which have full names such as "client|id". Null for a command without subcommands.
+  std::span<const gateway_command> (*subcommands)() = nullptr;
+  requirement needs = requirement::login;
+
+  bool is_permitted(const user_rights& rights) const {
+    if (how == kind::machine || how == kind::watch)
+      return spec.access == command_spec::write ? rights.write : rights.read;
+    return needs != requirement::admin || rights.admin;
+  }
+};
+
+/// The commands of the gateway and of the state machine, with Redis's subcommands and errors. The gateway's command wins if both
+/// have the same name. Names are not copied and must outlive this object.
+class gateway_commands {
+public:
+  using table = command_table<gateway_command>;
+
+  gateway_commands(std::span<const gateway_command> own, std::span<const command_spec> machine_commands);
+
+  /// Finds the command or subcommand that `args` starts with, and checks the number of arguments.
+  table::lookup_result look_up(arguments args) const;
+  /// Returns the command with this name, or null if it is unknown. Subcommands have names such as "client|id".
+  const gateway_command* find(std::string_view name) const;
+
+  // Iterates over the commands, sorted by name.
+  auto begin() const { return commands_.begin(); }
+  auto end() const { return commands_.end(); }
+  size_t size() const { return commands_.size(); }
+
+private:
+  table commands_;
+  table subcommands_; // by full name
+};
+
+} // namespace synod

@@ -1,0 +1,140 @@
+// How a gateway chooses its replica and detects the loss of a majority.
+#include "synod/actors/redis/gateway/gateway.hpp"
+
+#include "synod/messages/status.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+
+namespace synod {
+
+void gateway::on_peer(const peer& change) {
+  if (change.role != "replica")
+    return; // The node announces every role.
+  replicas_.renew(change);
+  if (change.node == options_.node)
+    local_backoff_ = make_local_backoff();
+  if (replica_ && change.node == replica_node_)
+    lose_replica("the connection to the replica was lost");
+  if (!replica_)
+    choose_replica(clock().now());
+  flush();
+}
+
+void gateway::lose_replica(const char* why) {
+  replica_ = nullptr;
+  events_.changed("without a replica", why, {{"replica", node_ref{replica_node_}}});
+  environment_->log().warn("gateway stopped using a replica: {}; opening a new session; replica={}", why,
+                           name_of_node(replica_node_));
+  session_.lose_replica(*this);
+}
+
+/// Chooses the local replica if it is connected and its backoff has expired, otherwise the next replica by node id.
+void gateway::choose_replica(time_point now) {
+  if (replicas_.empty())
+    return events_.delayed("commands", "no replica is connected");
+  auto* local_replica = local_backoff_.due(now) ? replicas_.find(options_.node) : nullptr;
+  auto next = std::find_if(replicas_.begin(), replicas_.end(), [&](auto& x) { return x.node > replica_node_; });
+  auto& chosen = local_replica ? *local_replica : next != replicas_.end() ? *next : *replicas_.begin();
+  if (chosen.node != replica_node_)
+    environment_->log().info("gateway now uses the replica of {}",
+                             chosen.node == options_.node ? "this node" : "node " + name_of_node(chosen.node));
+  events_.changed("using a replica", local_replica ? "the local replica is preferred" : "it is the next connected replica",
+                  {{"replica", node_ref{chosen.node}}});
+  replica_ = chosen.handle;
+  replica_node_ = chosen.node;
+  chosen_ = answered_ = now;
+  session_.begin();
+}
+
+/// Switches replicas if the current one does not answer, or if the local one has become available.
+void gateway::check_replica(time_point now, bool timed_out) {
+  auto silent = (timed_out || !has_majority()) && now - answered_ >= options_.request_timeout && replicas_.size() > 1;
+  auto is_local = replica_node_ == options_.node;
+  auto to_local = !is_local && local_backoff_.due(now) && replicas_.find(options_.node) && session_.idle();
+  if (!replica_ || (!silent && !to_local))
+    return;
+  leave_replica(silent ? "the replica did not answer within request-timeout" : "the local replica is available", now);
+}
+
+/// A majority counts as lost only after a silence that is longer than an election.
+bool gateway::has_majority() const {
+  constexpr std::chrono::milliseconds shortest{5000};
+  return !unanswered_since_ || clock().now() - *unanswered_since_ < std::max(options_.request_timeout, shortest);
+}
+
+void gateway::note_answer(bool to_probe) {
+  last_answer_ = clock().now();
+  if (!to_probe)
+    answered_ = last_answer_;
+  if (!has_majority())
+    environment_->log().info("gateway accepts commands again: a majority answers");
+  if (unanswered_since_)
+    events_.changed("in contact with a majority", "a replica answered");
+  unanswered_since_.reset();
+}
+
+/// Sends a probe (a read of the gateway's own) while commands wait and nothing is answered. Probes distinguish a lost majority
+/// from a cluster that can only read, for example because disks are full. Probes also detect that a majority is back, because
+/// the commands of clients are refused until then.
+void gateway::probe_majority(time_point now, bool timed_out) {
+  constexpr std::chrono::milliseconds interval{500};
+  if (timed_out && !unanswered_since_) {
+    unanswered_since_ = std::max(last_answer_, now - options_.request_timeout);
+    events_.changed("probing for a majority", "a command timed out");
+  }
+  auto waits = !session_.idle() && now - last_answer_ >= interval;
+  if ((!unanswered_since_ && !waits) || !replica_ || now - probed_ < interval)
+    return;
+  probed_ = now;
+  builder<schema::Query> probe;
+  probe->setNumber(probe_number);
+  operation_writer versions;
+  versions.versions({""});
+  versions.write(probe->initOperations());
+  send(replica_, probe.finish());
+}
+
+/// Requests the replica's status every second, because INFO must reply without waiting for a replica.
+void gateway::poll_replica_status(time_point now) {
+  constexpr std::chrono::seconds interval{1};
+  if (!replica_ || now - status_requested_ < interval)
+    return;
+  status_requested_ = now;
+  request(replica_, interval, status_atom_v)
+    .then(
+      [this](const message<schema::RoleStatus>& status) {
+        leader_ = text_in(*status, "active leader");
+        slots_behind_ = number_in(*status, "missing slots");
+      },
+      [this](const caf::error&) { events_.ignored("failed status request", "the request is repeated every second"); });
+}
+
+/// Switches to another replica. Leaving the local replica starts its backoff.
+void gateway::leave_replica(const char* why, time_point now) {
+  auto is_local = replica_node_ == options_.node;
+  if (is_local && answered_ - chosen_ > local_backoff_.pause()) // The replica worked for longer than the pause.
+    local_backoff_.reset();
+  if (is_local)
+    local_backoff_.tried(now);
+  lose_replica(why);
+  choose_replica(now);
+}
+
+/// Leaves a replica that reports that it is lagging. All replicas may be lagging, so each switch waits longer than the last.
+void gateway::on_replica_lagging() {
+  auto now = clock().now();
+  auto is_current = replica_ && current_sender() == caf::actor_cast<caf::strong_actor_ptr>(replica_);
+  if (!is_current || session_.session() != 0)
+    return events_.ignored("lag report", "it answers an earlier request");
+  if (replicas_.size() < 2)
+    return events_.ignored("lag report", "no other replica is connected", {{"replica", node_ref{replica_node_}}});
+  if (!lagging_backoff_.due(now))
+    return events_.ignored("lag report", "the last switch is too recent", {{"replica", node_ref{replica_node_}}});
+  lagging_backoff_.tried(now);
+  leave_replica("the replica is lagging", now);
+  flush();
+}
+
+} // namespace synod

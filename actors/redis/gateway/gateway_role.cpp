@@ -1,0 +1,84 @@
+#include "synod/actors/redis/gateway/gateway_role.hpp"
+
+#include "synod/actors/redis/gateway/local_commands.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+namespace synod {
+
+gateway::options gateway_options(const role_context& context, uint16_t port) {
+  auto& given = context.options;
+  auto max_clients = static_cast<size_t>(given.number("max-clients"));
+  auto command_limit_bytes = given.bytes("command-limit");
+  auto idle_timeout = given.duration("idle-timeout");
+  return {
+    .node = context.self.node,
+    .node_name = context.self.self().name,
+    .command_limit_bytes = command_limit_bytes,
+    .max_clients = max_clients,
+    .outstanding_limit_bytes = given.bytes("outstanding-limit"),
+    .unread_limit_bytes = given.bytes("unread-limit"),
+    .unread_timeout = given.duration("unread-timeout"),
+    .idle_timeout = idle_timeout,
+    .request_timeout = given.duration("request-timeout"),
+    .session_lifetime = context.self.config->options_of("replica").duration("session-lifetime"),
+    .machine = context.environment->make_state_machine(),
+    .settings = {{"appendfsync", "always"},
+                 {"appendonly", "yes"},
+                 {"databases", "1"},
+                 {"maxclients", std::to_string(max_clients)},
+                 {"maxmemory-policy", "noeviction"},
+                 {"port", std::to_string(port)},
+                 {"proto-max-bulk-len", std::to_string(command_limit_bytes)},
+                 {"save", ""},
+                 {"timeout", std::to_string(idle_timeout.count() / 1000)}},
+    .config = context.self.config,
+  };
+}
+
+caf::error shadowed_command(const state_machine& machine) {
+  for (auto& own : local_commands())
+    for (auto& each : machine.commands())
+      if (own.how != gateway_command::kind::info && std::string_view{own.spec.name} == each.name)
+        return caf::make_error(
+          caf::sec::invalid_argument,
+          fmt::format("the state machine's command '{}' has the same name as a command of the gateway; rename it", each.name));
+  return {};
+}
+
+namespace {
+
+/// Returns an error if a gateway may send more than a replica accepts. A refusal would fail all commands in flight.
+std::optional<std::string> check_gateway_limits(const cluster& config) {
+  if (!config.role_options.contains("replica") || config.nodes_with("gateway").empty())
+    return std::nullopt;
+  auto& own = config.options_of("gateway");
+  auto in_flight = own.bytes("outstanding-limit") + own.bytes("command-limit");
+  auto replica_limit = config.options_of("replica").bytes("waiting-limit");
+  if (in_flight <= replica_limit)
+    return std::nullopt;
+  return fmt::format("outstanding-limit plus command-limit is {} bytes, but [replica] waiting-limit is only {}: a replica "
+                     "would refuse its gateway's commands; raise waiting-limit or lower the other two",
+                     in_flight, replica_limit);
+}
+
+} // namespace
+
+role_definition gateway_role() {
+  using kind = option_spec::kind;
+  return {"gateway",
+          "lets Redis clients use the state machine",
+          {{"command-limit", kind::bytes, "9MiB", "maximum size of all arguments of one command or transaction", 1024, 33 << 20},
+           {"max-clients", kind::number, "10000", "maximum number of client connections", 1, 1'000'000},
+           {"outstanding-limit", kind::bytes, "32MiB", "maximum size of the commands in flight; further commands wait", 1 << 20},
+           {"unread-limit", kind::bytes, "512MiB",
+            "maximum size of all unread replies; above it, the client with the most is disconnected", 64 << 20},
+           {"unread-timeout", kind::duration, "60s",
+            "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
+           {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
+           {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
+          spawn_gateway<gateway>,
+          check_gateway_limits};
+}
+
+} // namespace synod

@@ -1,0 +1,310 @@
+#include "synod/actors/redis/gateway/local_commands.hpp"
+
+#include "synod/actors/redis/protocol/redis_text.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace synod {
+
+using redis::equals_ignoring_case;
+namespace errors = redis::errors;
+
+namespace {
+
+// -- connection -----------------------------------------------------------------
+
+void ping(local_context&, arguments args, resp::writer out) {
+  if (args.size() > 2)
+    out.error(wrong_arity_error("ping"));
+  else if (args.size() == 2)
+    out.bulk(args[1]);
+  else
+    out.status("PONG");
+}
+
+void echo(local_context&, arguments args, resp::writer out) {
+  out.bulk(args[1]);
+}
+
+constexpr const char* wrong_password = "WRONGPASS invalid username-password pair or user is disabled.";
+
+/// Returns false if the password is wrong. As in Redis, an earlier login of the connection then stays valid.
+bool log_in(local_context& caller, std::string_view user, std::string_view password) {
+  auto* users = caller.services.users();
+  if (!users)
+    return user == client_state::default_user;
+  auto accepted = users->authenticate(user, user_table::hash(password));
+  if (accepted)
+    caller.client.login = accepted;
+  else
+    caller.services.warn("refused a login with a wrong user name or password", caller.client.remote_address);
+  return accepted.has_value();
+}
+
+/// Applies HELLO's options in order. Returns false after writing an error; as in Redis, the earlier options stay in effect.
+bool apply_hello_options(local_context& caller, arguments options, resp::writer out) {
+  auto refuse = [&](const std::string& error) {
+    out.error(error);
+    return false;
+  };
+  for (size_t i = 0; i < options.size();) {
+    auto words_left = options.size() - i - 1;
+    if (equals_ignoring_case(options[i], "auth") && words_left >= 2) {
+      if (!log_in(caller, options[i + 1], options[i + 2]))
+        return refuse(wrong_password);
+      i += 3;
+    } else if (equals_ignoring_case(options[i], "setname") && words_left >= 1) {
+      if (auto problem = problem_with_client_text("Client names", options[i + 1]); !problem.empty())
+        return refuse(problem);
+      caller.client.name = options[i + 1];
+      i += 2;
+    } else {
+      return refuse("ERR Syntax error in HELLO option '" + excerpt(options[i], SIZE_MAX) + "'");
+    }
+  }
+  return true;
+}
+
+void hello(local_context& caller, arguments args, resp::writer out) {
+  auto& client = caller.client;
+  auto version = client.version;
+  if (args.size() > 1) {
+    auto asked = redis::parse_integer(args[1]);
+    if (!asked)
+      return out.error("ERR Protocol version is not an integer or out of range");
+    if (*asked < 2 || *asked > 3)
+      return out.error("NOPROTO unsupported protocol version");
+    version = static_cast<int>(*asked);
+  }
+  if (!apply_hello_options(caller, args.subspan(std::min<size_t>(args.size(), 2)), out))
+    return;
+  if (caller.services.users() && !client.login)
+    return out.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
+                     "option can be used to authenticate the client and select the RESP protocol version at the same time");
+  client.version = version;
+  // The reply already uses the new version.
+  auto reply = out.in_version(version);
+  reply.map(7);
+  reply.bulk("server");
+  reply.bulk("redis");
+  reply.bulk("version");
+  reply.bulk("7.0.15");
+  reply.bulk("proto");
+  reply.integer(version);
+  reply.bulk("id");
+  reply.integer(static_cast<int64_t>(client.id));
+  reply.bulk("mode");
+  reply.bulk("standalone");
+  reply.bulk("role");
+  reply.bulk("master");
+  reply.bulk("modules");
+  reply.array(0);
+}
+
+void auth(local_context& caller, arguments args, resp::writer out) {
+  if (args.size() > 3)
+    out.error(errors::syntax);
+  else if (args.size() == 2 && !caller.services.users())
+    out.error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration "
+              "is correct?");
+  else if (!log_in(caller, args.size() == 2 ? client_state::default_user : args[1], args.back()))
+    out.error(wrong_password);
+  else
+    out.status("OK");
+}
+
+void acl_whoami(local_context& caller, arguments, resp::writer out) {
+  out.bulk(caller.client.user());
+}
+
+std::span<const gateway_command> acl_subcommands() {
+  static constexpr gateway_command table[] = {
+    {{"acl|help", 2, command_spec::read}, gateway_command::kind::local, subcommand_help},
+    {{"acl|whoami", 2, command_spec::read}, gateway_command::kind::local, acl_whoami},
+  };
+  return table;
+}
+
+void select(local_context&, arguments args, resp::writer out) {
+  auto problem = redis::check_database_index(args[1]);
+  problem.empty() ? out.status("OK") : out.error(problem);
+}
+
+void quit(local_context& caller, arguments, resp::writer out) {
+  out.status("OK");
+  caller.closes = true;
+}
+
+void reset(local_context& caller, arguments, resp::writer out) {
+  caller.queue.discard();
+  caller.client.version = 2;
+  caller.client.name.clear();
+  if (std::exchange(caller.client.login, std::nullopt))
+    caller.client.without_login_since = caller.services.now();
+  out.in_version(2).status("RESET");
+}
+
+// -- server ---------------------------------------------------------------------
+
+void info(local_context& caller, arguments args, resp::writer out) {
+  out.verbatim(caller.services.info(args.subspan(1)));
+}
+
+void time(local_context& caller, arguments, resp::writer out) {
+  auto now = caller.services.wall_clock_us();
+  out.array(2);
+  out.bulk(std::to_string(now / 1'000'000));
+  out.bulk(std::to_string(now % 1'000'000));
+}
+
+/// Writes COMMAND's entry for one command, in the form of Redis 7.
+void write_command(const gateway_command& x, resp::writer out) {
+  if (out.full())
+    return;
+  auto of_machine = x.how == gateway_command::kind::machine;
+  out.array(10);
+  out.bulk(x.spec.name);
+  out.integer(x.spec.arity);
+  out.set(of_machine); // flags
+  if (of_machine)
+    out.status(x.spec.access == command_spec::write ? "write" : "readonly");
+  out.integer(x.spec.first_key);
+  out.integer(x.spec.last_key);
+  out.integer(x.spec.key_step);
+  for (int i = 0; i < 4; ++i) // ACL categories, tips, key specifications, subcommands: clients accept empty ones.
+    out.set(0);
+}
+
+void all_commands(local_context& caller, arguments, resp::writer out) {
+  out.array(caller.services.commands().size());
+  for (auto& each : caller.services.commands())
+    write_command(each, out);
+}
+
+void command_info(local_context& caller, arguments args, resp::writer out) {
+  constexpr size_t max_names = 512; // Limits how long this command blocks other clients.
+  if (args.size() == 2)
+    return all_commands(caller, args, out);
+  if (args.size() - 2 > max_names)
+    return out.error("ERR COMMAND INFO takes at most " + std::to_string(max_names) + " names");
+  out.array(args.size() - 2);
+  for (auto name : args.subspan(2))
+    if (auto* command = caller.services.commands().find(name))
+      write_command(*command, out);
+    else
+      out.nil();
+}
+
+void command_count(local_context& caller, arguments, resp::writer out) {
+  out.integer(static_cast<int64_t>(caller.services.commands().size()));
+}
+
+/// Replies with the settings whose names match one of the patterns. A setting that is named in full keeps the client's spelling.
+void config_get(local_context& caller, arguments args, resp::writer out) {
+  uint64_t pattern_bytes_left = 1u << 20; // Limits how long matching blocks other clients.
+  std::map<const setting*, std::string_view> matching;
+  for (auto each : args.subspan(2)) {
+    auto pattern = lower_case(each);
+    for (auto& x : caller.services.settings())
+      if (redis::matches(pattern, x.name, pattern_bytes_left))
+        matching.emplace(&x, redis::equals_ignoring_case(each, x.name) ? each : x.name);
+  }
+  if (pattern_bytes_left == 0)
+    return out.error("ERR the patterns take too long to match");
+  out.map(matching.size());
+  for (auto& [which, name] : matching) {
+    out.bulk(name);
+    out.bulk(which->value);
+  }
+}
+
+std::span<const gateway_command> command_subcommands() {
+  constexpr auto l = gateway_command::kind::local;
+  constexpr auto r = command_spec::read;
+  static constexpr gateway_command table[] = {
+    {{"command|count", 2, r}, l, command_count},
+    {{"command|help", 2, r}, l, subcommand_help},
+    {{"command|info", -2, r}, l, command_info},
+  };
+  return table;
+}
+
+std::span<const gateway_command> config_subcommands() {
+  constexpr auto l = gateway_command::kind::local;
+  constexpr auto r = command_spec::read;
+  static constexpr gateway_command table[] = {
+    {{"config|get", -3, r}, l, config_get, nullptr, gateway_command::requirement::admin},
+    {{"config|help", 2, r}, l, subcommand_help},
+  };
+  return table;
+}
+
+// -- transactions ---------------------------------------------------------------
+
+void multi(local_context& caller, arguments, resp::writer out) {
+  if (caller.queue.begin())
+    out.status("OK");
+  else
+    out.error("ERR MULTI calls can not be nested");
+}
+
+void discard(local_context& caller, arguments, resp::writer out) {
+  if (!caller.queue.open())
+    return out.error("ERR DISCARD without MULTI");
+  caller.queue.discard();
+  out.status("OK");
+}
+
+/// In a transaction this has no effect, because EXEC has already cleared the watched keys.
+void unwatch(local_context& caller, arguments, resp::writer out) {
+  caller.queue.unwatch();
+  out.status("OK");
+}
+
+} // namespace
+
+std::span<const gateway_command> local_commands() {
+  using kind = gateway_command::kind;
+  constexpr auto no_login = gateway_command::requirement::nothing;
+  constexpr auto r = command_spec::read;
+  static constexpr gateway_command table[] = {
+    {{"ping", -1, r}, kind::local, ping},
+    {{"echo", 2, r}, kind::local, echo},
+    {{"hello", -1, r}, kind::local, hello, nullptr, no_login},
+    {{"auth", -2, r}, kind::local, auth, nullptr, no_login},
+    {{"acl", -2, r}, kind::local, nullptr, acl_subcommands},
+    {{"select", 2, r}, kind::local, select},
+    {{"quit", -1, r}, kind::immediate, quit, nullptr, no_login},
+    {{"reset", 1, r}, kind::immediate, reset, nullptr, no_login},
+    {{"client", -2, r}, kind::local, nullptr, client_subcommands},
+    {{"command", -1, r}, kind::local, all_commands, command_subcommands},
+    {{"info", -1, r}, kind::info, info},
+    {{"config", -2, r}, kind::local, nullptr, config_subcommands},
+    {{"time", 1, r}, kind::local, time},
+    {{"multi", 1, r}, kind::immediate, multi},
+    {{"exec", 1, r}, kind::exec},
+    {{"discard", 1, r}, kind::immediate, discard},
+    {{"watch", -2, r, 1, -1, 1}, kind::watch},
+    {{"unwatch", 1, r}, kind::local, unwatch},
+  };
+  return table;
+}
+
+void subcommand_help(local_context& caller, arguments args, resp::writer out) {
+  auto subcommands = caller.services.commands().find(args[0])->subcommands();
+  out.array(subcommands.size());
+  for (auto& each : subcommands) {
+    std::string_view name = each.spec.name; // "client|id"
+    out.status(name.substr(name.find('|') + 1));
+  }
+}
+
+std::string problem_with_client_text(const std::string& subject, std::string_view text) {
+  if (text.size() > client_text_limit_bytes)
+    return "ERR " + subject + " cannot be longer than " + std::to_string(client_text_limit_bytes) + " bytes.";
+  auto prints = std::all_of(text.begin(), text.end(), [](char x) { return x >= '!' && x <= '~'; });
+  return prints ? "" : "ERR " + subject + " cannot contain spaces, newlines or special characters.";
+}
+
+} // namespace synod

@@ -1,0 +1,31 @@
+// The commands that a gateway answers by itself: about the connection, the server, transactions.
+#pragma once
+
+#include "synod/actors/redis/gateway/services.hpp"
+
+#include <span>
+#include <string_view>
+
+namespace synod {
+
+/// The state that a local command may read and change.
+struct local_context {
+  client_state& client;
+  transaction& queue;
+  gateway_services& services;
+  bool closes = false; ///< set by a command to close the connection after its reply
+};
+
+/// Returns the gateway's own commands. WATCH and EXEC are listed too, although `connection` implements them.
+std::span<const gateway_command> local_commands();
+std::span<const gateway_command> client_subcommands();
+
+/// HELP of a command with subcommands: replies with their names.
+void subcommand_help(local_context& caller, arguments args, resp::writer out);
+
+/// Limits a client's name, library name and library version, because CLIENT LIST returns them for all clients.
+constexpr size_t client_text_limit_bytes = 1024;
+/// Returns an error about `subject` if `text` is too long or has spaces or unprintable characters. Otherwise returns "".
+std::string problem_with_client_text(const std::string& subject, std::string_view text);
+
+} // namespace synod

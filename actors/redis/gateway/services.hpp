@@ -1,0 +1,59 @@
+// The interface through which connections use their gateway.
+#pragma once
+
+#include "synod/actors/redis/gateway/client_state.hpp"
+#include "synod/actors/redis/gateway/gateway_commands.hpp"
+#include "synod/actors/redis/gateway/transaction.hpp"
+#include "synod/actors/role/client_session.hpp"
+
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// A setting of the gateway, for CONFIG GET.
+struct setting {
+  std::string name;
+  std::string value;
+};
+
+/// Implemented by `gateway`, and by tests that run a `connection` without actors.
+class gateway_services {
+public:
+  virtual ~gateway_services() = default;
+
+  // The `submit` functions return false and submit nothing if too much is in flight. The connection then retries later.
+
+  /// Submits a command to be decided in a slot.
+  virtual bool submit(ticket origin, arguments command) = 0;
+  virtual bool submit_transaction(ticket origin, const transaction& whole) = 0;
+  /// Submits a read-only command, which needs no slot.
+  virtual bool submit_read(ticket origin, arguments command) = 0;
+  /// Requests the versions of keys. If `decided` is set, the request is decided in a slot, after all earlier commands.
+  virtual bool submit_versions(ticket origin, arguments keys, bool decided) = 0;
+
+  /// Returns false if requests have been unanswered for some seconds. Connections then refuse commands that need a majority.
+  virtual bool has_majority() const = 0;
+  /// Returns whether the state machine has key versions, which WATCH needs.
+  virtual bool can_watch() const = 0;
+  /// Returns the users that may log in, or null if clients need no password.
+  virtual const user_table* users() const = 0;
+  virtual const gateway_commands& commands() const = 0;
+  virtual client_state::time_point now() const = 0;
+  virtual int64_t wall_clock_us() const = 0;
+  /// Logs a warning with the client's address, rate-limited for each `warning`. `warning` must be a string literal.
+  virtual void warn(std::string_view warning, const std::string& client) = 0;
+  /// Report an event about a client's command. `reason` must not contain keys, values or passwords.
+  virtual void report_refused(uint64_t client_id, const char* reason) = 0;
+  virtual void report_delayed(uint64_t client_id, const char* reason) = 0;
+  /// Returns the gateway's part of these INFO sections, or of all sections if the list is empty.
+  virtual std::string info(arguments sections) const = 0;
+  virtual const std::vector<setting>& settings() const = 0;
+
+  /// Returns the clients of this gateway in any order. The views are valid until a connection changes.
+  virtual std::vector<client_view> clients() const = 0;
+  /// Disconnects a client at the end of this turn of the event loop.
+  virtual void disconnect_client(uint64_t id) = 0;
+};
+
+} // namespace synod

@@ -1,0 +1,7 @@
+synod_sources(synod
+  entry.cpp
+  key_value.cpp
+  machine.cpp
+  snapshot.cpp
+  store.cpp
+)

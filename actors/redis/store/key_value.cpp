@@ -1,0 +1,20 @@
+#include "synod/actors/redis/store/key_value.hpp"
+
+#include "synod/actors/redis/store/machine.hpp"
+
+namespace synod {
+
+state_machine_definition key_value_machine() {
+  using kind = option_spec::kind;
+  return {
+    "key-value",
+    "strings with expiry, with Redis's commands",
+    {{"value-limit", kind::bytes, "8MiB", "maximum size of a value", 1024, 32 << 20},
+     {"store-limit", kind::bytes, "4GiB", "maximum size of all keys and values; above it, commands that add data fail", 1 << 20}},
+    [](const option_values& options, uint64_t seed) {
+      return std::make_unique<key_value::machine>(
+        key_value::machine::limits{options.bytes("value-limit"), options.bytes("store-limit")}, seed);
+    }};
+}
+
+} // namespace synod

@@ -1,0 +1,106 @@
+#include "synod/actors/redis/store/machine.hpp"
+
+#include "synod/actors/redis/protocol/redis_text.hpp"
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+
+namespace synod::key_value {
+
+using namespace redis;
+
+namespace {
+
+const command_table<command>& all_commands() {
+  static const auto table = [] {
+    std::vector<command> rows;
+    for (auto group : {string_commands(), key_commands(), information_commands()})
+      rows.insert(rows.end(), group.begin(), group.end());
+    return command_table<command>{rows};
+  }();
+  return table;
+}
+
+/// The replica has checked the name and the number of arguments.
+const command& command_of(arguments args) {
+  auto* found = all_commands().find(args[0]);
+  if (!found)
+    throw std::invalid_argument{unknown_command_error(args[0])};
+  return *found;
+}
+
+} // namespace
+
+std::span<const command_spec> machine::commands() const {
+  static const auto specs = [] {
+    std::vector<command_spec> list;
+    for (auto& row : all_commands())
+      list.push_back(row.spec);
+    return list;
+  }();
+  return specs;
+}
+
+void machine::begin_batch(int64_t now, uint64_t sequence) {
+  decided_seed_ = sequence * 48271;
+  data_.advance(now);
+}
+
+/// Prefetches each command's first argument, which is usually its only key. Prefetching another kind of argument is harmless.
+void machine::prefetch(std::span<const arguments> commands) const {
+  static_assert(state_machine::max_prefetched <= store::max_prefetched);
+  std::array<std::string_view, state_machine::max_prefetched> keys;
+  size_t count = 0;
+  for (auto& each : commands)
+    if (each.size() > 1 && count < keys.size())
+      keys[count++] = each[1];
+  data_.prefetch({keys.data(), count});
+}
+
+void machine::apply(arguments args, reply answer) {
+  ++decided_seed_;
+  auto& found = command_of(args);
+  if (found.grows && data_.bytes() > limits_.store_bytes)
+    return answer.error(errors::out_of_memory);
+  if (found.apply)
+    found.apply(*this, args, answer);
+  else if (answer.wanted()) {
+    random_.seed(static_cast<std::minstd_rand::result_type>(decided_seed_ % std::minstd_rand::max() + 1));
+    found.query(*this, args, answer);
+  }
+}
+
+void machine::query(arguments args, reply answer) const {
+  if (auto& found = command_of(args); found.query)
+    found.query(*this, args, answer);
+  else
+    answer.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+}
+
+uint64_t machine::version(std::string_view key) const {
+  return data_.version(key);
+}
+
+bool is_expiry(std::string_view word) {
+  return equals_ignoring_case(word, "ex") || equals_ignoring_case(word, "px") || equals_ignoring_case(word, "exat")
+         || equals_ignoring_case(word, "pxat");
+}
+
+int64_t parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
+                     std::string& problem) {
+  auto seconds = equals_ignoring_case(word, "ex") || equals_ignoring_case(word, "exat");
+  auto absolute = equals_ignoring_case(word, "exat") || equals_ignoring_case(word, "pxat");
+  auto value = parse_integer(number);
+  if (!value) {
+    problem = errors::not_an_integer;
+    return 0;
+  }
+  int64_t result = *value;
+  if (*value <= 0 || (seconds && __builtin_mul_overflow(result, int64_t{1000}, &result))
+      || (!absolute && __builtin_add_overflow(result, now, &result)))
+    problem = errors::invalid_expire(command);
+  return result;
+}
+
+} // namespace synod::key_value

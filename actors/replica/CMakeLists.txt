@@ -1,0 +1,20 @@
+synod_sources(synod
+  catch_up.cpp
+  decisions.cpp
+  execution.cpp
+  learner.cpp
+  log_clock.cpp
+  proposer.cpp
+  read_rounds.cpp
+  replica.cpp
+  replica_catch_up.cpp
+  replica_peers.cpp
+  replica_reads.cpp
+  replica_requests.cpp
+  replica_role.cpp
+  replica_snapshots.cpp
+  request_table.cpp
+  sessions.cpp
+)
+add_subdirectory(key_value)
+add_subdirectory(snapshots)

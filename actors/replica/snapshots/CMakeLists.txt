@@ -1,0 +1,6 @@
+synod_sources(synod
+  snapshot_copy.cpp
+  snapshot_file.cpp
+  snapshot_serving.cpp
+  snapshots.cpp
+)

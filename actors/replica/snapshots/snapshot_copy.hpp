@@ -1,0 +1,152 @@
+// Fetches a snapshot from another replica.
+#pragma once
+
+#include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/role/backoff.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <memory>
+#include <optional>
+
+namespace synod {
+
+/// Downloads a snapshot when the missing slots cannot be learned from the log. Requests one chunk at a time from one replica, at
+/// no more than `bytes_per_second`, and then restores the file like a local snapshot. The caller sends the requests and runs the
+/// disk jobs.
+///
+/// The next replica becomes the source if the current one is silent, has no snapshot, or sends a damaged one. The replica on the
+/// active leader's node is the busiest, so it is asked last.
+///
+/// A chunk is accepted only at the expected offset and with a correct checksum. Lost or damaged chunks are requested again, so a
+/// broken connection costs one chunk.
+///
+/// Bounds: one chunk in memory, one file on disk.
+class snapshot_copy {
+public:
+  using time_point = backoff::time_point;
+
+  struct options {
+    std::filesystem::path directory;
+    snapshot_origin origin;
+    uint64_t bytes_per_second;
+  };
+
+  snapshot_copy(disk& files, options opts)
+    : files_{files},
+      options_{std::move(opts)},
+      retry_{first_pause, last_pause},
+      after_failure_{last_pause, max_pause_after_failure} {}
+
+  /// Starts or continues to look for a snapshot above `slot_out`.
+  void want(slot_number slot_out) {
+    wanted_ = true;
+    slot_out_ = slot_out;
+  }
+  /// Cancels the download. Has no effect while a disk job is in flight.
+  void give_up();
+  /// Returns true from `want` until `take` or `give_up`.
+  bool wanted() const { return wanted_; }
+  bool in_progress() const { return wanted_ && info_.token != 0; }
+  /// Returns the slot_out of the snapshot that is being fetched, or 0 if there is none.
+  slot_number slot_out() const { return in_progress() ? info_.slot_out : 0; }
+  uint64_t fetched_bytes() const { return offset_; }
+  uint64_t bytes() const { return info_.bytes; }
+
+  struct chunk_request {
+    node_id replica;
+    slot_number above;
+    log_token token; ///< identifies the snapshot; 0 requests the latest one
+    uint64_t offset;
+  };
+  /// Returns the request to send now, or `nullopt` if none is due. Call periodically and after each written chunk.
+  std::optional<chunk_request> to_ask(const node_set& connected, std::optional<node_id> leading, time_point now);
+
+  /// Returns the disk job that writes the chunk, or `nullopt` if the chunk is ignored.
+  std::optional<disk_work> on_chunk(schema::SnapshotChunk::Reader chunk);
+  /// Returns why `on_chunk` last ignored a chunk.
+  const char* ignore_reason() const { return ignore_reason_; }
+  /// The next step after a disk job of `on_chunk` or `restore`.
+  enum class outcome {
+    needs_more, ///< request the next chunk
+    complete,   ///< call `restore`
+    restored,   ///< call `take`
+    failed,     ///< see `problem`; the download restarts from the next replica after a pause
+  };
+  outcome done(const caf::error& failure, time_point now);
+  const std::string& problem() const { return problem_; }
+
+  /// Returns the disk job that loads the downloaded file into `fresh`.
+  disk_work restore(replicated_state fresh);
+  struct restored {
+    replicated_state state;
+    snapshot_info info;
+  };
+  restored take();
+  /// Returns the disk job that removes abandoned downloads, or `nullopt` if there are none. Call periodically, and ignore the
+  /// job's result.
+  std::optional<disk_work> discard();
+
+  // -- catching up after the download
+
+  /// Records that the replica has installed the state from `take`.
+  void installed() {
+    repeated_installs_ += catching_up_ ? 1 : 0;
+    catching_up_ = true;
+  }
+  /// Clears `catching_up` once `slot_out` has reached `target`.
+  void note_progress(slot_number slot_out, slot_number target) {
+    catching_up_ &= slot_out < target;
+    repeated_installs_ = catching_up_ ? repeated_installs_ : 0;
+  }
+  /// Returns true if the replica has installed a snapshot and has not caught up since.
+  bool catching_up() const { return catching_up_; }
+  /// Returns how many further snapshots were installed after the first one without catching up.
+  uint64_t repeated_installs() const { return repeated_installs_; }
+  /// Returns true when it is time to log that no replica offers the needed snapshot. The interval grows from `first_wait` to
+  /// `max_wait`.
+  bool should_report_no_source(time_point now);
+
+private:
+  static constexpr std::chrono::milliseconds first_pause{1000}; // until a chunk is requested again
+  static constexpr std::chrono::milliseconds last_pause{5000};
+  static constexpr std::chrono::milliseconds max_pause_after_failure{300'000};
+  static constexpr uint32_t max_attempts = 3; // per chunk and source
+  static constexpr std::chrono::milliseconds max_credit{100};
+  static constexpr std::chrono::seconds first_wait{10}, max_wait{60}; // see `should_report_no_source`
+
+  /// The resources of a download. Only disk jobs access the file or destroy the state, because both may block.
+  struct download {
+    std::shared_ptr<unfinished_file> file;
+    std::shared_ptr<replicated_state> state;
+  };
+
+  void next_source();
+  void reset_download();
+  void add_credit(time_point now);
+
+  disk& files_;
+  options options_;
+  bool wanted_ = false;
+  slot_number slot_out_ = 1;
+  std::optional<node_id> source_;
+  uint32_t sources_ = 0; // number of abandoned sources; selects the next one
+  uint32_t attempts_ = 0;
+  backoff retry_;
+  bool asked_ = false; // a request is in flight
+  snapshot_info info_; // the token is 0 before the first chunk
+  uint64_t offset_ = 0;
+  bool working_ = false;       // a disk job is in flight
+  uint64_t writing_bytes_ = 0; // the bytes that this job writes
+  download current_;
+  std::vector<download> dropped_;
+  backoff after_failure_; // delays the next download after a failed one
+  std::string problem_;
+  const char* ignore_reason_ = "";
+  int64_t credit_bytes_ = 0;
+  time_point credited_{};
+  bool catching_up_ = false;
+  uint64_t repeated_installs_ = 0;
+  std::optional<backoff> missing_; // set while a snapshot is needed and no replica offers one
+};
+
+} // namespace synod

@@ -1,0 +1,405 @@
+#include "synod/actors/replica/snapshots/snapshot_file.hpp"
+
+#include "synod/actors/role/internal/record_window.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace synod {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr const char* snapshot_suffix = ".snapshot";
+constexpr size_t slot_digits = 20;
+/// Larger pieces of the state machine are split over several records, which bounds the size of a record.
+constexpr size_t max_piece_bytes = 1u << 20;
+constexpr unsigned max_sessions_per_record = 1024;
+constexpr size_t full_sessions_bytes = 256u << 10;
+
+caf::error damaged(const fs::path& path, size_t offset, const std::string& what) {
+  return caf::make_error(caf::sec::invalid_argument,
+                         path.string() + ": offset " + std::to_string(offset) + ": " + what + ": the snapshot is damaged");
+}
+
+/// Reads the records of a snapshot in order.
+class snapshot_reader {
+public:
+  snapshot_reader(const fs::path& path, const disk::file& file, const progress& on_progress = {})
+    : path_{path}, bytes_{file, 0}, progress_{on_progress} {}
+
+  /// Returns the next record, or `nullopt` if it is missing or damaged. Its content is valid until the next call.
+  caf::expected<std::optional<record_view>> next() {
+    auto found = bytes_.record(end_);
+    if (!found || !*found)
+      return found;
+    auto& x = **found;
+    auto* schema = schema_of(x.kind);
+    if (x.sequence != sequence_ + 1 || !schema || !is_sound(x.content, *schema))
+      return std::optional<record_view>{};
+    ++sequence_;
+    end_ += x.bytes();
+    if (progress_)
+      progress_(end_, bytes_.file_bytes());
+    return found;
+  }
+
+  /// Reads the header record and checks its origin. Copies its fields to `into` unless that is null.
+  caf::expected<snapshot_info> begin(const snapshot_origin& origin, replicated_state* into) {
+    auto found = next();
+    if (!found)
+      return found.error();
+    if (!*found || (*found)->kind != record_kind::snapshot_head)
+      return wrong("the header record is missing or invalid");
+    borrowed<schema::SnapshotHead> head{(*found)->content};
+    if (head->getFormatVersion() != snapshot_format_version)
+      return caf::make_error(caf::sec::invalid_argument,
+                             path_.string() + ": has format version " + std::to_string(head->getFormatVersion())
+                               + ", but this program supports version " + std::to_string(snapshot_format_version));
+    auto is_machine = origin.machine.empty() || head->getStateMachine() == origin.machine.c_str();
+    auto is_cluster = origin.cluster.empty() || head->getCluster() == origin.cluster.c_str();
+    if (!is_cluster || !is_machine)
+      return caf::make_error(caf::sec::invalid_argument, path_.string() + ": belongs to cluster '" + head->getCluster().cStr()
+                                                           + "' with state machine '" + head->getStateMachine().cStr()
+                                                           + "', expected '" + origin.cluster + "' with '" + origin.machine
+                                                           + "'");
+    bytes_.set_token(head->getToken());
+    head_ = *message<schema::SnapshotHead>::from((*found)->content); // `next` has validated the record.
+    if (into) {
+      into->slot_out = head->getSlotOut();
+      into->log_time = head->getLogTime();
+      into->commands_failed = head->getCommandsFailed();
+      if (head->hasConfigurations())
+        into->members = configurations_of(head->getConfigurations());
+      if (into->members.empty())
+        return wrong("the header has no configuration");
+      into->sessions.restore_clock(head->getSessionsExpiredAt());
+    }
+    return snapshot_info{head->getSlotOut(), head->getToken(), bytes_.file_bytes()};
+  }
+
+  /// Valid after `begin` has succeeded.
+  const schema::SnapshotHead::Reader& head() const { return *head_; }
+
+  caf::error wrong(const std::string& what) const { return damaged(path_, end_, what); }
+  bool at_end() const { return end_ == bytes_.file_bytes(); }
+
+private:
+  fs::path path_;
+  record_window bytes_;
+  progress progress_;
+  message<schema::SnapshotHead> head_;
+  record_number sequence_ = 0;
+  size_t end_ = 0; // of the records so far
+};
+
+bool restore_sessions(schema::SnapshotSessions::Reader body, session_table& into) {
+  for (auto each : body.getSessions()) {
+    session_table::session x;
+    x.number = each.getNumber();
+    x.next_cid = each.getNextCid();
+    x.used = each.getUsed();
+    x.keep_results = each.getKeepResults();
+    for (auto result : each.getResults()) {
+      builder<schema::Reply> copy{result.getReply().totalSize().wordCount * sizeof(capnp::word) + 64};
+      reply{*copy}.copy(result.getReply());
+      x.results.emplace_back(result.getCid(), copy.finish());
+    }
+    if (!into.restore(each.getId(), std::move(x)))
+      return false;
+  }
+  return true;
+}
+
+/// Validates the records after the header, and loads them into a state unless `into` is null.
+class snapshot_loader {
+public:
+  snapshot_loader(snapshot_reader& records, replicated_state* into) : records_{records}, into_{into} {}
+
+  caf::error run() {
+    std::optional<std::string> problem;
+    if (into_)
+      problem = into_->machine->restore([this] { return next_piece(); });
+    else
+      while (!next_piece().empty()) {
+      }
+    if (problem && !failure_) // A read error takes precedence, because it may have caused the problem.
+      failure_ = records_.wrong(*problem);
+    else if (!failure_ && !ended_ && !next_piece().empty()) // The state machine need not read past its last piece.
+      failure_ = records_.wrong("the state machine did not read all of its data");
+    return failure_;
+  }
+
+private:
+  /// Returns the state machine's next piece, or an empty string at the end or after an error.
+  std::string next_piece() {
+    std::string piece;
+    for (auto continues = false; !failure_ && !ended_;) {
+      auto found = records_.next();
+      if (!found)
+        failure_ = found.error();
+      else if (!*found)
+        failure_ = records_.wrong("a record is missing or invalid");
+      else if ((*found)->kind == record_kind::snapshot_piece) {
+        borrowed<schema::SnapshotPiece> part{(*found)->content};
+        piece += view(part->getBytes());
+        continues = part->getContinues();
+        if (!continues)
+          return piece;
+      } else if (continues || !take(**found)) {
+        failure_ = records_.wrong("unexpected record");
+      }
+    }
+    return {};
+  }
+
+  bool take(const record_view& found) {
+    if (found.kind == record_kind::snapshot_sessions) {
+      borrowed<schema::SnapshotSessions> body{found.content};
+      sessions_ += body->getSessions().size();
+      return !into_ || restore_sessions(*body, into_->sessions);
+    }
+    if (found.kind != record_kind::snapshot_end)
+      return false;
+    borrowed<schema::SnapshotEnd> body{found.content};
+    ended_ = true;
+    return records_.at_end() && body->getSessions() == sessions_;
+  }
+
+  snapshot_reader& records_;
+  replicated_state* into_;
+  uint64_t sessions_ = 0;
+  bool ended_ = false;
+  caf::error failure_;
+};
+
+caf::expected<snapshot_info> read(disk& files, const fs::path& path, const snapshot_origin& origin, replicated_state* into,
+                                  const progress& on_progress) {
+  auto file = files.open(path);
+  if (!file)
+    return file.error();
+  snapshot_reader records{path, **file, on_progress};
+  auto found = records.begin(origin, into);
+  if (!found)
+    return found;
+  if (auto failure = snapshot_loader{records, into}.run())
+    return failure;
+  return found;
+}
+
+} // namespace
+
+fs::path snapshot_path(const fs::path& directory, slot_number slot_out) {
+  return directory / numbered_name(slot_out, slot_digits, snapshot_suffix);
+}
+
+std::optional<slot_number> snapshot_slot(const std::string& name) {
+  return number_of_name(name, snapshot_suffix);
+}
+
+caf::expected<snapshot_info> read_snapshot_header(disk& files, const fs::path& path, const snapshot_origin& origin) {
+  auto file = files.open(path);
+  if (!file)
+    return file.error();
+  return snapshot_reader{path, **file}.begin(origin, nullptr);
+}
+
+caf::expected<snapshot_description> describe_snapshot(disk& files, const fs::path& path) {
+  auto file = files.open(path);
+  if (!file)
+    return file.error();
+  snapshot_reader records{path, **file};
+  auto found = records.begin({}, nullptr);
+  if (!found)
+    return found.error();
+  auto& head = records.head();
+  return snapshot_description{*found, {head.getCluster().cStr(), head.getStateMachine().cStr()}, head.getLogTime()};
+}
+
+caf::expected<snapshot_info> check_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,
+                                            const progress& on_progress) {
+  return read(files, path, origin, nullptr, on_progress);
+}
+
+caf::expected<snapshot_info> restore_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,
+                                              replicated_state& into, const progress& on_progress) {
+  return read(files, path, origin, &into, on_progress);
+}
+
+// -- writing ------------------------------------------------------------------
+
+namespace {
+
+struct head_content {
+  const snapshot_origin& origin;
+  log_token token;
+  slot_number slot_out;
+  int64_t log_time;
+  int64_t sessions_expired_at;
+  const configurations& members;
+  uint64_t commands_failed;
+};
+
+void write_head(schema::SnapshotHead::Builder head, const head_content& x) {
+  head.setFormatVersion(snapshot_format_version);
+  head.setCluster(x.origin.cluster);
+  head.setStateMachine(x.origin.machine);
+  head.setToken(x.token);
+  head.setSlotOut(x.slot_out);
+  head.setLogTime(x.log_time);
+  head.setSessionsExpiredAt(x.sessions_expired_at);
+  write(x.members, head.initConfigurations());
+  head.setCommandsFailed(x.commands_failed);
+}
+
+} // namespace
+
+// -- copying ------------------------------------------------------------------
+
+namespace {
+
+caf::error append(unfinished_file& to, snapshot_info& what, record_number sequence, record_kind kind, const block_ptr& content) {
+  auto header = header_of(sequence, 0, kind, content, what.token);
+  what.bytes += record_bytes(content);
+  std::array<std::span<const std::byte>, 2> parts{std::as_bytes(std::span{&header, 1}), std::as_bytes(content->words())};
+  return to.append(parts);
+}
+
+/// Copies the records after the header. Checksums are recomputed, because they depend on the token.
+caf::error copy_rest(snapshot_reader& records, unfinished_file& to, snapshot_info& what) {
+  for (record_number sequence = 2; !records.at_end(); ++sequence) {
+    auto found = records.next();
+    if (!found)
+      return found.error();
+    if (!*found)
+      return records.wrong("a record is missing or invalid");
+    auto& x = **found;
+    if (auto failure = append(to, what, sequence, x.kind, check(x.content, *schema_of(x.kind))))
+      return failure;
+  }
+  return caf::none;
+}
+
+} // namespace
+
+caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, const fs::path& directory,
+                                           const snapshot_origin& origin, const configurations& members, slot_number slot_out,
+                                           log_token token, const progress& on_progress) {
+  auto file = files.open(from);
+  if (!file)
+    return file.error();
+  snapshot_reader records{from, **file, on_progress};
+  auto source_info = records.begin({{}, origin.machine}, nullptr);
+  if (!source_info)
+    return source_info;
+  snapshot_info what{slot_out, token, 0};
+  unfinished_file to{files, snapshot_path(directory, what.slot_out)};
+  builder<schema::SnapshotHead> head;
+  write_head(*head, {origin, token, what.slot_out, records.head().getLogTime(), records.head().getSessionsExpiredAt(), members,
+                     records.head().getCommandsFailed()});
+  auto failure = append(to, what, 1, record_kind::snapshot_head, head.finish().content());
+  if (!failure)
+    failure = copy_rest(records, to, what);
+  if (!failure)
+    failure = to.finish();
+  if (!failure)
+    return what;
+  to.discard();
+  return failure;
+}
+
+// -- serializing the state ----------------------------------------------------
+
+state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token)
+  : slot_out_{state.slot_out},
+    token_{token},
+    machine_{state.machine->begin_snapshot()},
+    sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)} {
+  write_head(*head_,
+             {origin, token_, slot_out_, state.log_time, state.sessions.expired_at(), state.members, state.commands_failed});
+}
+
+template <class S>
+snapshot_record state_snapshot::record(record_kind kind, builder<S>& content) {
+  auto block = content.finish().content();
+  return {header_of(++sequence_, 0, kind, block, token_), block};
+}
+
+std::vector<snapshot_record> state_snapshot::next() {
+  switch (next_) {
+    case part::head:
+      next_ = part::sessions;
+      return {record(record_kind::snapshot_head, head_)};
+    case part::sessions:
+      if (auto records = next_sessions(); !records.empty())
+        return records;
+      next_ = part::pieces;
+      [[fallthrough]];
+    case part::pieces:
+      if (auto records = next_pieces(); !records.empty())
+        return records;
+      next_ = part::end;
+      [[fallthrough]];
+    case part::end:
+      next_ = part::nothing;
+      return end();
+    case part::nothing:
+      break;
+  }
+  return {};
+}
+
+std::vector<snapshot_record> state_snapshot::next_sessions() {
+  std::vector<std::pair<uint64_t, session_table::session>> batch;
+  size_t bytes = 0;
+  while (batch.size() < max_sessions_per_record && bytes < full_sessions_bytes) {
+    auto next = sessions_->next();
+    if (!next)
+      break;
+    bytes += next->second.results_bytes;
+    batch.push_back(std::move(*next));
+  }
+  if (batch.empty())
+    return {};
+  builder<schema::SnapshotSessions> body{batch.size() * 64 + 2 * bytes};
+  auto list = body->initSessions(static_cast<unsigned>(batch.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    auto& [id, x] = batch[i];
+    list[i].setId(id);
+    list[i].setNumber(x.number);
+    list[i].setNextCid(x.next_cid);
+    list[i].setUsed(x.used);
+    list[i].setKeepResults(x.keep_results);
+    auto results = list[i].initResults(static_cast<unsigned>(x.results.size()));
+    for (unsigned j = 0; j < results.size(); ++j) {
+      results[j].setCid(x.results[j].first);
+      reply{results[j].initReply()}.copy(*x.results[j].second);
+    }
+  }
+  sessions_written_ += batch.size();
+  return {record(record_kind::snapshot_sessions, body)};
+}
+
+std::vector<snapshot_record> state_snapshot::next_pieces() {
+  auto piece = machine_->next();
+  std::vector<snapshot_record> records;
+  while (!piece.empty()) {
+    auto part = piece.substr(0, max_piece_bytes);
+    piece.remove_prefix(part.size());
+    builder<schema::SnapshotPiece> next{part.size() + 64};
+    next->setBytes(as_data(part));
+    next->setContinues(!piece.empty());
+    records.push_back(record(record_kind::snapshot_piece, next));
+  }
+  return records;
+}
+
+std::vector<snapshot_record> state_snapshot::end() {
+  builder<schema::SnapshotEnd> body;
+  body->setSessions(sessions_written_);
+  return {record(record_kind::snapshot_end, body)};
+}
+
+} // namespace synod

@@ -1,0 +1,205 @@
+#include "synod/actors/replica/snapshots/snapshots.hpp"
+
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace synod {
+
+namespace {
+
+constexpr std::chrono::milliseconds first_snapshot_pause{1000}; // until a failed snapshot is retried
+constexpr std::chrono::milliseconds last_snapshot_pause{60'000};
+
+} // namespace
+
+snapshots::snapshots(disk& files, options opts, inventory existing, uint64_t seed)
+  : files_{files},
+    options_{std::move(opts)},
+    random_{static_cast<std::minstd_rand::result_type>(seed)},
+    kept_{std::move(existing.kept)},
+    retry_{first_snapshot_pause, last_snapshot_pause},
+    refused_{std::move(existing.refused)} {
+  set_threshold();
+  retire_old();
+}
+
+void snapshots::set_threshold() {
+  auto min_bytes = std::max<uint64_t>(options_.after_bytes, kept_.empty() ? 0 : kept_.back().bytes / 4);
+  threshold_bytes_ = min_bytes + std::uniform_int_distribution<uint64_t>{0, min_bytes / 4}(random_);
+}
+
+// -- taking -------------------------------------------------------------------
+
+void snapshots::begin(std::unique_ptr<state_snapshot> content) {
+  source_ = std::move(content);
+  in_progress_ = {source_->slot_out(), source_->token(), 0};
+  file_ = std::make_shared<unfinished_file>(files_, path_of(in_progress_));
+  since_bytes_ = 0;
+}
+
+std::optional<disk_work> snapshots::next_work() {
+  if (in_flight_ != work::none)
+    return std::nullopt;
+  if (!obsolete_.empty())
+    return remove_obsolete();
+  if (!source_)
+    return std::nullopt;
+  auto records = source_->next();
+  return records.empty() ? finish() : write(std::move(records));
+}
+
+bool snapshots::exceeds_memory_limit() const {
+  return held_bytes() > std::max({held_limit_bytes, in_progress_.bytes / 3, kept_.empty() ? 0 : kept_.back().bytes / 3});
+}
+
+disk_work snapshots::remove_obsolete() {
+  in_flight_ = work::remove;
+  return {disk::lane::bulk,
+          [&files = files_, these = std::exchange(obsolete_, {}), directory = options_.directory]() -> caf::error {
+            for (auto& each : these.unfinished)
+              each->discard();
+            caf::error last;
+            for (auto& each : these.files)
+              if (auto failure = files.remove(each))
+                last = std::move(failure);
+            return last || these.files.empty() ? last : files.sync_directory(directory);
+          }};
+}
+
+disk_work snapshots::write(std::vector<snapshot_record> records) {
+  in_flight_ = work::write;
+  for (auto& each : records)
+    in_progress_.bytes += record_bytes(each.content);
+  auto moved = std::make_shared<std::vector<snapshot_record>>(std::move(records));
+  return {disk::lane::bulk, [to = file_, moved] {
+            std::vector<std::span<const std::byte>> parts;
+            for (auto& each : *moved) {
+              parts.push_back(std::as_bytes(std::span{&each.header, 1}));
+              parts.push_back(std::as_bytes(each.content->words()));
+            }
+            return to->append(parts);
+          }};
+}
+
+disk_work snapshots::finish() {
+  in_flight_ = work::finish;
+  return {disk::lane::bulk, [to = file_] { return to->finish(); }};
+}
+
+std::string snapshots::done(const caf::error& failure, time_point now) {
+  auto what = std::exchange(in_flight_, work::none);
+  if (what == work::remove)
+    return failure ? "cannot remove an old snapshot: " + text_of(failure) : std::string{};
+  if (what == work::abandoned)
+    return {};
+  if (failure) {
+    give_up(now);
+    return "cannot write a snapshot: " + text_of(failure) + "; retrying later";
+  }
+  if (what != work::finish)
+    return {};
+  source_.reset();
+  file_.reset();
+  retry_.reset();
+  ++count_;
+  add(in_progress_);
+  return {};
+}
+
+void snapshots::give_up(time_point now) {
+  if (!source_)
+    return;
+  source_.reset();
+  auto there = std::any_of(kept_.begin(), kept_.end(), [this](auto& x) { return x.slot_out == in_progress_.slot_out; });
+  if (in_flight_ == work::finish && !there) // The job in flight will still give the file its final name.
+    obsolete_.files.push_back(path_of(in_progress_));
+  if (in_flight_ == work::write || in_flight_ == work::finish)
+    in_flight_ = work::abandoned;
+  since_bytes_ = threshold_bytes_;
+  retry_.tried(now);
+  obsolete_.unfinished.push_back(std::move(file_));
+}
+
+void snapshots::add(const snapshot_info& info) {
+  std::erase_if(kept_, [&](auto& each) { return each.slot_out == info.slot_out; }); // Its file was replaced.
+  auto position = std::find_if(kept_.begin(), kept_.end(), [&](auto& each) { return each.slot_out > info.slot_out; });
+  kept_.insert(position, info);
+  set_threshold();
+  retire_old();
+  std::erase(refused_, path_of(info)); // The new file has overwritten the unusable one.
+  auto& files = obsolete_.files;
+  std::erase(files, path_of(info));
+  files.insert(files.end(), refused_.begin(), refused_.end());
+  refused_.clear();
+}
+
+// -- kept snapshots -----------------------------------------------------------
+
+const snapshot_info* snapshots::find(log_token token) const {
+  auto found = std::find_if(kept_.begin(), kept_.end(), [&](auto& x) { return x.token == token; });
+  return found == kept_.end() ? nullptr : &*found;
+}
+
+void snapshots::retire_old() {
+  for (size_t i = 0; i + max_kept < kept_.size();)
+    if (pinned_.contains(kept_[i].token)) {
+      ++i;
+    } else {
+      obsolete_.files.push_back(path_of(kept_[i]));
+      kept_.erase(kept_.begin() + static_cast<long>(i));
+    }
+}
+
+void snapshots::expire_pins(time_point now) {
+  if (std::erase_if(pinned_, [&](auto& x) { return x.second <= now; }) > 0)
+    retire_old();
+}
+
+uint64_t snapshots::bytes() const {
+  uint64_t sum = 0;
+  for (auto& each : kept_)
+    sum += each.bytes;
+  return sum;
+}
+
+// -- recovery at the start ----------------------------------------------------
+
+caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
+                                                 const snapshot_origin& origin, const std::function<replicated_state()>& fresh,
+                                                 const progress& on_progress) {
+  if (auto failure = files.make_directory(directory))
+    return failure;
+  auto names = files.list(directory);
+  if (!names)
+    return names.error();
+  std::vector<slot_number> slots;
+  for (auto& name : *names)
+    if (name.ends_with(unfinished_suffix))
+      static_cast<void>(files.remove(directory / name)); // Nothing refers to this file, so a failure is harmless.
+    else if (auto slot = snapshot_slot(name))
+      slots.push_back(*slot);
+  std::sort(slots.begin(), slots.end(), std::greater<>{});
+  restored_snapshots result{fresh(), {}, {}};
+  auto& kept = result.found.kept;
+  for (auto slot : slots) {
+    auto path = snapshot_path(directory, slot);
+    auto is_latest = kept.empty();
+    auto info =
+      is_latest ? restore_snapshot(files, path, origin, result.state, on_progress) : read_snapshot_header(files, path, origin);
+    if (info) {
+      kept.insert(kept.begin(), *info);
+      continue;
+    }
+    if (info.error() != caf::sec::invalid_argument) // An I/O error does not prove that the file is damaged.
+      return info.error();
+    result.problems.push_back(text_of(info.error()));
+    result.found.refused.push_back(path);
+    if (is_latest)
+      result.state = fresh();
+  }
+  return result;
+}
+
+} // namespace synod

@@ -1,0 +1,144 @@
+// A replica's snapshots on its disk.
+#pragma once
+
+#include "synod/actors/replica/snapshots/snapshot_file.hpp"
+#include "synod/actors/role/backoff.hpp"
+
+#include <map>
+#include <memory>
+#include <random>
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// Decides when to take a snapshot, writes it while commands continue, and removes old ones (PMMC section 4.2).
+///
+/// A snapshot is due after `after_bytes` of performed values, or a quarter of the last snapshot's size if that is more. Jitter of
+/// up to a quarter keeps replicas from writing at the same time. Two snapshots are kept, and only the older one counts as
+/// durable. If the newer one is damaged, the log after the older one therefore still exists.
+///
+/// The class returns disk jobs, one at a time, and the caller reports their results. A failed snapshot is retried with backoff;
+/// the failure only delays log truncation.
+///
+/// Bounds in memory: one job's records, and the old values that the state machine retains (see `exceeds_memory_limit`). On disk:
+/// the kept snapshots, the one in progress, and those pinned for transfers.
+class snapshots {
+public:
+  using time_point = backoff::time_point;
+
+  struct options {
+    std::filesystem::path directory;
+    snapshot_origin origin;
+    uint64_t after_bytes;
+  };
+
+  static constexpr size_t max_kept = 2;
+  static constexpr uint64_t held_limit_bytes = 64u << 20;
+
+  /// The snapshot files that `restore_latest` found at the start.
+  struct inventory {
+    std::vector<snapshot_info> kept;            ///< oldest first
+    std::vector<std::filesystem::path> refused; ///< unusable files; removed once a new snapshot exists
+  };
+  /// `files` must outlive this object and all its disk jobs.
+  snapshots(disk& files, options opts, inventory existing, uint64_t seed);
+
+  // -- taking
+
+  /// Counts the size of a performed value towards the next snapshot.
+  void performed(uint64_t bytes) { since_bytes_ += bytes; }
+  /// Requests a snapshot at `slot_out` or later, regardless of the bytes performed.
+  void want(slot_number slot_out) { wanted_ = std::max(wanted_, slot_out); }
+  /// Returns whether a snapshot should start now.
+  bool due(slot_number slot_out, time_point now) const {
+    auto newest = kept_.empty() ? 0 : kept_.back().slot_out;
+    auto wanted = newest < wanted_ && wanted_ <= slot_out && newest < slot_out;
+    return !source_ && (since_bytes_ >= threshold_bytes_ || wanted) && retry_.due(now);
+  }
+  void begin(std::unique_ptr<state_snapshot> content);
+  bool taking() const { return source_ != nullptr; }
+  /// Returns true if the disk is too slow. `held_bytes` then exceeds the largest of `held_limit_bytes`, a third of the last
+  /// snapshot, and a third of the current one.
+  bool exceeds_memory_limit() const;
+  /// Aborts the snapshot in progress, if any, and schedules its file for removal.
+  void give_up(time_point now);
+
+  /// Returns the next disk job, or `nullopt` if there is none or if one is in flight.
+  std::optional<disk_work> next_work();
+  /// Call when the disk job has finished or failed. Returns an error text for the log, or an empty string.
+  std::string done(const caf::error& failure, time_point now);
+
+  /// Registers a complete snapshot file, such as one fetched from another replica.
+  void add(const snapshot_info& info);
+
+  // -- kept snapshots
+
+  /// Returns the slot_out of the second newest snapshot, or 1 if there is none.
+  slot_number durable_below() const { return kept_.size() < max_kept ? 1 : kept_[kept_.size() - max_kept].slot_out; }
+  /// Returns the newest snapshot, or null if there is none.
+  const snapshot_info* latest() const { return kept_.empty() ? nullptr : &kept_.back(); }
+  const snapshot_info* find(log_token token) const;
+  std::filesystem::path path_of(const snapshot_info& info) const { return snapshot_path(options_.directory, info.slot_out); }
+  /// Protects a snapshot from removal until `until`.
+  void pin(const snapshot_info& info, time_point until) { pinned_[info.token] = until; }
+  void expire_pins(time_point now);
+
+  uint64_t taken() const { return count_; }
+  /// Returns the total size of the kept snapshots.
+  uint64_t bytes() const;
+  /// Returns the memory that is retained for the snapshot in progress.
+  uint64_t held_bytes() const { return source_ ? source_->held_bytes() : 0; }
+  /// Records how long one step of a snapshot blocked the replica.
+  void note_stall(std::chrono::microseconds stop) { max_stall_ = std::max(max_stall_, stop); }
+  std::chrono::microseconds max_stall() const { return max_stall_; }
+
+private:
+  /// Files that wait for removal.
+  struct obsolete_files {
+    std::vector<std::filesystem::path> files;
+    std::vector<std::shared_ptr<unfinished_file>> unfinished;
+    bool empty() const { return files.empty() && unfinished.empty(); }
+  };
+
+  void set_threshold();
+  void retire_old();
+  disk_work remove_obsolete();
+  disk_work write(std::vector<snapshot_record> records);
+  disk_work finish();
+
+  disk& files_;
+  options options_;
+  std::minstd_rand random_;
+  std::vector<snapshot_info> kept_; // by slot
+  uint64_t since_bytes_ = 0;        // performed since the last snapshot
+  uint64_t threshold_bytes_ = 0;
+  slot_number wanted_ = 0;
+  backoff retry_;
+  uint64_t count_ = 0;
+  std::chrono::microseconds max_stall_{0};
+
+  std::unique_ptr<state_snapshot> source_;
+  snapshot_info in_progress_;             // describes the file that is being written
+  std::shared_ptr<unfinished_file> file_; // accessed only by disk jobs
+  enum class work : uint8_t { none, remove, write, finish, abandoned };
+  work in_flight_ = work::none;
+  obsolete_files obsolete_;
+  std::vector<std::filesystem::path> refused_;
+  std::map<log_token, time_point> pinned_;
+};
+
+/// The result of `restore_latest`.
+struct restored_snapshots {
+  replicated_state state; ///< from the latest intact snapshot, or fresh if there is none
+  snapshots::inventory found;
+  std::vector<std::string> problems; ///< one error text for each unusable file
+};
+
+/// Restores the latest intact snapshot into a state from `fresh`, and reads only the headers of older ones. Creates `directory`
+/// if necessary, and removes unfinished files that a crash left. Blocks.
+caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
+                                                 const snapshot_origin& origin, const std::function<replicated_state()>& fresh,
+                                                 const progress& on_progress = {});
+
+} // namespace synod

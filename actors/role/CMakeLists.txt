@@ -1,0 +1,38 @@
+synod_sources(synod
+  check_invariant.cpp
+  client_session.cpp
+  cluster.cpp
+  command_table.cpp
+  disk.cpp
+  error_handlers.cpp
+  events.cpp
+  operation_buffer.cpp
+  options.cpp
+  progress.cpp
+  state_machine.cpp
+  user_table.cpp
+)
+synod_headers(synod
+  backoff.hpp
+  check_invariant.hpp
+  client_session.hpp
+  cluster.hpp
+  command_table.hpp
+  definition.hpp
+  disk.hpp
+  environment.hpp
+  error_handlers.hpp
+  events.hpp
+  flow_control.hpp
+  log_throttle.hpp
+  operation_buffer.hpp
+  options.hpp
+  peers.hpp
+  progress.hpp
+  registry.hpp
+  remote_actors.hpp
+  sockets.hpp
+  state_machine.hpp
+  user_table.hpp
+)
+add_subdirectory(internal)

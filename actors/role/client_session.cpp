@@ -1,0 +1,336 @@
+#include "synod/actors/role/client_session.hpp"
+
+#include "synod/actors/role/check_invariant.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+client_session::submission client_session::submission_of(ticket origin, const operation_buffer& in, time_point now) {
+  submitted_ += origin.connection != 0; // Keep-alives do not count.
+  return {origin, options_.timeout ? now + *options_.timeout : time_point::max(), in.back().count};
+}
+
+// -- operations to be decided -----------------------------------------------------
+
+std::optional<message<schema::Request>> client_session::next_request(time_point now) {
+  if (!has_replica_)
+    return std::nullopt;
+  if (session_ == 0) {
+    auto is_wanted = !options_.keep_results || !submissions_.empty(); // Kept results cost memory, so open on demand.
+    return is_wanted && opening_pauses_.due(now) ? std::optional{open_request(now)} : std::nullopt;
+  }
+  if (refused_ && !request_pauses_.due(now))
+    return std::nullopt;
+  if (std::exchange(refused_, false))
+    next_sent_ = 0;
+  if (next_sent_ < sent_.size())
+    return sent_[next_sent_++].request;
+  auto capacity = options_.max_in_flight - std::min(options_.max_in_flight, in_flight());
+  if (unsent_.empty() || (in_flight() > 0 && unsent_.front().count > capacity))
+    return std::nullopt;
+  auto request = unsent_.take_request(session_, next_cid_, capacity);
+  next_cid_ += request->getCommands().getOperations().getCount();
+  sent_.push_back({next_cid_, request});
+  next_sent_ = sent_.size();
+  sent_bytes_ += request.size_bytes();
+  last_used_ = now;
+  return request;
+}
+
+message<schema::Request> client_session::open_request(time_point now) {
+  if (open_number_ == 0)
+    open_number_ = random_() | 1; // Never 0.
+  opening_pauses_.tried(now);
+  builder<schema::Request> open;
+  auto request = open->initOpen();
+  request.setNumber(open_number_);
+  request.setKeepResults(options_.keep_results);
+  request.setReplaces(replaces_);
+  return open.finish();
+}
+
+void client_session::on_opened(const message<schema::Opened>& opened, time_point now, recipient& to) {
+  if (open_number_ == 0 || opened->getNumber() != open_number_)
+    return events_.ignored("opened", "it answers an earlier request", {{"session_request", opened->getNumber()}});
+  if (!opened->isSession())
+    events_.delayed("opening a session", opened->isTooMany()  ? "there are too many sessions"
+                                         : opened->isBehind() ? "the replica is lagging"
+                                                              : "the replica refused it");
+  if (opened->isTooMany())
+    return fail_unsent(session_failure::too_many_sessions, {}, to);
+  if (opened->isRefused() && opened->getWhy().size() > 0) // Without a reason, the refusal is temporary.
+    return fail_unsent(session_failure::refused, opened->getWhy().cStr(), to);
+  if (!opened->isSession())
+    return;
+  if (opened->getSession() == 0)
+    return events_.ignored("opened", "0 is not a valid session");
+  check_invariant(session_ == 0, "one session", "session {} is opened while {} is in use", opened->getSession(), session_);
+  session_ = opened->getSession();
+  events_.changed("in a session", "a replica opened it", {{"session", session_}});
+  open_number_ = 0;
+  last_used_ = now;
+}
+
+void client_session::fail_unsent(session_failure failure, std::string_view why, recipient& to) {
+  unsent_.clear();
+  for (auto& each : std::exchange(submissions_, {}))
+    if (each.origin.connection != 0)
+      to.fail(each.origin, failure, why);
+}
+
+bool client_session::on_responses(const message<schema::Responses>& responses, time_point now, recipient& to) {
+  if (session_ == 0 || responses->getSession() != session_) {
+    events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
+    return true;
+  }
+  auto replies = responses->getReplies();
+  auto first = responses->getFirstCid();
+  auto answered = std::min<uint64_t>(responses->getAnswered(), replies.size());
+  if (responses->getRefused() && options_.keep_results) {
+    events_.delayed("request", "the replica refused it, so it will be sent again", {{"cid", first}});
+    if (!std::exchange(refused_, true))
+      request_pauses_.tried(now);
+    return true;
+  }
+  auto in_order = first <= first_waiting_cid_ && answered <= next_cid_ - std::min(first, next_cid_);
+  if (!in_order && options_.keep_results && !responses->getSessionEnded()) {
+    events_.ignored("responses", "they are out of order", {{"cid", first}, {"expected_cid", first_waiting_cid_}});
+    return true; // From the previous replica. The current one will send all replies.
+  }
+  if (responses->getSessionEnded() || responses->getRefused() || !in_order) {
+    auto refused_from = responses->getRefused() && first >= first_waiting_cid_ ? first : UINT64_MAX;
+    lose_session(to, refused_from, responses->getWhy().cStr());
+    return false;
+  }
+  request_pauses_.reset();
+  if (answered > 0 && first + answered <= first_waiting_cid_)
+    events_.ignored("responses", "their operations were already answered", {{"cid", first}});
+  for (auto end = first + answered; first_waiting_cid_ < end;) {
+    auto& front = submissions_.front();
+    auto origin = front.next();
+    if (++front.answered == front.operations) {
+      submissions_.pop_front();
+      expired_ -= expired_ > 0;
+    }
+    to.deliver(origin, replies[static_cast<unsigned>(first_waiting_cid_++ - first)]);
+  }
+  forget_answered();
+  return true;
+}
+
+void client_session::forget_answered() {
+  for (; !sent_.empty() && sent_.front().end_cid <= first_waiting_cid_; sent_.pop_front()) {
+    auto bytes = sent_.front().request.size_bytes();
+    check_invariant(sent_bytes_ >= bytes, "sent bytes", "a request of {} bytes completed, but only {} are in flight", bytes,
+                    sent_bytes_);
+    sent_bytes_ -= bytes;
+    next_sent_ -= next_sent_ > 0;
+  }
+}
+
+// -- reads ------------------------------------------------------------------------
+
+uint64_t client_session::add_query(message<schema::Query> request, std::vector<submission> submissions) {
+  query_bytes_ += request.size_bytes();
+  queries_.emplace_hint(queries_.end(), next_query_, query{std::move(submissions), std::move(request)});
+  return next_query_++;
+}
+
+std::optional<message<schema::Query>> client_session::next_query(time_point now) {
+  if (!has_replica_)
+    return std::nullopt;
+  if (!refused_reads_.empty() && read_pauses_.due(now)) {
+    queries_to_send_.insert(queries_to_send_.end(), refused_reads_.begin(), refused_reads_.end());
+    refused_reads_.clear();
+  }
+  while (!queries_to_send_.empty()) {
+    auto next = queries_.find(queries_to_send_.front());
+    queries_to_send_.pop_front();
+    if (next != queries_.end()) // Otherwise it has timed out.
+      return next->second.request;
+  }
+  if (unsent_reads_.empty())
+    return std::nullopt;
+  auto before = unsent_reads_.size();
+  auto request = unsent_reads_.take_query(next_query_);
+  auto count = static_cast<ptrdiff_t>(before - unsent_reads_.size());
+  std::vector<submission> submissions;
+  if (unsent_reads_.empty()) {
+    submissions.swap(read_submissions_);
+  } else {
+    submissions.assign(read_submissions_.begin(), read_submissions_.begin() + count);
+    read_submissions_.erase(read_submissions_.begin(), read_submissions_.begin() + count);
+  }
+  add_query(request, std::move(submissions));
+  return request;
+}
+
+/// Replies arrive in the order of the operations, possibly in several messages.
+void client_session::on_answers(const message<schema::Answers>& answers, time_point now, recipient& to) {
+  auto found = queries_.find(answers->getNumber());
+  if (found == queries_.end())
+    return events_.ignored("answers", "their query was answered, has failed, or was sent again",
+                           {{"query", answers->getNumber()}});
+  auto& x = found->second;
+  if (answers->getRefused()) {
+    if (!options_.keep_results)
+      return fail_query(found, session_failure::read_refused, to);
+    events_.delayed("query", "the replica refused it, so it will be sent again", {{"query", found->first}});
+    if (refused_reads_.empty())
+      read_pauses_.tried(now);
+    refused_reads_.push_back(found->first);
+    return;
+  }
+  read_pauses_.reset();
+  auto replies = answers->getReplies();
+  auto first = answers->getFirst();
+  if (first > x.received)
+    return events_.ignored("answers", "earlier answers were lost, so the query will time out", {{"query", found->first}});
+  x.received = std::max(x.received, first + std::min(answers->getAnswered(), replies.size()));
+  if (answers->getAnswered() > 0 && x.received <= x.answered)
+    events_.ignored("answers", "their operations were already answered", {{"query", found->first}});
+  while (x.answered < x.received && x.complete < x.submissions.size()) {
+    auto& next = x.submissions[x.complete];
+    auto origin = next.next();
+    x.complete += ++next.answered == next.operations;
+    to.deliver(origin, replies[x.answered++ - first]);
+  }
+  if (x.complete == x.submissions.size())
+    remove_query(found);
+}
+
+void client_session::fail_query(query_map::iterator position, session_failure failure, recipient& to) {
+  auto& x = position->second;
+  for (; x.complete < x.submissions.size(); ++x.complete)
+    to.fail(x.submissions[x.complete].origin, failure, {});
+  remove_query(position);
+}
+
+void client_session::remove_query(query_map::iterator position) {
+  auto bytes = position->second.request.size_bytes();
+  check_invariant(query_bytes_ >= bytes, "read bytes", "a query of {} bytes completed, but only {} are in flight", bytes,
+                  query_bytes_);
+  query_bytes_ -= bytes;
+  queries_.erase(position);
+}
+
+// -- losses -----------------------------------------------------------------------
+
+void client_session::lose_replica(recipient& to) {
+  has_replica_ = false;
+  renumber_queries();
+  opening_pauses_ = {first_pause, last_pause}; // The next replica is asked at once.
+  if (!options_.keep_results)
+    return lose_session(to);
+  refused_ = false;
+  next_sent_ = 0;
+}
+
+/// Gives all queries new numbers, because a late answer of the lost replica may be older than answers of the next one. An
+/// incomplete submission starts over, because all its replies must come from the same state.
+void client_session::renumber_queries() {
+  queries_to_send_.clear();
+  refused_reads_.clear();
+  query_bytes_ = 0;
+  for (auto& [number, x] : std::exchange(queries_, {})) {
+    builder<schema::Query> again{x.request.size_bytes()};
+    again->setNumber(next_query_);
+    again->setOperations(x.request->getOperations());
+    queries_to_send_.push_back(add_query(again.finish(), std::move(x.submissions)));
+    auto& next = queries_.rbegin()->second;
+    next.complete = x.complete;
+    next.answered = x.answered - std::exchange(next.submissions[x.complete].answered, 0);
+  }
+}
+
+/// Fails all sent operations. Those from `refused_from_cid` on were not performed; the outcome of the others is unknown. Unsent
+/// operations wait for the next session.
+void client_session::lose_session(recipient& to, uint64_t refused_from_cid, std::string_view why) {
+  auto cid = first_waiting_cid_;
+  for (auto left = sent_submissions(); left > 0; --left) {
+    auto lost = submissions_.front();
+    submissions_.pop_front();
+    expired_ -= expired_ > 0;
+    to.fail(lost.origin, cid < refused_from_cid ? session_failure::session_lost : session_failure::refused, why);
+    cid += lost.operations - lost.answered;
+  }
+  sent_.clear();
+  next_sent_ = sent_bytes_ = 0;
+  refused_ = false;
+  if (session_ != 0)
+    replaces_ = std::exchange(session_, 0); // If no session was open, `replaces_` must keep the one lost earlier.
+  first_waiting_cid_ = next_cid_ = 1;
+  opening_pauses_ = {first_pause, last_pause};
+}
+
+void client_session::end(recipient& to) {
+  for (; sent_submissions() > 0; submissions_.pop_front())
+    to.fail(submissions_.front().origin, session_failure::session_lost, {});
+  while (!queries_.empty())
+    fail_query(queries_.begin(), session_failure::not_read, to);
+  for (auto& each : std::exchange(read_submissions_, {}))
+    to.fail(each.origin, session_failure::not_read, {});
+  fail_unsent(session_failure::not_sent, {}, to);
+  unsent_reads_.clear();
+  sent_.clear();
+  next_sent_ = sent_bytes_ = expired_ = 0;
+}
+
+std::optional<message<schema::Request>> client_session::closing_request() {
+  if (session_ == 0)
+    return std::nullopt;
+  operation_buffer closes;
+  closes.add([](auto& to) { to.close(); });
+  return closes.take_request(std::exchange(session_, 0), next_cid_);
+}
+
+// -- time -------------------------------------------------------------------------
+
+void client_session::on_tick(time_point now, recipient& to) {
+  expire_operations(now, to);
+  expire_reads(now, to);
+  if (session_ == 0 || now - last_used_ <= options_.lifetime / 4)
+    return;
+  unsent_.add([](auto& packed) { packed.keep_alive(); });
+  submissions_.push_back(submission_of({}, unsent_, now));
+  last_used_ = now;
+}
+
+/// Deadlines increase in the order of submission. A sent operation keeps its cid, because it may still be performed. An unsent
+/// operation is removed, because its client is notified that it was not performed.
+void client_session::expire_operations(time_point now, recipient& to) {
+  while (expired_ < submissions_.size() && submissions_[expired_].deadline <= now) {
+    auto origin = std::exchange(submissions_[expired_].origin, {});
+    auto sent = expired_ < sent_submissions();
+    if (sent) {
+      ++expired_;
+    } else {
+      submissions_.erase(submissions_.begin() + static_cast<ptrdiff_t>(expired_));
+      unsent_.drop();
+    }
+    if (origin.connection == 0)
+      continue; // A keep-alive.
+    ++timed_out_;
+    to.fail(origin, sent ? session_failure::timed_out : session_failure::not_sent, {});
+  }
+}
+
+/// The reads of a query time out together, at the last deadline. Unsent reads time out together, at the first deadline.
+void client_session::expire_reads(time_point now, recipient& to) {
+  for (auto i = queries_.begin(); i != queries_.end();) {
+    auto each = i++;
+    if (each->second.submissions.back().deadline > now)
+      continue;
+    timed_out_ += each->second.submissions.size() - each->second.complete;
+    fail_query(each, session_failure::not_read, to);
+  }
+  if (read_submissions_.empty() || read_submissions_.front().deadline > now)
+    return;
+  timed_out_ += read_submissions_.size();
+  for (auto& each : std::exchange(read_submissions_, {}))
+    to.fail(each.origin, session_failure::not_read, {});
+  unsent_reads_.clear();
+}
+
+} // namespace synod

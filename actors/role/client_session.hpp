@@ -1,0 +1,231 @@
+// The client's side of a session with the replicas.
+#pragma once
+
+#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/events.hpp"
+#include "synod/actors/role/operation_buffer.hpp"
+
+#include <chrono>
+#include <deque>
+#include <map>
+#include <optional>
+#include <random>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace synod {
+
+/// Identifies an operation. The recipient gets the ticket back with the reply.
+struct ticket {
+  uint64_t connection = 0; ///< 0 if no connection waits for the reply
+  uint64_t number = 0;     ///< chosen by the connection
+};
+
+/// Why an operation has no reply.
+enum class session_failure : uint8_t {
+  not_sent,          ///< not performed: could not be sent within the timeout
+  refused,           ///< not performed: `why` has the reason, or is empty if the replica's queue was full
+  too_many_sessions, ///< not performed: the replicas' session limit is reached
+  timed_out,         ///< perhaps performed: it was sent, and no reply came within the timeout
+  session_lost,      ///< perhaps performed, but never after an operation of the next session
+  not_read,          ///< a read was not answered within the timeout
+  read_refused,      ///< a read was not answered: too many wait at the replica
+};
+
+/// Receives the outcomes of operations. Must ignore a late reply to an operation that has timed out.
+class recipient {
+public:
+  virtual ~recipient() = default;
+
+  virtual void deliver(ticket origin, schema::Reply::Reader reply) = 0;
+  virtual void fail(ticket origin, session_failure failure, std::string_view why) = 0;
+};
+
+/// Submits a client's operations to the replicas (PMMC section 2.1, messages/protocol.md). A gateway uses one session for all its
+/// connections, and each client actor has its own. This class has no clock and sends nothing. Its owner polls for outgoing
+/// messages and passes in the replies.
+///
+/// Operations to be decided get consecutive numbers (cids), so each is performed once and in the order of submission. The
+/// operations of one submission travel in one request. Reads need no session and travel in queries.
+///
+/// The session uses one replica at a time. If that replica is lost, all unanswered reads go to the next one. For the other
+/// operations, `keep_results` selects the behaviour:
+/// - If true, unanswered requests go to the next replica, which returns the kept results of operations already performed. Refused
+///   requests are retried, too. This costs memory in the replicated state.
+/// - If false, the session is lost, and operations in flight have an unknown outcome. The next session replaces the lost one, so
+///   no old operation is performed after a new one.
+///
+/// Bounds: `outstanding_limit_bytes` of operations, the same amount of reads, and `max_queries` queries. One submission may
+/// exceed a limit; the next one is refused.
+class client_session {
+public:
+  using time_point = backoff::time_point;
+
+  static constexpr size_t max_queries = 4096;
+
+  struct options {
+    bool keep_results = false;
+    std::optional<std::chrono::milliseconds> timeout{}; ///< for a reply; `nullopt` waits forever
+    std::chrono::milliseconds lifetime{};               ///< replicas expire a session after this idle time
+    size_t outstanding_limit_bytes = 0;
+    size_t max_in_flight = SIZE_MAX; ///< sent, unanswered operations; a single submission may exceed this
+    uint64_t seed = 0;               ///< for the random numbers that identify open requests
+  };
+
+  /// The session reports ignored replies and delayed requests to `events`, its owner's reporter.
+  explicit client_session(options opts, event_reporter events = {}) : options_{opts}, events_{events}, random_{opts.seed} {}
+
+  // -- submission
+  // Each function queues the operations that `pack` writes to an `operation_writer`, or returns false if a limit is reached. The
+  // first reply carries the ticket `origin`; further replies of the submission carry the following numbers.
+
+  template <class Pack>
+  bool submit(ticket origin, time_point now, Pack pack) {
+    if (outstanding_bytes() >= options_.outstanding_limit_bytes)
+      return false;
+    unsent_.add(pack);
+    submissions_.push_back(submission_of(origin, unsent_, now));
+    return true;
+  }
+  template <class Pack>
+  bool read(ticket origin, time_point now, Pack pack) {
+    if (!can_queue_read())
+      return false;
+    unsent_reads_.add(pack);
+    read_submissions_.push_back(submission_of(origin, unsent_reads_, now));
+    return true;
+  }
+  /// Like `read`, but uses a separate query. Replicas answer a query that asks for versions from one state, regardless of its
+  /// size.
+  template <class Pack>
+  bool read_alone(ticket origin, time_point now, Pack pack) {
+    if (!can_queue_read())
+      return false;
+    operation_buffer alone;
+    alone.add(pack);
+    auto waiting = submission_of(origin, alone, now);
+    queries_to_send_.push_back(add_query(alone.take_query(next_query_), {waiting}));
+    return true;
+  }
+  /// Returns whether a full message is queued and should be sent now.
+  bool full() const { return unsent_.full() || unsent_reads_.full(); }
+
+  // -- for the replica: the next message to send, or `nullopt`
+
+  std::optional<message<schema::Request>> next_request(time_point now);
+  std::optional<message<schema::Query>> next_query(time_point now);
+  /// Returns the request that frees the session at the replicas, or `nullopt` if no session is open. Call it after `end`.
+  std::optional<message<schema::Request>> closing_request();
+
+  // -- from the replica
+
+  void on_opened(const message<schema::Opened>& opened, time_point now, recipient& to);
+  /// Returns false if the session is lost. Another one will be opened.
+  bool on_responses(const message<schema::Responses>& responses, time_point now, recipient& to);
+  void on_answers(const message<schema::Answers>& answers, time_point now, recipient& to);
+
+  /// Starts producing messages. Call it when a replica is reachable.
+  void begin() { has_replica_ = true; }
+  /// Stops producing messages until the next `begin`. The class comment describes the effect on pending operations.
+  void lose_replica(recipient& to);
+  /// Fails all pending operations.
+  void end(recipient& to);
+  /// Fails operations that have timed out, and keeps an idle session alive.
+  void on_tick(time_point now, recipient& to);
+
+  // -- status
+
+  uint64_t session() const { return session_; } ///< 0 if no session is open
+  uint64_t timed_out() const { return timed_out_; }
+  uint64_t submitted() const { return submitted_; }
+  /// Returns the number of unanswered submissions, excluding reads.
+  size_t waiting() const { return submissions_.size(); }
+  bool has_pending_reads() const { return !read_submissions_.empty() || !queries_.empty(); }
+  bool idle() const { return submissions_.empty() && !has_pending_reads(); }
+  /// Returns the number of sent, unanswered operations, excluding reads.
+  size_t in_flight() const { return next_cid_ - first_waiting_cid_; }
+  size_t bytes_at_replica() const { return sent_bytes_; }
+  size_t outstanding_bytes() const { return sent_bytes_ + unsent_.bytes(); }
+  size_t read_bytes() const { return query_bytes_ + unsent_reads_.bytes(); }
+
+private:
+  struct submission {
+    ticket origin;
+    time_point deadline;
+    uint32_t operations;
+    uint32_t answered = 0;
+
+    ticket next() const { return origin.connection == 0 ? ticket{} : ticket{origin.connection, origin.number + answered}; }
+  };
+
+  struct sent_request {
+    uint64_t end_cid;
+    message<schema::Request> request;
+  };
+
+  struct query {
+    std::vector<submission> submissions;
+    message<schema::Query> request;
+    size_t complete = 0;   // submissions, from the front
+    uint32_t answered = 0; // operations, from the front
+    uint32_t received = 0; // replies of the current replica, from the front
+  };
+  using query_map = std::map<uint64_t, query>;
+
+  submission submission_of(ticket origin, const operation_buffer& in, time_point now);
+  bool can_queue_read() const { return queries_.size() < max_queries && read_bytes() < options_.outstanding_limit_bytes; }
+  size_t sent_submissions() const { return submissions_.size() - unsent_.size(); }
+  message<schema::Request> open_request(time_point now);
+  void fail_unsent(session_failure failure, std::string_view why, recipient& to);
+  void forget_answered();
+  void lose_session(recipient& to, uint64_t refused_from_cid = UINT64_MAX, std::string_view why = {});
+  void expire_operations(time_point now, recipient& to);
+  void expire_reads(time_point now, recipient& to);
+  uint64_t add_query(message<schema::Query> request, std::vector<submission> submissions);
+  void renumber_queries();
+  void fail_query(query_map::iterator position, session_failure failure, recipient& to);
+  void remove_query(query_map::iterator position);
+
+  static constexpr std::chrono::milliseconds first_pause{100};
+  static constexpr std::chrono::milliseconds last_pause{1000};
+
+  options options_;
+  event_reporter events_;
+  bool has_replica_ = false;
+  uint64_t submitted_ = 0;
+  uint64_t timed_out_ = 0;
+
+  // the session
+  uint64_t session_ = 0;
+  uint64_t first_waiting_cid_ = 1; // the first cid without a reply
+  uint64_t next_cid_ = 1;          // of the next operation to send
+  time_point last_used_{};
+  operation_buffer unsent_;
+  std::deque<submission> submissions_; // those that were sent, then those in unsent_
+  size_t expired_ = 0;                 // number of leading submissions that have timed out
+  std::deque<sent_request> sent_;
+  size_t next_sent_ = 0; // index of the first request in sent_ that must be resent
+  size_t sent_bytes_ = 0;
+  bool refused_ = false; // resend all of sent_ after a pause
+  backoff request_pauses_{first_pause, last_pause};
+
+  // opening a session
+  std::mt19937_64 random_;
+  uint64_t open_number_ = 0; // identifies the open request; retries reuse it, so that they open only one session
+  uint64_t replaces_ = 0;    // the session that was lost last
+  backoff opening_pauses_{first_pause, last_pause};
+
+  // reads
+  operation_buffer unsent_reads_;
+  std::vector<submission> read_submissions_; // the submissions in unsent_reads_
+  query_map queries_;                        // by number
+  uint64_t next_query_ = 1;
+  std::deque<uint64_t> queries_to_send_; // keys of queries_
+  std::vector<uint64_t> refused_reads_;  // keys of queries_, to resend after a pause
+  backoff read_pauses_{first_pause, last_pause};
+  size_t query_bytes_ = 0; // total size of queries_
+};
+
+} // namespace synod

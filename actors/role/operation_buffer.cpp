@@ -1,0 +1,75 @@
+#include "synod/actors/role/operation_buffer.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+namespace {
+
+constexpr size_t message_bytes = 96; // in addition to the operations
+
+} // namespace
+
+void operation_buffer::clear() {
+  packed_.clear();
+  submissions_.clear();
+  taken_submissions_ = 0;
+  taken_ = {};
+}
+
+void operation_buffer::drop() {
+  take({1, front()});
+}
+
+operation_buffer::part operation_buffer::next_message(size_t max_count) const {
+  part all{size(), {packed_.count() - taken_.count, bytes()}};
+  if (all.size.bytes <= full_bytes && all.size.count <= std::min(full_count, max_count))
+    return all;
+  part x;
+  for (auto i = taken_submissions_; i < submissions_.size(); ++i, ++x.submissions) {
+    auto& next = submissions_[i];
+    auto fits = x.size.bytes + next.bytes <= full_bytes && x.size.count + next.count <= std::min(full_count, max_count);
+    if (x.submissions > 0 && !fits)
+      break;
+    x.size.bytes += next.bytes;
+    x.size.count += next.count;
+  }
+  return x;
+}
+
+/// Compacts the buffer once half of it is consumed, because a busy buffer may never become empty.
+void operation_buffer::take(const part& prefix) {
+  taken_submissions_ += prefix.submissions;
+  taken_.count += prefix.size.count;
+  taken_.bytes += prefix.size.bytes;
+  if (empty())
+    return clear();
+  if (2 * taken_.bytes < packed_.size_bytes() && 2 * taken_submissions_ < submissions_.size())
+    return;
+  packed_.drop_front(taken_);
+  submissions_.erase(submissions_.begin(), submissions_.begin() + static_cast<ptrdiff_t>(taken_submissions_));
+  taken_submissions_ = 0;
+  taken_ = {};
+}
+
+message<schema::Request> operation_buffer::take_request(uint64_t session, uint64_t first_cid, size_t max_count) {
+  auto x = next_message(max_count);
+  builder<schema::Request> built{message_bytes + x.size.bytes};
+  auto commands = built->initCommands();
+  commands.setSession(session);
+  commands.setFirstCid(first_cid);
+  packed_.write(commands.initOperations(), x.size, taken_);
+  take(x);
+  return built.finish();
+}
+
+message<schema::Query> operation_buffer::take_query(uint64_t number) {
+  auto x = next_message(full_count);
+  builder<schema::Query> built{message_bytes + x.size.bytes};
+  built->setNumber(number);
+  packed_.write(built->initOperations(), x.size, taken_);
+  take(x);
+  return built.finish();
+}
+
+} // namespace synod

@@ -1,0 +1,83 @@
+#include "synod/actors/role/user_table.hpp"
+
+#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/internal/digest.hpp"
+
+#include <caf/all.hpp>
+
+#include <algorithm>
+#include <sstream>
+
+namespace synod {
+
+namespace {
+
+constexpr size_t max_user_name_bytes = 64;
+constexpr size_t hash_digits = 2 * sizeof(digest);
+
+std::optional<user_rights> parse_rights(const std::string& text) {
+  user_rights rights;
+  std::istringstream words{text + ','};
+  for (std::string word; std::getline(words, word, ',');) {
+    if (word == "read")
+      rights.read = true;
+    else if (word == "write")
+      rights.write = true;
+    else if (word == "admin")
+      rights.admin = true;
+    else
+      return std::nullopt;
+  }
+  return rights;
+}
+
+} // namespace
+
+caf::expected<user_table> user_table::parse(const std::string& text, const std::string& file) {
+  user_table table;
+  std::istringstream lines{text};
+  std::string line;
+  for (size_t number = 1; std::getline(lines, line); ++number)
+    if (auto problem = table.add(line); !problem.empty())
+      return caf::make_error(caf::sec::invalid_argument, file + ":" + std::to_string(number) + ": " + problem);
+  return table;
+}
+
+/// Returns what is wrong with the line, or an empty string. The error never quotes a word, which could be a misplaced password.
+std::string user_table::add(const std::string& line) {
+  std::istringstream words{line};
+  std::string name, rights_text;
+  if (!(words >> name) || name.starts_with('#'))
+    return {};
+  if (name.size() > max_user_name_bytes || !std::all_of(name.begin(), name.end(), [](char c) { return c >= '!' && c <= '~'; }))
+    return "expected a user name of at most " + std::to_string(max_user_name_bytes) + " printable ASCII characters";
+  words >> rights_text;
+  auto rights = parse_rights(rights_text);
+  if (!rights)
+    return "expected NAME RIGHTS HASH, where RIGHTS is read, write or admin, or several of them joined by commas";
+  std::vector<std::string> hashes;
+  for (std::string word; words >> word;)
+    hashes.push_back(lower_case(word));
+  auto is_hash = [](auto& x) { return x.size() == hash_digits && x.find_first_not_of("0123456789abcdef") == x.npos; };
+  if (hashes.empty() || !std::all_of(hashes.begin(), hashes.end(), is_hash))
+    return "expected NAME RIGHTS HASH, where HASH is the 64 hexadecimal digits that synod-ctl hash-password prints";
+  if (!users_.try_emplace(name, entry{*rights, std::move(hashes)}).second)
+    return "an earlier line has the same user: expected all hashes of a user in one line";
+  return {};
+}
+
+std::string user_table::hash(std::string_view password) {
+  return to_hex(sha256(password));
+}
+
+std::optional<login> user_table::authenticate(std::string_view user, const std::string& password_hash) const {
+  auto named = users_.find(user);
+  if (named == users_.end())
+    return std::nullopt;
+  auto matches = false;
+  for (auto& each : named->second.hashes)
+    matches |= equal_in_constant_time(each, password_hash);
+  return matches ? std::optional{login{named->first, password_hash, named->second.rights}} : std::nullopt;
+}
+
+} // namespace synod

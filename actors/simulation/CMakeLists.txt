@@ -1,0 +1,23 @@
+# The simulator is a library, so that tests and users can run it with their own roles.
+add_library(synod_simulation STATIC)
+set_target_properties(synod_simulation PROPERTIES EXPORT_NAME simulation)
+add_library(synod::simulation ALIAS synod_simulation)
+target_link_libraries(synod_simulation PUBLIC synod PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
+target_precompile_headers(synod_simulation REUSE_FROM synod_messages)
+
+synod_sources(synod_simulation
+  plan.cpp
+  processes.cpp
+  program_options.cpp
+  random.cpp
+  run.cpp
+  shrink.cpp
+  simulator.cpp
+)
+synod_headers(synod_simulation
+  random.hpp
+  simulator.hpp
+)
+add_subdirectory(faults)
+add_subdirectory(workloads)
+synod_folders(world world checks)

@@ -1,0 +1,9 @@
+synod_sources(synod_simulation
+  end_checks.cpp
+  history.cpp
+  invariants.cpp
+  invariants_of_roles.cpp
+  linearizability.cpp
+  model.cpp
+  reference.cpp
+)

@@ -1,0 +1,16 @@
+// Checks of the clients' histories at the end of a run.
+#pragma once
+
+#include "synod/actors/simulation/checks/history.hpp"
+#include "synod/actors/simulation/checks/invariants.hpp"
+
+namespace synod::simulation {
+
+struct workload;
+
+/// Checks exactly-once execution, the order within each session and connection, WATCH and linearizability. Also runs the check of
+/// `user_workload`, which may be null. Reports the first violation to `checks`. Increments `undecided` for each history whose
+/// linearizability search reached its step limit.
+void check_histories(client_histories& histories, invariants& checks, const workload* user_workload, uint64_t& undecided);
+
+} // namespace synod::simulation

@@ -1,0 +1,160 @@
+// An independent computation of the replicated state from the chosen values.
+#pragma once
+
+#include "synod/actors/replica/sessions.hpp"
+#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/simulation/random.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+namespace synod::simulation {
+
+/// Returns the running hash `sum` extended by `command`. The hash depends on the order of commands.
+uint64_t add_to_sum(uint64_t sum, arguments command);
+
+/// A summary of the commands that a state machine performed for one slot. `sum` is their hash.
+struct performed_slot {
+  slot_number slot = 0;
+  int64_t log_time = 0;
+  uint64_t commands = 0;
+  uint64_t sum = 0;
+
+  void add(arguments command);
+  bool operator==(const performed_slot&) const = default;
+};
+
+/// Wraps a state machine and reports batches, commands and restores to an observer.
+class observed_machine : public state_machine {
+public:
+  class observer {
+  public:
+    virtual ~observer() = default;
+    virtual void on_begin_batch(int64_t now, uint64_t slot) = 0;
+    virtual void on_apply(arguments command) = 0;
+    /// Called before the state machine restores a snapshot.
+    virtual void on_restore() = 0;
+  };
+
+  observed_machine(std::unique_ptr<state_machine> inner, std::shared_ptr<observer> by)
+    : inner_{std::move(inner)}, observer_{std::move(by)} {}
+
+  std::span<const command_spec> commands() const override { return inner_->commands(); }
+  void begin_batch(int64_t now, uint64_t sequence) override {
+    observer_->on_begin_batch(now, sequence);
+    inner_->begin_batch(now, sequence);
+  }
+  void apply(arguments command, reply answer) override {
+    observer_->on_apply(command);
+    inner_->apply(command, answer);
+  }
+  void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
+  void query(arguments command, reply answer) const override { inner_->query(command, answer); }
+  uint64_t version(std::string_view key) const override { return inner_->version(key); }
+  std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
+  void snapshot(const std::function<void(std::string_view)>& write) const override { inner_->snapshot(write); }
+  std::unique_ptr<snapshot_source> begin_snapshot() override { return inner_->begin_snapshot(); }
+  std::optional<std::string> restore(const std::function<std::string()>& read) override {
+    observer_->on_restore();
+    return inner_->restore(read);
+  }
+
+private:
+  std::unique_ptr<state_machine> inner_;
+  std::shared_ptr<observer> observer_;
+};
+
+/// Returns a hash of the state machine's whole state.
+uint64_t digest(const state_machine& machine);
+/// Returns a hash of a replica's sessions, including their stored results.
+uint64_t digest(const session_table& sessions);
+
+/// Performs the chosen values slot by slot on its own state machine. Replicas are compared with the result. Implements the
+/// session rules independently of the replica: exactly once, in cid order, with expiry by log time.
+class reference {
+public:
+  static constexpr slot_number digest_every = 64; ///< slots
+
+  reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime, configurations members,
+            uint64_t window);
+
+  /// Performs the value chosen for `slot_out()`.
+  void decide(const message<schema::Pvalue>& chosen);
+
+  slot_number slot_out() const { return performed_.size() + 1; }
+  int64_t log_time() const { return log_time_; }
+  /// Returns the summary of a slot below `slot_out()`.
+  const performed_slot& at(slot_number slot) const { return performed_[slot - 1]; }
+  /// Returns the digest of the state before `slot`, which must be a multiple of `digest_every`.
+  uint64_t digest_at(slot_number slot) const { return digests_.at(slot); }
+
+  struct occurrence {
+    uint64_t position = 0; ///< of the first execution among all performed operations, from 1
+    int64_t log_time = 0;  ///< of the first execution
+    uint64_t times = 0;
+    std::vector<std::string> replies; ///< formatted by `reply_text`; empty without `keep_replies`
+  };
+  /// Records the reply of every operation from now on.
+  void keep_replies() { keeps_replies_ = true; }
+  /// Returns when and how often the command or transaction with this hash (`add_to_sum` from 0) was performed.
+  occurrence find(uint64_t sum) const;
+
+  /// Evaluates the read `command` in every state from now until `end_read`.
+  void begin_read(uint64_t number, std::vector<std::string> command);
+  /// Returns all replies that the read has produced since `begin_read`.
+  std::set<std::string> end_read(uint64_t number);
+
+  /// Returns the configuration that applies to `slot`, which must be below slot_out + WINDOW.
+  const configuration& for_slot(slot_number slot) const { return std::prev(members_.upper_bound(slot))->second; }
+  const configuration& latest() const { return members_.rbegin()->second; }
+  slot_number latest_from() const { return members_.rbegin()->first; }
+  /// Returns all decided configurations, keyed by the first slot to which each applies.
+  const std::map<slot_number, configuration>& members() const { return members_; }
+
+  size_t sessions() const { return sessions_.size(); }
+  uint64_t commands_failed() const { return commands_failed_; }
+  const state_machine& machine() const { return *machine_; }
+
+private:
+  struct session {
+    uint64_t number = 0; // from the Open request
+    uint64_t next_cid = 1;
+    int64_t used = 0;
+  };
+
+  void reconfigure(schema::Configuration::Reader x);
+  void open(schema::Open::Reader x, uint64_t id);
+  void perform(schema::Commands::Reader commands);
+  void apply(const synod::operation& x, uint64_t session_id);
+  void apply(arguments command, reply answer, uint64_t& sum);
+  void expire_sessions();
+  void evaluate_open_reads();
+  void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& answers) const;
+
+  std::unique_ptr<state_machine> machine_;
+  int64_t session_lifetime_ms_;
+  std::map<slot_number, configuration> members_; // by first slot
+  uint64_t window_;
+  std::vector<performed_slot> performed_;
+  performed_slot current_;
+  std::map<slot_number, uint64_t> digests_;
+  std::map<uint64_t, session> sessions_;
+  uint64_t commands_failed_ = 0;
+  int64_t log_time_ = 0;
+  int64_t expired_at_ = 0;
+  uint64_t operations_ = 0;
+  std::unordered_map<uint64_t, occurrence> occurrences_; // by sum
+  bool keeps_replies_ = false;
+  struct open_read {
+    std::vector<std::string> command;
+    std::set<std::string> answers;
+  };
+  std::map<uint64_t, open_read> reads_; // by number
+};
+
+} // namespace synod::simulation

@@ -1,0 +1,67 @@
+// Fault injection.
+#pragma once
+
+#include "synod/actors/simulation/world/simulated_host.hpp"
+
+namespace synod::simulation {
+
+/// Injects the faults of a plan between `start` and `stop`. Each kind of fault has its own random stream.
+class nemesis {
+public:
+  nemesis(run_context& context, std::vector<simulated_host*> hosts, size_t participants);
+
+  void start();
+  /// Stops all faults: repairs links, disks and clocks, and starts the nodes that are down.
+  void stop();
+  /// Kills all processes at once and restarts `nodes` after random delays. Call after `stop`.
+  void restart(const std::vector<uint32_t>& nodes);
+  /// Starts all nodes that are down.
+  void start_all();
+
+  uint64_t faults() const { return faults_; }
+
+private:
+  using action = std::function<void(random_stream&)>;
+
+  random_stream& stream(fault kind) { return streams_[static_cast<size_t>(kind)]; }
+  bool has(fault kind) const { return context_.drawn.has(kind); }
+  void every(fault kind, duration mean, action callback);
+  void schedule_next(fault kind, duration mean, const std::shared_ptr<action>& callback);
+  void later(duration pause, std::function<void()> callback);
+  uint32_t random_node(random_stream& random) const { return static_cast<uint32_t>(random.below(hosts_.size())); }
+  /// Returns a random node that is not spared.
+  uint32_t random_victim(random_stream& random) const { return victims_[random.below(victims_.size())]; }
+
+  void start_message_faults();
+  void start_link_faults();
+  void start_process_faults();
+  void start_disk_faults();
+  void fill_disks(random_stream& random);
+  bool is_only_acceptor(uint32_t node) const;
+  bool can_lose_disk(uint32_t node) const;
+  void start_host_faults();
+  void start_membership_changes();
+  void drift(uint32_t node, random_stream& random);
+  void change_members(random_stream& random);
+
+  void cut(const std::vector<std::pair<uint32_t, uint32_t>>& links, duration length, bool holds, const char* why);
+  void partition(random_stream& random);
+  void flap(random_stream& random);
+  uint32_t worst_victim(random_stream& random) const;
+  static duration downtime(random_stream& random);
+  void power_cut(random_stream& random, uint32_t node);
+  void stop_node(uint32_t node, simulated_host::stop_mode how, duration length);
+  void start_node(uint32_t node);
+
+  run_context& context_;
+  std::vector<simulated_host*> hosts_;
+  std::vector<uint32_t> victims_; // the nodes that are not spared
+  size_t participants_;
+  std::vector<random_stream> streams_;
+  bool stopped_ = false;
+  uint64_t faults_ = 0;
+  uint64_t clock_turns_ = 0;
+  std::vector<std::pair<uint32_t, uint32_t>> cuts_;
+};
+
+} // namespace synod::simulation

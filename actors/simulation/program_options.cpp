@@ -1,0 +1,65 @@
+#include "synod/actors/simulation/program_options.hpp"
+
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/messages/versions.hpp"
+
+#include <CLI/CLI.hpp>
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <random>
+#include <thread>
+
+namespace synod::simulation {
+
+std::optional<int> parse_options(program_options& parsed, int argc, char** argv) {
+  auto& [options, runs, jobs, trace_file] = parsed;
+  std::string faults = "all";
+  unsigned nodes = 0, clients = 0, seconds = 60;
+  jobs = std::max(1u, std::thread::hardware_concurrency());
+  CLI::App app{"Runs the real roles in virtual time, injects faults, and checks the Paxos invariants after every step.",
+               options.program};
+  auto* seed = app.add_option("--seed", options.seed, "Seed that determines the whole run (default: random, and printed)");
+  app.add_option("--runs", runs, "Number of consecutive seeds to run, starting at --seed")
+    ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
+    ->capture_default_str();
+  app.add_option("--nodes", nodes, "Number of acceptors (default: 3, 5 or 7, depending on the seed)")->check(CLI::Range(1, 7));
+  app.add_option("--clients", clients, "Number of clients (default: 1 to 12, depending on the seed)")->check(CLI::Range(1, 60));
+  app
+    .add_option(
+      "--faults", faults,
+      "Faults to inject: 'all' (each run picks about half), 'all,-NAME' (never NAME), 'NAME,NAME' (exactly these) or 'none'")
+    ->capture_default_str();
+  app
+    .add_option("--virtual-seconds", seconds,
+                "Duration of faults and load in each run; afterwards all pending operations must complete")
+    ->check(CLI::Range(1, 86400))
+    ->capture_default_str();
+  app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
+  app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
+  app.set_version_flag("--version", release_version);
+  std::string footer = "Faults:\n";
+  for (auto& each : fault_descriptions())
+    footer += fmt::format("  {:12} {}\n", each.name, each.help);
+  footer += "\nExit status: 0 all runs passed, 1 a run failed (a minimized command to repeat it is printed), 2 invalid options.";
+  app.footer(footer);
+  if (auto status = parse_command_line(app, argc, argv))
+    return *status;
+  options.draws_faults = faults.starts_with("all") || faults.starts_with('-');
+  if (auto problem = parse_faults(faults, options.faults))
+    return bad_arguments(*problem + "\nSee " + options.program + " --help.");
+  if (!trace_file.empty() && runs > 1)
+    return bad_arguments("--trace requires --runs=1");
+  if (options.seed + (runs - 1) < options.seed)
+    return bad_arguments(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
+  options.virtual_time = std::chrono::seconds{seconds};
+  if (nodes > 0)
+    options.nodes = nodes;
+  if (clients > 0)
+    options.clients = clients;
+  if (seed->count() == 0)
+    options.seed = std::random_device{}();
+  return std::nullopt;
+}
+
+} // namespace synod::simulation

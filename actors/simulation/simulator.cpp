@@ -1,0 +1,126 @@
+#include "synod/actors/simulation/simulator.hpp"
+
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/simulation/processes.hpp"
+#include "synod/actors/simulation/program_options.hpp"
+#include "synod/actors/simulation/shrink.hpp"
+
+#include <sys/resource.h>
+
+#include <cstring>
+#include <filesystem>
+#include <iostream>
+
+namespace synod::simulation {
+
+namespace {
+
+double processor_seconds() {
+  rusage used{};
+  ::getrusage(RUSAGE_CHILDREN, &used);
+  auto seconds = [](timeval x) { return static_cast<double>(x.tv_sec) + static_cast<double>(x.tv_usec) / 1e6; };
+  return seconds(used.ru_utime) + seconds(used.ru_stime);
+}
+
+void print_numbers(const run_options& options, const run_statistics& x) {
+  auto cpu = processor_seconds();
+  auto virtual_seconds = static_cast<double>(x.virtual_ms) / 1000;
+  print_to(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", x.runs, options.seed, options.seed + x.runs - 1);
+  print_to(stdout, "{:.0f} virtual seconds in {:.1f} s of processor time: {:.0f} per second\n", virtual_seconds, cpu,
+           virtual_seconds / cpu);
+  print_to(stdout,
+           "{} operations of clients ({} with an unknown outcome), {} slots, {} messages between roles, {} steps of actors\n",
+           x.operations, x.unknown, x.slots, x.messages, x.steps);
+  print_to(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", x.fault_events, x.starts, x.cuts);
+  if (x.leased_rounds > 0)
+    print_to(stdout, "{} read rounds were answered under a lease\n", x.leased_rounds);
+  if (x.max_wait_ms > 0)
+    print_to(stdout, "during faults, a healthy majority answered within {:.1f} s\n", static_cast<double>(x.max_wait_ms) / 1000);
+  if (x.undecided > 0)
+    print_to(stdout, "the linearizability search reached its step limit for {} histories; they passed all other checks\n",
+             x.undecided);
+}
+
+int report(const run_options& options, const failure& failed, const registry& known) {
+  auto failing = options;
+  failing.seed = failed.seed;
+  switch (failed.what.what) {
+    case outcome::kind::crashed:
+      if (failed.what.signal == 0)
+        print_to(stdout, "seed {} ends its process\n", failed.seed);
+      else
+        print_to(stdout, "seed {} ends with signal {} ({})\n", failed.seed, failed.what.signal, ::strsignal(failed.what.signal));
+      break;
+    case outcome::kind::hung:
+      print_to(stdout, "seed {} has not ended after {} minutes\n", failed.seed, max_run_time.count());
+      print_to(stdout, "\nTo repeat it: {}\n", command_line(failing));
+      return exit_status::failed; // Shrinking would wait for the timeout many times.
+    default:
+      print_to(stdout, "seed {} breaks {}; making it smaller ...\n", failed.seed, failed.what.invariant);
+  }
+  std::fflush(stdout);
+  auto small = shrink(failing, failed.what, known);
+  print_to(stdout, "\n");
+  run_in_child(small, known, true);
+  print_to(stdout, "\nTo repeat it:     {}\nAs it was found:  {}\n", command_line(small), command_line(failing));
+  return exit_status::failed;
+}
+
+int trace_one(const run_options& options, const registry& known, const std::string& path) {
+  auto* file = path == "-" ? stdout : std::fopen(path.c_str(), "w");
+  if (!file) {
+    std::perror(("error: cannot write " + path).c_str());
+    return exit_status::bad_arguments;
+  }
+  ::setvbuf(file, nullptr, _IOLBF, 1 << 16); // Line buffering preserves the trace if the run crashes.
+  auto result = run(options, known, {true, file});
+  auto written = std::ferror(file) == 0 && (file == stdout || std::fclose(file) == 0);
+  if (!written) {
+    std::perror(("error: cannot write " + path).c_str());
+    return exit_status::failed;
+  }
+  if (!result.broken) {
+    std::cerr << "seed " << options.seed << ": no invariant is broken" << std::endl;
+    return exit_status::clean;
+  }
+  std::cerr << "seed " << options.seed << " breaks " << result.broken->invariant << ": " << result.broken->text << std::endl;
+  return exit_status::failed;
+}
+
+int simulate(const registry& known, const run_options& defaults, int argc, char** argv) {
+  program_options given{defaults};
+  if (auto status = parse_options(given, argc, argv))
+    return *status;
+  if (!given.trace_file.empty())
+    return trace_one(given.first_run, known, given.trace_file);
+  run_statistics numbers;
+  if (auto failed = run_all(given.first_run, given.runs, given.jobs, known, numbers))
+    return report(given.first_run, *failed, known);
+  print_numbers(given.first_run, numbers);
+  return std::fflush(stdout) == 0 ? exit_status::clean : exit_status::failed;
+}
+
+} // namespace
+
+int run_simulator(const registry& known, int argc, char** argv) {
+  return simulate(known, {}, argc, argv);
+}
+
+int run_simulator(const registry& known, const workload& user_workload, int argc, char** argv) {
+  run_options options;
+  options.program = std::filesystem::path{argv[0]}.filename();
+  options.user_workload = &user_workload;
+  std::string problem;
+  if (auto* machine = known.machine(user_workload.machine); !machine)
+    problem = "the registry has no state machine '" + user_workload.machine + "'";
+  else if (!user_workload.next)
+    problem = "the workload has no 'next' function to generate commands";
+  for (auto& role : user_workload.roles)
+    if (!known.role(role))
+      problem = "the registry has no role '" + role + "'";
+  if (!problem.empty())
+    return bad_arguments(problem);
+  return simulate(known, options, argc, argv);
+}
+
+} // namespace synod::simulation

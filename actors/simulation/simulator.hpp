@@ -1,0 +1,16 @@
+// The entry point of a simulator program.
+#pragma once
+
+#include "synod/actors/role/registry.hpp"
+#include "synod/actors/simulation/workloads/workload.hpp"
+
+namespace synod::simulation {
+
+/// Runs synod-sim with the roles of `known` and the key-value state machine. Parses the command line and runs seeds until all
+/// have passed or one fails. Returns the exit status: 0 on success, 1 if a run failed, 2 for invalid options.
+int run_simulator(const registry& known, int argc, char** argv);
+
+/// Runs the simulator with a user's state machine, roles and commands.
+int run_simulator(const registry& known, const workload& user_workload, int argc, char** argv);
+
+} // namespace synod::simulation

@@ -1,0 +1,120 @@
+#include "synod/actors/simulation/workloads/steady_client.hpp"
+
+#include "synod/messages/operations.hpp"
+
+#include <algorithm>
+
+namespace synod::simulation {
+
+namespace {
+
+constexpr std::chrono::seconds startup_time{5}; // time for the cluster to start before the first probe
+constexpr std::chrono::seconds pause{1};        // between probes and between retries
+
+} // namespace
+
+steady_client::steady_client(run_context& context) : context_{context}, random_{context.drawn.options.seed, "steady client"} {
+  strand_.process = ++context.processes;
+  roles_.push_back({"client",
+                    make_client_endpoint(context.time, [this](uint64_t, const caf::message& content) { on_message(content); }),
+                    &strand_});
+}
+
+void steady_client::on_message(const caf::message& content) {
+  if (content.match_elements<message<schema::Opened>>()) {
+    if (auto& x = content.get_as<message<schema::Opened>>(0); x->isSession() || x->isTooMany())
+      on_answer(x->getNumber(), &probe::opened);
+  } else if (content.match_elements<message<schema::Answers>>()) {
+    if (auto& x = content.get_as<message<schema::Answers>>(0); !x->getRefused())
+      on_answer(x->getNumber(), &probe::read);
+  }
+}
+
+void steady_client::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
+  if (role_name == "replica")
+    probes_[other].replica = handle;
+}
+
+void steady_client::start() {
+  if (!context_.drawn.spared.empty())
+    context_.time.after(startup_time, [this] { probe_replicas(); });
+}
+
+void steady_client::probe_replicas() {
+  if (finished_)
+    return;
+  for (auto& [node, x] : probes_) {
+    if (!context_.drawn.spares(node))
+      continue;
+    if (x.number == 0) {
+      x.number = random_.next() | 1; // Never 0.
+      x.since = context_.time.now();
+      x.opened = x.read = false;
+    } else if (context_.time.now() - x.since > max_wait) {
+      return context_.checks->fail(
+        "liveness", fmt::format("a majority is healthy and connected, but replica {} has not answered {} for {} s",
+                                context_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", max_wait.count()));
+    }
+    send_probe(x);
+  }
+  context_.time.after(pause, [this] { probe_replicas(); });
+}
+
+void steady_client::start_final_reads(const std::vector<uint32_t>& nodes) {
+  final_nodes_ = nodes;
+  for (auto node : nodes) {
+    auto& x = probes_[node];
+    x.number = random_.next() | 1;
+    x.since = context_.time.now();
+    x.opened = true; // Skip opening a session, which would be a write.
+    x.read = false;
+  }
+  retry_final_reads();
+}
+
+void steady_client::retry_final_reads() {
+  for (auto node : final_nodes_)
+    send_probe(probes_[node]);
+  if (!describe_pending().empty())
+    context_.time.after(pause, [this] { retry_final_reads(); });
+}
+
+std::string steady_client::describe_pending() const {
+  std::string names;
+  for (auto node : final_nodes_)
+    if (!probes_.at(node).read)
+      names += (names.empty() ? "" : ", ") + context_.drawn.config->nodes[node].name;
+  return names;
+}
+
+void steady_client::send_probe(probe& x) {
+  if (!x.replica)
+    return;
+  if (!x.opened) {
+    builder<schema::Request> open;
+    open->initOpen().setNumber(x.number);
+    send_as_client(roles_.front().handle, x.replica, open.finish());
+  }
+  if (!x.read) {
+    builder<schema::Query> query;
+    query->setNumber(x.number);
+    operation_writer versions;
+    versions.versions({"r0"});
+    versions.write(query->initOperations());
+    send_as_client(roles_.front().handle, x.replica, query.finish());
+  }
+}
+
+void steady_client::on_answer(uint64_t number, bool probe::*which) {
+  for (auto& [node, x] : probes_)
+    if (x.number == number) {
+      x.*which = true;
+      if (!x.opened || !x.read)
+        continue;
+      x.number = 0;
+      if (final_nodes_.empty())
+        longest_ = std::max(longest_, context_.time.now() - x.since);
+    }
+}
+
+} // namespace synod::simulation

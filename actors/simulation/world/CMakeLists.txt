@@ -1,0 +1,9 @@
+synod_sources(synod_simulation
+  network.cpp
+  simulated_disk.cpp
+  simulated_host.cpp
+  tcp.cpp
+  timeline.cpp
+  trace.cpp
+  wire_copy.cpp
+)

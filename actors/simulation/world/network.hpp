@@ -1,0 +1,152 @@
+// The simulated network between processes.
+#pragma once
+
+#include "synod/actors/simulation/world/timeline.hpp"
+#include "synod/actors/simulation/world/trace.hpp"
+#include "synod/actors/simulation/world/wire_copy.hpp"
+
+#include <map>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace synod::simulation {
+
+/// A process on the network: a node of the cluster or a client.
+class participant {
+public:
+  struct role {
+    std::string name;
+    caf::actor handle;
+    strand* on;
+  };
+
+  virtual ~participant() = default;
+  virtual const std::string& name() const = 0;
+  /// Returns whether the process is running.
+  virtual bool alive() const = 0;
+  virtual const std::vector<role>& roles() const = 0;
+  /// Reports that role `name` of `other` is reachable at `handle`, or unreachable if `handle` is null.
+  virtual void on_peer(uint32_t other, const std::string& name, const caf::strong_actor_ptr& handle) = 0;
+  /// Returns whether this process accepts a connection with the given one.
+  virtual bool admits(participant&) { return true; }
+};
+
+/// Simulates the connections that node actors maintain. A connection breaks when a process stops or a link is silent for too
+/// long. Each end notices after its own delay, and the connection is reestablished with new handles. There are two kinds of
+/// messages:
+/// - Messages between the paper's roles need only fair links. They may be lost, delayed, duplicated and reordered.
+/// - Messages of clients and of users' roles, and CAF's requests and responses, arrive in order and without loss while the
+///   connection lasts. Pending requests fail when it breaks.
+///
+/// Each message between hosts must have registered types. Messages of users' roles are always serialized and read back, because
+/// they may contain handles. Of Synod's own messages, the first `always_serialized` of each type and 1 % of the others are. Roles
+/// of the same process also communicate through a link, which has no loss or delay.
+class network {
+public:
+  static constexpr unsigned always_serialized = 10;
+
+  /// The properties of one direction between two participants.
+  struct link {
+    duration latency{0};
+    duration jitter{0};
+    uint32_t drop_per_million = 0;
+    uint32_t duplicate_per_million = 0;
+    uint32_t reorder_per_million = 0;
+    duration reorder_by{0};
+    duration extra{0};
+    uint64_t bytes_per_second = 0; // 0: unlimited
+    // Internal state of the network:
+    unsigned cuts = 0;
+    bool holds = false; // during a cut, messages are held back instead of dropped
+    uint64_t cut_number = 0;
+    duration last_arrival{0};
+    duration busy_until{0}; // when all queued bytes will have been transmitted
+    std::vector<std::function<void()>> held;
+  };
+
+  network(timeline& time, trace& tracer, uint64_t seed, std::vector<participant*> all, size_t nodes);
+  ~network();
+
+  link& between(uint32_t from, uint32_t to) { return links_[from * all_.size() + to]; }
+
+  /// Connects a participant whose process has started.
+  void on_start(uint32_t index);
+  /// Disconnects a stopped process. With `silently`, its host is down too, so peers notice only by a timeout.
+  void on_stop(uint32_t index, bool silently);
+  /// Blocks one direction. Cuts nest: each needs its own call of `repair`. See `link::holds`.
+  void cut(uint32_t from, uint32_t to, bool holds);
+  void repair(uint32_t from, uint32_t to);
+  /// Breaks the connection between `a` and `b`. They reconnect later.
+  void reset(uint32_t a, uint32_t b);
+
+  uint64_t messages() const { return messages_; }
+  uint64_t lost() const { return lost_; }
+
+  /// Calls `arrive` after the link's delay, in order and without loss, like a TCP stream. A cut delays the call until the repair.
+  void carry_bytes(uint32_t from, uint32_t to, std::function<void()> arrive);
+
+  /// Called for every message of a role when it is sent and when it arrives.
+  std::function<void(uint32_t from, const caf::message&)> on_send;
+  std::function<void(uint32_t to, const caf::message&)> on_arrival;
+  /// Called if a real link could not carry a message.
+  std::function<void(const std::string& why)> on_unsendable;
+
+private:
+  friend class simulated_proxy;
+
+  struct connection {
+    uint32_t ends[2] = {0, 0};
+    uint64_t number = 0; // incremented each time the connection is established
+    bool up[2] = {false, false};
+    bool reconnecting = false;
+    std::vector<caf::strong_actor_ptr> proxies[2]; // at each end: for the peer's roles in order, then for other actors
+    std::vector<std::string> announced[2];         // at each end: the roles reported as reachable
+  };
+
+  using handle = caf::strong_actor_ptr;
+
+  /// A message in flight.
+  struct packet {
+    connection* via;
+    uint64_t number; // of the connection
+    int from;        // the sender's side: 0 or 1
+    handle sender;   // a handle of the sending process
+    handle receiver;
+    caf::message_id id;
+    caf::message content;
+    bool in_order = false;
+    std::shared_ptr<const wire_copy> bytes{}; // null: `content` is delivered as it is
+  };
+
+  connection& of(uint32_t a, uint32_t b);
+  void reconnect_later(connection& x, duration pause);
+  void establish(connection& x);
+  void create_role_proxies(connection& x, int side);
+  void disconnect_later(connection& x, int side, duration after);
+  void disconnect(connection& x, int side);
+  handle proxy_for(connection& x, int side, const handle& actor);
+  handle as_seen_by(uint32_t viewer, uint32_t holder, handle actor);
+  void report_exit(connection& x, int side, const handle& actor, const handle& substitute);
+  void on_strand_of(uint32_t index, const std::function<void()>& action);
+  void carry(packet x);
+  bool serialize(packet& x, bool is_protocol);
+  void send(packet x);
+  void arrive(const packet& x);
+
+  timeline& timeline_;
+  trace& trace_;
+  random_stream random_;
+  random_stream sampling_;
+  std::unordered_map<const std::type_info*, unsigned> serialized_; // by type, up to `always_serialized`
+  std::vector<participant*> all_;
+  size_t nodes_;
+  std::vector<link> links_;
+  std::vector<connection> connections_; // one for each pair i < j, where i is a node
+  std::vector<connection> own_;         // a fault-free connection of each participant with itself
+  uint64_t messages_ = 0;
+  uint64_t lost_ = 0;
+};
+
+} // namespace synod::simulation

@@ -1,0 +1,115 @@
+// A simulated disk with the worst behaviour that real disks may show.
+#pragma once
+
+#include "synod/actors/role/disk.hpp"
+#include "synod/actors/simulation/random.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace synod::simulation {
+
+/// The disk of one host, including the kernel's page cache. Outlives the processes that use it.
+///
+/// Each file has a cached content, which processes read, and a stored content. A write changes the cache and marks sectors dirty.
+/// A sync stores the dirty sectors and the file size. Likewise, creating, renaming or removing a file is durable only after a
+/// sync of its directory. Directories themselves are durable immediately.
+///
+/// - Killing a process loses nothing.
+/// - A power cut keeps a prefix of the dirty sectors in write order, or any subset if writes may be torn. The same applies to
+///   unsynced changes of names.
+/// - A failed file sync stores some sectors but marks all as clean, as a real kernel does. The others must be written again.
+/// - A failed directory sync changes nothing and can be retried.
+/// - On a full disk, files cannot grow but can be overwritten in place.
+class platter {
+public:
+  static constexpr size_t sector_bytes = 512;
+  static constexpr uint64_t unlimited_bytes = uint64_t{1} << 40; ///< free space reported without `fill`
+
+  struct faults {
+    uint32_t error_per_million = 0; ///< failure rate of modifying operations
+    bool torn = false;
+  };
+
+  /// Schedules a job that a process has submitted.
+  using submit_function = std::function<void(disk::lane, std::function<caf::error()> work, disk::completion done)>;
+
+  explicit platter(uint64_t seed, uint64_t host) : random_{seed, "disk", host} {}
+
+  /// Returns a process's view of the disk, and unplugs the previous view. After `unplug`, modifications through the view are
+  /// silently ignored. Without `on_submit`, submitted jobs run immediately.
+  std::unique_ptr<disk> plug(submit_function on_submit = {});
+  void unplug();
+  /// Unplugs the disk after this number of modifying operations. The next write may be applied partially.
+  void unplug_after(uint64_t operations);
+  /// Cancels `unplug_after`.
+  void cancel_unplug() { plug_->operations_left.reset(); }
+  bool plugged() const { return plug_ && plug_->on; }
+
+  /// Simulates a power cut: unsynced data may be lost.
+  void cut_power();
+  /// Deletes all files.
+  void erase();
+
+  /// Limits the disk's size so that `left_bytes` are free now. `nullopt` removes the limit.
+  void fill(std::optional<uint64_t> left_bytes);
+  bool is_filled() const { return size_bytes_.has_value(); }
+  uint64_t free_bytes() const;
+
+  faults& behaviour() { return faults_; }
+  /// Called at each sync of a file, before its outcome is known.
+  std::function<void()> on_sync;
+
+private:
+  friend class plugged_disk;
+  friend class plugged_file;
+
+  struct content {
+    std::vector<std::byte> cached;
+    std::vector<std::byte> stored;
+    std::vector<size_t> dirty; // sectors, in the order in which they became dirty
+    std::vector<bool> is_dirty;
+  };
+  using content_ptr = std::shared_ptr<content>;
+  using names = std::map<std::string, content_ptr>;
+
+  /// The creation, removal or renaming of a file.
+  struct name_change {
+    std::string old_name; // empty: the file was created
+    std::string new_name; // empty: the file was removed
+    content_ptr file;
+  };
+
+  struct plug_state {
+    bool on = true;
+    std::optional<uint64_t> operations_left;
+
+    /// Counts an operation. Returns whether the disk is still plugged in for it.
+    bool count_operation() {
+      if (on && operations_left && (*operations_left)-- == 0)
+        on = false;
+      return on;
+    }
+  };
+
+  void write(content& to, size_t offset, std::span<const std::byte> bytes);
+  void store(content& of, size_t sector);
+  void lose_sectors(content& of);
+  void change(name_change x);
+  static void apply(const name_change& x, names& to);
+  uint64_t used_bytes() const;
+  bool fails() { return random_.chance(faults_.error_per_million); }
+
+  random_stream random_;
+  faults faults_;
+  names cached_names_;
+  names stored_names_;
+  std::optional<uint64_t> size_bytes_;  // nullopt: unlimited
+  std::vector<name_change> not_synced_; // oldest first
+  std::shared_ptr<plug_state> plug_;
+};
+
+} // namespace synod::simulation

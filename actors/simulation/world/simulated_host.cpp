@@ -1,0 +1,462 @@
+#include "synod/actors/simulation/world/simulated_host.hpp"
+
+#include "synod/actors/node/transport/actor_directory.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/sockets.hpp"
+
+#include <spdlog/sinks/base_sink.h>
+#include <spdlog/spdlog.h>
+
+namespace synod::simulation {
+
+namespace {
+
+constexpr int64_t start_time_us = 1'700'000'000'000'000; // initial value of all wall clocks, since 1970
+
+/// Copies the roles' log lines into the trace.
+class trace_sink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+public:
+  trace_sink(const timeline& time, trace& tracer) : time_{time}, trace_{tracer} {}
+
+protected:
+  void sink_it_(const spdlog::details::log_msg& x) override {
+    trace_.record(time_.now(), "{} logs: {}", std::string_view{x.logger_name.data(), x.logger_name.size()},
+                  std::string_view{x.payload.data(), x.payload.size()});
+  }
+  void flush_() override {}
+
+private:
+  const timeline& time_;
+  trace& trace_;
+};
+
+} // namespace
+
+simulated_host::simulated_host(run_context& context, uint32_t index)
+  : context_{context},
+    index_{index},
+    description_{context.drawn.config->nodes[index]},
+    disk_{context.drawn.options.seed, index},
+    random_{context.drawn.options.seed, "host", index},
+    log_{std::make_shared<spdlog::logger>(description_.name, std::make_shared<trace_sink>(context.time, context.tracer))},
+    disk_times_{context.drawn.options.seed, "disk times", index} {
+  log_->set_level(context.tracer.on() ? spdlog::level::debug : spdlog::level::off);
+}
+
+simulated_host::~simulated_host() = default;
+
+int64_t simulated_host::wall_clock_us() const {
+  auto us = [](duration x) { return std::chrono::duration_cast<std::chrono::microseconds>(x).count(); };
+  auto now = context_.time.now();
+  return start_time_us + us(now) + ahead_us_ + us(now - drift_since_) * drift_per_million_ / 1'000'000;
+}
+
+int64_t simulated_host::start_time_ms() {
+  return start_time_us / 1000;
+}
+
+void simulated_host::set_clock(int64_t ahead_us, int64_t drift_per_million) {
+  ahead_us_ = ahead_us;
+  drift_per_million_ = drift_per_million;
+  drift_since_ = context_.time.now();
+}
+
+void simulated_host::set_rate(int64_t per_million) {
+  boot_clock_ = boot_clock();
+  rate_since_ = context_.time.now();
+  rate_per_million_ = per_million;
+}
+
+duration simulated_host::boot_clock() const {
+  auto passed_us = std::chrono::duration_cast<std::chrono::microseconds>(context_.time.now() - rate_since_).count();
+  return boot_clock_ + duration{passed_us * rate_per_million_ / 1000};
+}
+
+void simulated_host::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
+  auto& nodes = context_.drawn.config->nodes;
+  auto id = other < nodes.size() ? nodes[other].id : node_id{0}; // Clients have no node id.
+  for (auto& each : roles_)
+    context_.time.as(*each.on, [&] { caf::anon_send(each.handle, peer{id, role_name, handle}); });
+}
+
+/// The environment of one process. Roles of a dead process may still hold it.
+class simulated_host::simulated_environment : public environment {
+public:
+  explicit simulated_environment(simulated_host& on) : host_{on}, directory_{"/" + on.name()} {
+    files_ = on.disk_.plug([&on](disk::lane where, std::function<caf::error()> work, disk::completion done) {
+      on.submit(where, {std::move(work), std::move(done)});
+    });
+  }
+
+  caf::actor_system& system() override { return host_.context_.time.system(); }
+  int64_t wall_clock_us() const override { return host_.wall_clock_us(); }
+  std::chrono::nanoseconds boot_clock() const override { return host_.boot_clock(); }
+  uint64_t random() override { return host_.random_.next(); }
+  synod::disk& files() override { return *files_; }
+  const std::filesystem::path& data_directory() const override { return directory_; }
+  caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override {
+    return host_.context_.connections->listen(host_.index_, host_.main_);
+  }
+  std::unique_ptr<state_machine> make_state_machine() override {
+    auto& config = *host_.config_;
+    auto made = host_.context_.known.machine(config.state_machine)->make(config.machine_options, random());
+    // A replica also creates state machines after it was spawned, to restore snapshots.
+    auto is_replica = host_.spawning_ == "replica" || host_.spawning_.empty();
+    return is_replica ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
+  }
+  spdlog::logger& log() override { return *host_.log_; }
+  void report(const event& x) override { log().debug(to_string(x, host_.context_.drawn.config.get())); }
+  void fatal(const std::string& why) override { host_.die(why); }
+
+private:
+  simulated_host& host_;
+  std::filesystem::path directory_;
+  std::unique_ptr<synod::disk> files_;
+};
+
+caf::expected<caf::actor> simulated_host::spawn(const std::string& role_name) {
+  spawning_ = role_name;
+  return context_.known.role(role_name)->spawn({{config_, description_.id, directory_.incarnation()},
+                                                config_->options_of(role_name),
+                                                environment_,
+                                                directory_.has_stored(role_name),
+                                                actors_});
+}
+
+void simulated_host::start(std::optional<uint64_t> operations) {
+  auto& time = context_.time;
+  if (has_left())
+    return;
+  alive_ = true;
+  context_.tracer.record(time.now(), "{} STARTS (start {})", name(), ++starts_);
+  environment_ = std::make_shared<simulated_environment>(*this);
+  if (operations)
+    disk_.unplug_after(*operations);
+  main_ = strand{};
+  main_.process = ++context_.processes;
+  start_roles();
+  if (alive_ && !disk_.plugged()) {
+    stop(stop_mode::power);
+    if (on_end)
+      on_end();
+  }
+  if (!alive_)
+    return;
+  disk_.cancel_unplug();
+  auto* found = find<acceptor>();
+  cuts_ += found && found->repaired_torn_write();
+  context_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
+  context_.net->on_start(index_);
+}
+
+/// Follows the startup of a real process (actors/node/process/process.hpp). Stops at the first error.
+void simulated_host::start_roles() {
+  auto& files = environment_->files();
+  directory_ = {};
+  known_ = std::make_shared<peer_identities>();
+  hello_.reset();
+  if (auto problem = load_members(); stops_on(problem))
+    return;
+  auto failure =
+    directory_.open(files, environment_->data_directory(), {config_->name, name(), description_.id, {}}, random_.next());
+  if (stops_on(failure ? failure->text : std::string{}))
+    return;
+  auto problem = known_->open(files, environment_->data_directory());
+  if (stops_on(problem ? text_of(problem) : std::string{}))
+    return;
+  problem = members_.needs_storing() ? members_.remember(files, environment_->data_directory())() : caf::error{};
+  if (stops_on(problem ? text_of(problem) : std::string{}))
+    return;
+  hello_.emplace(config_, description_.id, directory_.token(), known_);
+  spawn_node_stub();
+  if (context_.drawn.options.user_workload) // Only users' roles need the actor directory.
+    spawn_directory();
+  for (auto& role_name : description_.roles) {
+    context_.time.as(main_, [&] {
+      auto spawned = spawn(role_name);
+      if (spawned) {
+        context_.time.pin(*spawned, main_);
+        roles_.push_back({role_name, *spawned, &main_});
+      } else if (disk_.plugged()) {
+        die(text_of(spawned.error()));
+      }
+    });
+    spawning_.clear();
+    context_.time.settle({&main_}); // Run the role's initialization.
+    if (!alive_ || !disk_.plugged())
+      return;
+  }
+  failure = directory_.seal(files, description_.roles);
+  has_started_ |= !stops_on(failure ? failure->text : std::string{});
+}
+
+/// Loads the configurations from the disk, the initial cluster file or a member. Returns an error message, or an empty string.
+std::string simulated_host::load_members() {
+  members_ = {};
+  if (auto problem = members_.read(environment_->files(), environment_->data_directory()))
+    return text_of(problem);
+  auto joins = context_.drawn.joins(index_);
+  auto file = joins ? context_.drawn.config : context_.drawn.initial_config;
+  if (members_.empty() && !joins)
+    members_.begin(*file);
+  if (members_.empty()) {
+    auto received = context_.ask_member(index_);
+    if (!received)
+      return "cannot join: no member is running (simulated)";
+    members_.join(*received);
+  }
+  config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
+  return {};
+}
+
+/// Replaces the node actor (actors/node/members/node_members.cpp): handles progress reports of the local replica and other nodes.
+class simulated_host::node_stub : public caf::event_based_actor {
+public:
+  node_stub(caf::actor_config& config, simulated_host* of) : caf::event_based_actor{config}, host_{of} {}
+
+  caf::behavior make_behavior() override {
+    return {
+      [this](const peer& x) {
+        if (x.role == "node" && x.handle)
+          others_[x.node] = x.handle;
+        else if (x.role == "node")
+          others_.erase(x.node);
+      },
+      [this](const message<schema::Performed>& report) { host_->learn(configurations_of(report->getConfigurations())); },
+      [this](const message<schema::Durable>& report) { host_->on_durable(report, others_); },
+    };
+  }
+  void on_exit() override { others_.clear(); }
+  const char* name() const override { return "node"; }
+
+private:
+  simulated_host* host_;
+  std::map<node_id, caf::strong_actor_ptr> others_;
+};
+
+void simulated_host::spawn_node_stub() {
+  auto& time = context_.time;
+  time.as(main_, [&] {
+    auto actor = caf::actor_cast<caf::actor>(time.system().spawn<node_stub>(this));
+    time.pin(actor, main_);
+    roles_.push_back({"node", actor, &main_});
+  });
+  time.settle({&main_});
+}
+
+void simulated_host::spawn_directory() {
+  context_.time.as(main_, [&] {
+    roles_.push_back({actor_directory_name, spawn_actor_directory(context_.known, environment_, id()), &main_});
+    context_.time.pin(roles_.back().handle, main_);
+  });
+  actors_ = {roles_.back().handle, id()};
+}
+
+void simulated_host::learn(const configurations& received) {
+  if (!alive_ || !members_.learn(received))
+    return;
+  context_.tracer.record(context_.time.now(), "{} knows configuration {}", name(), members_.number());
+  auto file = context_.drawn.joins(index_) ? context_.drawn.config : context_.drawn.initial_config;
+  config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
+  hello_.emplace(config_, description_.id, directory_.token(), known_);
+  submit(disk::lane::background,
+         {members_.remember(environment_->files(), environment_->data_directory())}); // May fail on a full disk.
+}
+
+void simulated_host::on_durable(const message<schema::Durable>& report, const std::map<node_id, caf::strong_actor_ptr>& others) {
+  if (report->getNode() == description_.id) {
+    for (auto& [node, handle] : others)
+      if (node != description_.id && members_.was_removed(node))
+        caf::anon_send(caf::actor_cast<caf::actor>(handle), report);
+    return;
+  }
+  learn(configurations_of(report->getConfigurations()));
+  members_.note_durable(report->getNode(), report->getLatest());
+  if (alive_ && members_.may_leave(description_.id))
+    leave();
+}
+
+void simulated_host::leave() {
+  context_.tracer.record(context_.time.now(), "{} LEAVES", name());
+  context_.checks->leaves(index_);
+  members_.leave();
+  static_cast<void>(members_.remember(environment_->files(), environment_->data_directory())());
+  alive_ = false;
+  context_.checks->on_stop(index_);
+  context_.time.after(duration{0}, [this, process = main_.process] {
+    if (main_.process == process)
+      stop(stop_mode::kill);
+  });
+}
+
+void simulated_host::propose(const configuration& next) {
+  builder<schema::Request> request{4096};
+  write(next, request->initConfiguration());
+  for (auto& each : roles_)
+    if (each.name == "replica")
+      context_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(each.handle), request.finish()); });
+}
+
+/// Stops the process if `problem` is not empty. Returns whether the process has stopped or lost power.
+bool simulated_host::stops_on(const std::string& problem) {
+  if (disk_.plugged() && !problem.empty())
+    die(problem);
+  return !disk_.plugged() || !alive_;
+}
+
+/// Checks the peer's hello as a node actor does (actors/node/members/node.hpp).
+bool simulated_host::admits(participant& other) {
+  auto* node = dynamic_cast<simulated_host*>(&other);
+  if (!node)
+    return true; // A client.
+  auto peer_hello = node->hello_->opening();
+  if (auto why = hello_->refusal_of(*peer_hello); !why.empty()) {
+    context_.tracer.record(context_.time.now(), "{} rejects {}: {}", name(), node->name(), why);
+    return false;
+  }
+  learn(configurations_of(peer_hello->getConfigurations()));
+  auto identities = hello_->directories_in(*peer_hello);
+  if (known_->has(identities))
+    return true;
+  auto failure = known_->remember_now(environment_->files(), identities);
+  return !stops_on(failure ? text_of(failure) : std::string{});
+}
+
+void simulated_host::lose_disk() {
+  context_.tracer.record(context_.time.now(), "{} LOSES ITS DISK", name());
+  lost_its_disk_ = true;
+  has_started_ = false;
+  disk_.erase();
+  context_.checks->lost_disk(index_);
+}
+
+// -- disk jobs ----------------------------------------------------------------
+
+/// Queues a job, which runs after a random delay and after the earlier jobs of its lane. Jobs of a paused process also run; the
+/// process handles their completions when it resumes.
+void simulated_host::submit(disk::lane where, lane::job x) {
+  if (!alive_)
+    return;
+  auto& to = lanes_[static_cast<size_t>(where)];
+  auto usual = where == disk::lane::durable ? std::chrono::microseconds{200} : std::chrono::microseconds{2000};
+  // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
+  auto stalls = stall > duration{0} && to.free_at <= context_.time.now() && disk_times_.chance(200'000);
+  to.jobs.push_back(std::move(x));
+  auto begins = std::max(to.free_at, context_.time.now());
+  to.free_at = begins + disk_times_.around(stalls ? stall : usual);
+  if (on_next_write && where == disk::lane::durable)
+    context_.time.at(disk_times_.between(begins, to.free_at - duration{1}), std::exchange(on_next_write, nullptr));
+  context_.time.at(to.free_at, [this, &to, process = main_.process] {
+    if (main_.process == process && alive_)
+      finish_one(to);
+  });
+}
+
+void simulated_host::finish_one(lane& from) {
+  auto next = std::move(from.jobs.front());
+  from.jobs.pop_front();
+  auto failure = next.work();
+  context_.time.as(main_, [&] { next.done.notify(std::move(failure)); });
+}
+
+/// Runs none, a part or all of the queued jobs of a dying process. A durable write has up to three operations (open, write,
+/// sync), and may be interrupted at any of them.
+void simulated_host::interrupt_disk_jobs() {
+  for (auto& each : lanes_) {
+    auto jobs = std::exchange(each.jobs, {});
+    each.free_at = duration{0};
+    auto how_far = disk_times_.below(4);
+    if (jobs.empty() || how_far == 0)
+      continue;
+    if (how_far < 3)
+      disk_.unplug_after(disk_times_.below(3));
+    for (auto i = jobs.begin(); i != jobs.end() && disk_.plugged(); ++i)
+      static_cast<void>(i->work()); // The process is dead, so there is no completion.
+  }
+  disk_.unplug();
+}
+
+template <class Role>
+const Role* simulated_host::find() const {
+  for (auto& each : roles_)
+    if (auto* found = dynamic_cast<const Role*>(caf::actor_cast<caf::abstract_actor*>(each.handle)))
+      return found;
+  return nullptr;
+}
+
+bool simulated_host::leads() const {
+  auto* found = find<leader>();
+  return found && found->leads();
+}
+
+slot_number simulated_host::durable_below() const {
+  auto* replica = find<synod::replica>();
+  return replica ? replica->snapshots().durable_below() : 0;
+}
+
+std::optional<slot_number> simulated_host::slot_out() const {
+  auto* found = find<replica>();
+  return found ? std::optional{found->slot_out()} : std::nullopt;
+}
+
+uint64_t simulated_host::leased_since_start() const {
+  auto* found = find<replica>();
+  return found ? found->leased_rounds() : 0;
+}
+
+/// Stops the process after a fatal error. Any cause other than a simulated fault is a violation.
+void simulated_host::die(const std::string& why) {
+  if (!alive_)
+    return;
+  context_.tracer.record(context_.time.now(), "{} EXITS: {}", name(), why);
+  if (why.find("(simulated)") == std::string::npos)
+    context_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
+  if (has_started_ && why.find("No space left") != std::string::npos)
+    context_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
+  alive_ = false; // Discards everything that the process still sends or writes.
+  interrupt_disk_jobs();
+  context_.time.after(duration{0}, [this, process = main_.process] {
+    if (main_.process != process)
+      return;
+    stop(stop_mode::kill);
+    if (on_end)
+      on_end();
+  });
+}
+
+void simulated_host::stop(stop_mode how) {
+  if (!runs())
+    return;
+  auto& time = context_.time;
+  context_.tracer.record(time.now(), "{} {}", name(),
+                         how == stop_mode::power  ? "LOSES ITS POWER"
+                         : how == stop_mode::kill ? "IS KILLED"
+                                                  : "shuts down");
+  alive_ = false;
+  leased_rounds_ += leased_since_start();
+  interrupt_disk_jobs();
+  if (how == stop_mode::power)
+    disk_.cut_power();
+  context_.checks->on_stop(index_);
+  context_.net->on_stop(index_, how == stop_mode::power);
+  context_.connections->on_stop(index_, how == stop_mode::power);
+  for (auto& each : roles_)
+    time.as(*each.on, [&] { caf::anon_send_exit(each.handle, caf::exit_reason::kill); });
+  time.drain({&main_});
+  roles_.clear();
+  actors_ = {};
+  main_.process = 0;
+}
+
+void simulated_host::pause(bool on) {
+  if (on)
+    main_.held = true;
+  else
+    context_.time.release(main_);
+}
+
+void simulated_host::slow_down(duration cost) {
+  main_.cost = cost;
+}
+
+} // namespace synod::simulation

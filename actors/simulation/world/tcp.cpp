@@ -1,0 +1,260 @@
+#include "synod/actors/simulation/world/tcp.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <vector>
+
+namespace synod::simulation {
+
+/// A gateway's end of all its connections.
+class tcp::listener : public sockets {
+public:
+  listener(tcp& owner, uint32_t node, strand& on) : tcp_{owner}, node_{node}, strand_{on} {}
+
+  uint16_t port() const override { return 6379; }
+  void start() override {}
+  void events(socket_events* events) override { events_ = events; }
+
+  void stop() override {
+    events_ = nullptr;
+    std::vector<uint64_t> mine;
+    for (auto& [number, x] : tcp_.connections_)
+      if (x.server.get() == this)
+        mine.push_back(number);
+    for (auto number : mine)
+      close(number);
+  }
+
+  void send(uint64_t number, std::string& bytes) override {
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end() || bytes.empty() || dead_)
+      return bytes.clear();
+    found->second.unread_bytes += bytes.size();
+    tcp_.network_.carry_bytes(node_, found->second.from,
+                              [&owner = tcp_, number, sent = std::exchange(bytes, {})] { owner.deliver(number, sent); });
+  }
+
+  size_t unsent_bytes(uint64_t number) const override {
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end())
+      return 0;
+    return found->second.unread_bytes - std::min(found->second.unread_bytes, tcp_.socket_buffer_bytes_);
+  }
+
+  void read(uint64_t number, bool on) override {
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end() || std::exchange(found->second.reads_enabled, on) == on || !on)
+      return;
+    if (!found->second.held.empty())
+      tcp_.arrive(number, std::exchange(found->second.held, {}));
+    if (found->second.ended)
+      tcp_.arrive_end(number);
+  }
+
+  void close(uint64_t number) override {
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end() || found->second.server.get() != this)
+      return;
+    found->second.server = nullptr;
+    if (!dead_)
+      tcp_.network_.carry_bytes(node_, found->second.from, [&owner = tcp_, number] { owner.close_client(number); });
+    if (events_)
+      events_->on_close(number);
+  }
+
+  void end_turn_soon() override {
+    if (events_)
+      events_->on_turn_end();
+  }
+
+  /// Queues a socket event on the gateway's strand. `calls_` keeps the order, because the timeline picks jobs at random.
+  void push(std::function<void(socket_events&)> call) {
+    calls_.push_back(std::move(call));
+    tcp_.timeline_.push(strand_, [keep = tcp_.listeners_[node_]] {
+      auto next = std::move(keep->calls_.front());
+      keep->calls_.pop_front();
+      if (keep->events_ && !keep->dead_)
+        next(*keep->events_);
+      if (keep->events_ && !keep->dead_)
+        keep->events_->on_turn_end();
+    });
+  }
+
+  void die() { dead_ = true; }
+
+private:
+  tcp& tcp_;
+  uint32_t node_;
+  strand& strand_;
+  socket_events* events_ = nullptr;
+  std::deque<std::function<void(socket_events&)>> calls_;
+  bool dead_ = false;
+};
+
+std::shared_ptr<sockets> tcp::listen(uint32_t node, strand& on) {
+  return listeners_[node] = std::make_shared<listener>(*this, node, on);
+}
+
+void tcp::on_stop(uint32_t node, bool silently) {
+  auto found = listeners_.find(node);
+  if (found == listeners_.end())
+    return;
+  auto ended = found->second;
+  ended->die();
+  listeners_.erase(found);
+  for (auto& [number, x] : connections_) {
+    if (x.server != ended)
+      continue;
+    x.server = nullptr;
+    if (!silently)
+      network_.carry_bytes(node, x.from, [this, ended_connection = number] { close_client(ended_connection); });
+  }
+}
+
+// -- the client's side --------------------------------------------------------
+
+uint64_t tcp::connect(uint32_t from, uint32_t node, client_end& client) {
+  auto number = next_++;
+  auto& x = connections_[number];
+  x.from = from;
+  x.node = node;
+  x.client = &client;
+  network_.carry_bytes(from, node, [this, number] { accept(number); });
+  return number;
+}
+
+void tcp::accept(uint64_t number) {
+  auto found = connections_.find(number);
+  if (found == connections_.end() || !found->second.client)
+    return forget(number);
+  auto& x = found->second;
+  auto listening = listeners_.find(x.node);
+  if (listening == listeners_.end()) // Connection refused.
+    return network_.carry_bytes(x.node, x.from, [this, number] { close_client(number); });
+  auto server = listening->second;
+  x.server = server;
+  server->push([this, number](socket_events& events) {
+    auto still = connections_.find(number);
+    if (still == connections_.end())
+      return;
+    auto& accepted = still->second;
+    std::string refusal;
+    auto taken = events.on_connect(number, "10.0.0." + std::to_string(accepted.from) + ":40000", "10.0.0.1:6379", refusal);
+    network_.carry_bytes(accepted.node, accepted.from, [this, number, taken] {
+      auto entry = connections_.find(number);
+      if (entry == connections_.end() || !entry->second.client)
+        return;
+      if (taken)
+        return entry->second.client->on_connected(number);
+      close_client(number);
+    });
+    if (!taken)
+      accepted.server = nullptr;
+  });
+}
+
+void tcp::write(uint64_t number, std::string bytes) {
+  auto found = connections_.find(number);
+  if (found == connections_.end())
+    return;
+  network_.carry_bytes(found->second.from, found->second.node, [this, number, sent = std::move(bytes)] { arrive(number, sent); });
+}
+
+/// Handles bytes that arrive at the gateway's host.
+void tcp::arrive(uint64_t number, std::string bytes) {
+  auto found = connections_.find(number);
+  if (found == connections_.end() || !found->second.server)
+    return;
+  if (!found->second.reads_enabled) {
+    found->second.held += bytes;
+    return;
+  }
+  found->second.server->push([number, received = std::move(bytes)](socket_events& events) { events.on_bytes(number, received); });
+}
+
+void tcp::close(uint64_t number) {
+  auto found = connections_.find(number);
+  if (found == connections_.end())
+    return;
+  found->second.client = nullptr;
+  network_.carry_bytes(found->second.from, found->second.node, [this, number] {
+    auto closed = connections_.find(number);
+    if (closed != connections_.end() && closed->second.server)
+      closed->second.server->push([number](socket_events& events) { events.on_close(number); });
+    forget(number);
+  });
+}
+
+void tcp::end_writing(uint64_t number) {
+  auto found = connections_.find(number);
+  if (found == connections_.end())
+    return;
+  network_.carry_bytes(found->second.from, found->second.node, [this, number] { arrive_end(number); });
+}
+
+/// Reports end of file to the gateway once it has read all earlier bytes.
+void tcp::arrive_end(uint64_t number) {
+  auto found = connections_.find(number);
+  if (found == connections_.end() || !found->second.server)
+    return;
+  found->second.ended = !found->second.reads_enabled;
+  if (found->second.reads_enabled)
+    found->second.server->push([number](socket_events& events) { events.on_end(number); });
+}
+
+void tcp::slow_down(uint64_t number, duration read_delay) {
+  if (auto found = connections_.find(number); found != connections_.end())
+    found->second.read_delay = read_delay;
+}
+
+/// Handles bytes that arrive at the client's host. The client reads them after its read delay.
+void tcp::deliver(uint64_t number, std::string bytes) {
+  auto found = connections_.find(number);
+  if (found == connections_.end())
+    return;
+  auto& x = found->second;
+  x.read_until = std::max(x.read_until, timeline_.now()) + x.read_delay;
+  timeline_.at(x.read_until, [this, number, read = std::move(bytes)] { read_by_client(number, read); });
+}
+
+void tcp::read_by_client(uint64_t number, const std::string& bytes) {
+  auto found = connections_.find(number);
+  if (found == connections_.end())
+    return;
+  auto& x = found->second;
+  network_.carry_bytes(x.from, x.node, [this, number, size = bytes.size()] {
+    auto sender = connections_.find(number);
+    if (sender == connections_.end())
+      return;
+    auto was_full = sender->second.unread_bytes > socket_buffer_bytes_;
+    sender->second.unread_bytes -= size;
+    if (was_full && sender->second.unread_bytes <= socket_buffer_bytes_ && sender->second.server)
+      sender->second.server->push([number](socket_events& events) { events.on_sent(number); });
+  });
+  if (x.client)
+    x.client->on_bytes(number, bytes);
+}
+
+/// Reports the close to the client once it has read all earlier bytes.
+void tcp::close_client(uint64_t number) {
+  auto found = connections_.find(number);
+  if (found == connections_.end())
+    return;
+  timeline_.at(std::max(found->second.read_until, timeline_.now()), [this, number] { end_client(number); });
+}
+
+void tcp::end_client(uint64_t number) {
+  auto found = connections_.find(number);
+  if (found == connections_.end())
+    return;
+  auto* client = found->second.client;
+  forget(number);
+  if (client)
+    client->on_closed(number);
+}
+
+void tcp::forget(uint64_t number) {
+  connections_.erase(number);
+}
+
+} // namespace synod::simulation

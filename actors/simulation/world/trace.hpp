@@ -1,0 +1,52 @@
+// The event trace of a run, in the paper's terms.
+#pragma once
+
+#include "synod/actors/simulation/random.hpp"
+#include "synod/messages/batch.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <cstdio>
+#include <deque>
+#include <string>
+
+namespace synod::simulation {
+
+/// Writes one line per event to a file and keeps the last `kept_lines` in memory. Formats nothing while tracing is off.
+class trace {
+public:
+  static constexpr size_t kept_lines = 60;
+
+  /// Turns tracing on. If `file` is null, only the last lines are kept.
+  void start(std::FILE* file) {
+    on_ = true;
+    file_ = file;
+  }
+  void stop() { on_ = false; }
+  bool on() const { return on_; }
+
+  template <class... Ts>
+  void record(duration now, fmt::format_string<Ts...> text, Ts&&... xs) {
+    if (on_)
+      write(now, fmt::format(text, std::forward<Ts>(xs)...));
+  }
+
+  const std::deque<std::string>& last() const { return last_; }
+
+private:
+  void write(duration now, std::string text);
+
+  bool on_ = false;
+  std::FILE* file_ = nullptr;
+  std::deque<std::string> last_;
+};
+
+/// Formats a message between roles.
+std::string describe(const caf::message& content);
+
+/// Formats a batch as a short hash and its first requests.
+std::string describe(schema::Batch::Reader value);
+std::string describe(schema::Pvalue::Reader pvalue);
+
+} // namespace synod::simulation

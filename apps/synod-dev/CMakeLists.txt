@@ -1,0 +1,3 @@
+add_executable(synod-dev main.cpp)
+target_link_libraries(synod-dev PRIVATE synod)
+target_precompile_headers(synod-dev REUSE_FROM synod_messages)

@@ -1,0 +1,61 @@
+# Each folder lists its own files with synod_sources and synod_headers.
+#
+# With SYNOD_UNITY, the sources of a group of folders are compiled as one translation unit, which instantiates shared templates
+# once. A folder belongs to the group of its parent, unless the parent adds it with synod_folders. A change in any source or header
+# of a group compiles the whole group again, so give a folder its own group when the group takes more than about 30 s.
+#
+# CMake's own unity builds use absolute paths. These groups do not, so a compiler cache recognizes them in another checkout.
+set(SYNOD_GROUP all)
+set(SYNOD_GROUP_IS_COLD OFF)
+
+# synod_folders(GROUP [COLD] FOLDER ...)
+# Adds subdirectories whose sources form one group. COLD marks a group that has no notable share in the time of a command, such as
+# option parsing. An optimized build gives that group only -O1, which compiles about 20 % faster.
+function(synod_folders SYNOD_GROUP)
+  cmake_parse_arguments(PARSE_ARGV 1 SYNOD_GROUP_IS COLD "" "")
+  foreach(folder IN LISTS SYNOD_GROUP_IS_UNPARSED_ARGUMENTS)
+    add_subdirectory(${folder})
+  endforeach()
+endfunction()
+
+# synod_sources(TARGET SOURCE ...)
+# Adds sources of the current folder to a target.
+function(synod_sources target)
+  target_sources(${target} PRIVATE ${ARGN})
+  if(NOT SYNOD_UNITY)
+    return()
+  endif()
+  get_target_property(directory ${target} BINARY_DIR)
+  set(unit ${directory}/${target}-${SYNOD_GROUP}.cpp)
+  set(lines SYNOD_LINES_${SYNOD_GROUP}) # A property of the target, to which each folder of the group appends.
+  get_property(exists TARGET ${target} PROPERTY ${lines} SET)
+  if(NOT exists)
+    file(GENERATE OUTPUT ${unit} CONTENT "$<TARGET_PROPERTY:${target},${lines}>")
+    target_sources(${target} PRIVATE ${unit})
+    string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
+    if(SYNOD_GROUP_IS_COLD AND CMAKE_CXX_FLAGS_${build_type} MATCHES "-O[23]")
+      # A precompiled header is valid for one optimization level only. The unit reads it as text, for its `extern template` lines.
+      set_source_files_properties(${unit} TARGET_DIRECTORY ${target} PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -O1)
+      set_property(TARGET ${target} PROPERTY ${lines} "#include \"synod/messages/precompiled.hpp\"\n")
+    endif()
+  endif()
+  file(REAL_PATH ${directory} directory) # Relative paths start from here, even if build/ is a link.
+  foreach(source IN LISTS ARGN)
+    get_filename_component(path ${source} ABSOLUTE)
+    set_source_files_properties(${path} TARGET_DIRECTORY ${target} PROPERTIES HEADER_FILE_ONLY ON)
+    get_source_file_property(skips_header ${path} SKIP_PRECOMPILE_HEADERS)
+    if(skips_header)
+      set_source_files_properties(${unit} TARGET_DIRECTORY ${target} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+    endif()
+    file(RELATIVE_PATH path ${directory} ${path})
+    set_property(TARGET ${target} APPEND_STRING PROPERTY ${lines} "#include \"${path}\"\n")
+  endforeach()
+endfunction()
+
+# synod_headers(TARGET HEADER ...)
+# Makes headers of the current folder part of the installed interface.
+function(synod_headers target)
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  list(TRANSFORM ARGN PREPEND ${SYNOD_INCLUDE}/synod/${folder}/ OUTPUT_VARIABLE headers)
+  target_sources(${target} PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${headers})
+endfunction()

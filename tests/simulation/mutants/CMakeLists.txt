@@ -1,0 +1,6 @@
+synod_sources(find-mutants
+  acceptors.cpp
+  gateways.cpp
+  leaders.cpp
+  replicas.cpp
+)

@@ -1,0 +1,8 @@
+# Benchmarks are built with the tests and run by hand.
+add_executable(log-benchmark log_benchmark.cpp)
+target_include_directories(log-benchmark PRIVATE ../unit)
+target_link_libraries(log-benchmark PRIVATE synod)
+target_precompile_headers(log-benchmark REUSE_FROM synod_messages)
+
+add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A script named `format` would shadow <format>.
+set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)

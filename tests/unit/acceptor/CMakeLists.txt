@@ -1,0 +1,14 @@
+synod_sources(unit-tests
+  accepted_test.cpp
+  acceptor_explain_test.cpp
+  acceptor_full_test.cpp
+  acceptor_lease_test.cpp
+  acceptor_test.cpp
+  acceptor_truncation_test.cpp
+  disk_space_test.cpp
+  granted_lease_test.cpp
+  learners_test.cpp
+  log_truncation_test.cpp
+  pending_replies_test.cpp
+)
+add_subdirectory(log)

@@ -1,0 +1,5 @@
+synod_sources(unit-tests
+  log_test.cpp
+  recovery_test.cpp
+  segments_test.cpp
+)

@@ -1,0 +1,254 @@
+#include "acceptor/log/logs.hpp"
+#include "temporary_directory.hpp"
+
+#include "synod/actors/node/storage/local_disk.hpp"
+
+#include <doctest/doctest.h>
+
+#include <fstream>
+
+namespace synod::recovery_test {
+
+using namespace synod::test;
+namespace fs = std::filesystem;
+
+namespace {
+
+struct fixture {
+  log_segments::options options() const { return {directory.path(), "test", "a", 64 << 10, 0x5eed}; }
+
+  /// Reopens the log and returns the numbers of its pvalues.
+  std::vector<int64_t> replayed(const log_segments::options& with) {
+    opened_log opened{files, with};
+    failure = opened.failure;
+    cut = opened.log ? opened.log->cut() : "";
+    return opened.found;
+  }
+  std::vector<int64_t> replayed() { return replayed(options()); }
+
+  /// Writes records and syncs after each. Unless `closes` is set, leaves the log as a crash would.
+  void write(int64_t first, int64_t last, bool closes = false) {
+    opened_log opened{files, options()};
+    REQUIRE(opened.log);
+    for (auto i = first; i <= last; ++i) {
+      opened.log->append(record_kind::pvalue, numbered(i));
+      REQUIRE(!opened.log->settle());
+    }
+    if (closes)
+      REQUIRE(!opened.log->close().append());
+  }
+
+  fs::path segment(int number = 1) const { return log_segments{options()}.path_of(static_cast<uint64_t>(number)); }
+
+  /// Returns the offset of the pvalue with this number.
+  size_t offset_of(int64_t number) {
+    opened_log opened{files, options()};
+    auto found = std::find(opened.found.begin(), opened.found.end(), number);
+    REQUIRE(found != opened.found.end());
+    return opened.positions[static_cast<size_t>(found - opened.found.begin())].offset;
+  }
+
+  std::string bytes() const {
+    std::ifstream in{segment(), std::ios::binary};
+    return {std::istreambuf_iterator<char>{in}, {}};
+  }
+
+  void overwrite(size_t offset, std::string with) {
+    std::fstream file{segment(), std::ios::in | std::ios::out | std::ios::binary};
+    file.seekp(static_cast<std::streamoff>(offset));
+    file.write(with.data(), static_cast<std::streamsize>(with.size()));
+  }
+
+  int last() const {
+    int number = 1;
+    while (fs::exists(segment(number + 1)))
+      ++number;
+    return number;
+  }
+
+  std::string problem() const { return to_string(failure); }
+
+  temporary_directory directory;
+  local_disk files;
+  caf::error failure;
+  std::string cut;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "synced records survive a crash, in order") {
+  write(1, 5);
+  CHECK(replayed() == numbers(1, 5));
+  write(6, 9);
+  CHECK(replayed() == numbers(1, 9));
+  CHECK(cut.empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a torn tail is cut and reported, and new records overwrite it") {
+  write(1, 5);
+  overwrite(offset_of(5) + 40, "torn");
+  CHECK(replayed() == numbers(1, 4));
+  CHECK(cut.find("cut ") != std::string::npos);
+  write(50, 52);
+  CHECK(replayed() == std::vector<int64_t>{1, 2, 3, 4, 50, 51, 52});
+}
+
+TEST_CASE_FIXTURE(fixture, "a torn tail is zeroed, so that it cannot be mistaken for later records") {
+  write(1, 3);
+  auto end = offset_of(3);
+  write(4, 9);
+  overwrite(offset_of(3) + 40, "torn");
+  // Tear records 4 to 9, too. Otherwise they would prove that record 3 was durable.
+  for (auto i = 4; i <= 9; ++i)
+    overwrite(end + static_cast<size_t>(i - 3) * record_bytes(numbered(1)) + 16, std::string(8, '\1'));
+  overwrite(end + 2 * disk::block_bytes, "remains"); // Rewriting the last record already zeroes the rest of its block.
+  replayed();
+  CHECK(!failure);
+  auto after = bytes();
+  CHECK(after.find_first_not_of('\0', end) == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a torn tail is also zeroed in a log that was once closed cleanly") {
+  write(1, 2, true);
+  write(3, 5);
+  auto end = offset_of(5);
+  overwrite(end + 2 * disk::block_bytes, "remains");
+  overwrite(end + 40, "torn");
+  CHECK(replayed() == numbers(1, 4));
+  CHECK(bytes().find_first_not_of('\0', end) == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "records of one unfinished sync may be lost in any combination") {
+  write(1, 3);
+  {
+    opened_log opened{files, options()};
+    for (int64_t i = 4; i <= 6; ++i)
+      opened.log->append(record_kind::pvalue, numbered(i));
+    REQUIRE(!opened.log->settle());
+  }
+  overwrite(offset_of(4) + 50, "gone");
+  CHECK(replayed() == numbers(1, 3));
+  CHECK(!failure);
+}
+
+TEST_CASE_FIXTURE(fixture, "damage before the last sync is refused with file and offset") {
+  write(1, 9);
+  auto offset = offset_of(4);
+  overwrite(offset + 50, "damage");
+  replayed();
+  CHECK(problem().find(segment().string()) != std::string::npos);
+  CHECK(problem().find("offset " + std::to_string(offset)) != std::string::npos);
+  CHECK(problem().find("damaged") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "damage in an earlier segment is refused, even if the next segment is intact") {
+  write(1, 2000);
+  auto offset = offset_of(4);
+  overwrite(offset + 50, "damage");
+  replayed();
+  CHECK(problem().find("offset " + std::to_string(offset)) != std::string::npos);
+  CHECK(problem().find("damaged") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a single damaged byte before the last sync is refused") {
+  write(1, 6);
+  auto end = offset_of(6);
+  auto before = bytes();
+  for (size_t i = 0; i < end; i += 7) {
+    overwrite(i, std::string(1, static_cast<char>(before[i] ^ 0x41)));
+    replayed();
+    CHECK_MESSAGE(failure, "byte ", i);
+    overwrite(i, std::string(1, before[i]));
+  }
+  CHECK(replayed() == numbers(1, 6));
+}
+
+TEST_CASE_FIXTURE(fixture, "after a clean shutdown, damage in the last record is detected") {
+  write(1, 5, true);
+  auto offset = offset_of(5);
+  CHECK(replayed() == numbers(1, 5));
+  overwrite(offset + 40, "damage");
+  replayed();
+  CHECK(problem().find("damaged") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a closed log can be reopened and extended") {
+  write(1, 5, true);
+  write(6, 7, true);
+  CHECK(replayed() == numbers(1, 7));
+}
+
+TEST_CASE_FIXTURE(fixture, "a truncated or missing file is refused") {
+  write(1, 2000);
+  SUBCASE("cut short") {
+    fs::resize_file(segment(2), 5000);
+  }
+  SUBCASE("empty") {
+    fs::resize_file(segment(2), 0);
+  }
+  SUBCASE("the first segment is missing") {
+    fs::remove(segment(1));
+  }
+  SUBCASE("a middle segment is missing") {
+    fs::remove(segment(2));
+  }
+  SUBCASE("the last segment is missing") {
+    fs::remove(segment(last()));
+  }
+  SUBCASE("only the first segment remains") {
+    for (auto number = last(); number > 1; --number)
+      fs::remove(segment(number));
+  }
+  SUBCASE("all segments are missing") {
+    for (auto number = last(); number > 0; --number)
+      fs::remove(segment(number));
+  }
+  SUBCASE("the extent file is missing") {
+    fs::remove(log_segments{options()}.extent_path());
+  }
+  SUBCASE("the last used segment is cut short") {
+    fs::resize_file(segment(last() - 1), 5000); // The very last segment is only prepared.
+  }
+  replayed();
+  CHECK(problem().find("damaged") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a record forged in a client's value is ignored") {
+  write(1, 3);
+  auto offset = offset_of(3);
+  // The forged record follows a torn record, and claims that the torn one was durable.
+  auto content = numbered(9);
+  auto header = header_of(90, 89, record_kind::pvalue, content, 0);
+  std::string forged(reinterpret_cast<const char*>(&header), record_header_bytes);
+  forged.append(reinterpret_cast<const char*>(content->words().data()), content->size_bytes());
+  overwrite(offset + 40, "torn");
+  overwrite(offset + record_bytes(numbered(3)), forged);
+  CHECK(replayed() == numbers(1, 2));
+  CHECK(!failure);
+  CHECK(cut.find("cut ") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a log of another node is refused") {
+  write(1, 3);
+  auto other = options();
+  other.node = "b";
+  replayed(other);
+  CHECK(problem().find("belongs to node 'a'") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "recovery removes a prepared but unused segment") {
+  write(1, 3);
+  CHECK(fs::exists(segment(2)));
+  CHECK(replayed() == numbers(1, 3));
+  CHECK_FALSE(fs::exists(segment(2)));
+  CHECK(cut.empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "the error for an unwritable directory names the path") {
+  auto on_full_disk = options();
+  on_full_disk.directory = "/dev/full/log";
+  replayed(on_full_disk);
+  CHECK(problem().find("/dev/full") != std::string::npos);
+}
+
+} // namespace synod::recovery_test

@@ -1,0 +1,5 @@
+synod_sources(unit-tests
+  command_source_test.cpp
+  latencies_test.cpp
+  stages_test.cpp
+)

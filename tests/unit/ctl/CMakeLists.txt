@@ -1,0 +1,5 @@
+synod_sources(unit-tests
+  download_test.cpp
+  explain_test.cpp
+  status_test.cpp
+)

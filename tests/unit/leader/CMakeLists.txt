@@ -1,0 +1,21 @@
+synod_sources(unit-tests
+  cluster_clock_test.cpp
+  commander_test.cpp
+  decided_slots_test.cpp
+  full_acceptors_test.cpp
+  in_flight_proposals_test.cpp
+  leader_elections_test.cpp
+  leader_full_disk_test.cpp
+  leader_lease_test.cpp
+  leader_members_test.cpp
+  leader_test.cpp
+  leader_thrifty_test.cpp
+  leader_transfer_test.cpp
+  leadership_test.cpp
+  lease_test.cpp
+  pvalues_test.cpp
+  scout_test.cpp
+  slot_recovery_test.cpp
+  thrifty_quorum_test.cpp
+  waiting_for_credit_test.cpp
+)

@@ -1,0 +1,5 @@
+add_subdirectory(members)
+add_subdirectory(process)
+add_subdirectory(restore)
+add_subdirectory(storage)
+add_subdirectory(transport)

@@ -1,0 +1,165 @@
+#include "config_directory.hpp"
+
+#include "synod/actors/node/members/hello.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::hello_test {
+
+namespace {
+
+std::shared_ptr<cluster> three_and_a_gateway() {
+  auto known = built_in();
+  auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
+  REQUIRE(read);
+  auto config = std::make_shared<cluster>(*read);
+  auto gateway = config->nodes.back();
+  gateway.name = "g";
+  gateway.id = 77;
+  gateway.roles = {"gateway"};
+  config->nodes.push_back(gateway);
+  return config;
+}
+
+/// A node with a data directory of its own.
+struct side {
+  side(const std::string& name, uint64_t token, std::shared_ptr<const cluster> config = three_and_a_gateway())
+    : name_{name}, files_{on_.plug()} {
+    REQUIRE(!known->open(*files_, "/data"));
+    subject = std::make_unique<hello_exchange>(config, config->find(name)->id, token, known);
+  }
+
+  void met(const peer_identities::tokens& reported) { REQUIRE(!known->remember_now(*files_, reported)); }
+  /// Returns why this node refuses `other`, or an empty string.
+  std::string refusal_for(const side& other) const { return subject->refusal_of(*other.subject->opening()); }
+
+  std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
+  std::unique_ptr<hello_exchange> subject;
+
+private:
+  std::string name_;
+  simulation::platter on_{1, 0};
+  std::unique_ptr<disk> files_;
+};
+
+bool has(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
+
+} // namespace
+
+TEST_CASE("new nodes accept each other and report the data directories that they know") {
+  side a{"a", 5}, b{"b", 7};
+  CHECK(a.refusal_for(b).empty());
+  CHECK(b.refusal_for(a).empty());
+  b.met({{"c", 9}});
+  CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}, {"c", 9}});
+}
+
+TEST_CASE("only an accepting hello is marked as carrying roles") {
+  side a{"a", 5};
+  CHECK_FALSE(a.subject->opening()->getTakes());
+  auto accepting = a.subject->accepting({"leader", "acceptor"});
+  CHECK(accepting->getTakes());
+  CHECK(accepting->getRoles()[1] == "acceptor");
+}
+
+TEST_CASE("a wiped node and a node that knew its old directory refuse each other") {
+  side a{"a", 5}, emptied{"b", 8};
+  a.met({{"b", 7}});
+  CHECK(has(a.refusal_for(emptied),
+            "data directory of node 'b' was wiped or replaced (token=0000000000000008 expected=0000000000000007)"));
+  CHECK(has(emptied.refusal_for(a),
+            "the peer knows this node with a different data directory: the data directory of node 'b' was wiped or replaced"));
+}
+
+TEST_CASE("nodes that disagree on a third node's directory refuse each other") {
+  side a{"a", 5}, b{"b", 7};
+  a.met({{"c", 9}});
+  b.met({{"c", 10}});
+  CHECK(has(a.refusal_for(b), "the peer knows node 'c' with a different data directory"));
+  CHECK(has(b.refusal_for(a), "the peer knows node 'c' with a different data directory"));
+}
+
+TEST_CASE("a node without acceptor and leader may start with a new directory") {
+  side a{"a", 5}, g{"g", 1}, again{"g", 2};
+  CHECK(a.subject->directories_in(*g.subject->opening()).empty());
+  CHECK(a.refusal_for(g).empty());
+  CHECK(a.refusal_for(again).empty());
+}
+
+TEST_CASE("a node with another cluster name, other members or an unlisted name is refused") {
+  auto changed = [](void (*change)(cluster&)) {
+    auto config = three_and_a_gateway();
+    change(*config);
+    return config;
+  };
+  side a{"a", 5};
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.name = "other"; })}), "cluster 'other'"));
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.nodes[2].roles = {"gateway"}; })}), "the cluster files differ"));
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.origin = "backup 1"; })}), "the data directories differ"));
+  CHECK(has(a.refusal_for({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
+  CHECK(has(a.refusal_for(a), "'a' is not listed as a peer"));
+}
+
+TEST_CASE("a refused node reports the peer's reason") {
+  side a{"a", 5}, b{"b", 7};
+  CHECK(a.subject->refusal_of(*b.subject->refusing("no")) == "refused by the peer: no");
+}
+
+TEST_CASE("directories of unknown nodes, gateways and the receiver are not remembered from a hello") {
+  side a{"a", 5}, b{"b", 7};
+  b.met({{"unknown", 9}, {"a", 5}, {"g", 3}});
+  CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}});
+}
+
+TEST_CASE("nodes with later configurations, joining nodes and removed nodes are accepted; unknown nodes are not") {
+  auto initial = three_and_a_gateway();
+  auto later = std::make_shared<cluster>(*initial);
+  auto nodes = later->members().latest().nodes();
+  std::erase_if(nodes, [](auto& x) { return x.name == "c"; });
+  nodes.push_back({78, "d", "127.0.0.1", 7309, {"acceptor", "leader", "replica"}, 1});
+  later->decided = later->members();
+  later->decided.add({1, nodes}, 300);
+  auto description = later->nodes[0];
+  description.name = "d";
+  description.id = 78;
+  later->nodes.push_back(description);
+  side a{"a", 5, initial}, b{"b", 7, later}, c{"c", 9, initial}, d{"d", 11, later};
+  CHECK(a.refusal_for(b).empty());
+  CHECK(b.refusal_for(a).empty());
+  CHECK(a.refusal_for(d).empty()); // d knows a configuration that contains d.
+  CHECK(b.refusal_for(c).empty()); // c has not learned of its removal.
+  b.met({{"c", 10}});
+  CHECK(has(b.refusal_for(c), "data directory of node 'c' was wiped or replaced"));
+  auto joining = std::make_shared<cluster>(*initial);
+  joining->decided = initial->members();
+  description.name = "e";
+  description.id = 79;
+  joining->nodes.push_back(description);
+  side e{"e", 13, joining};
+  CHECK(e.subject->opening()->getJoins());
+  CHECK(a.refusal_for(e).empty());
+  CHECK(e.refusal_for(a).empty());
+  auto named = std::make_shared<cluster>(*initial);
+  named->nodes.push_back(description);
+  side stranger{"e", 13, named};
+  CHECK(has(a.refusal_for(stranger), "is not listed as a peer in the cluster file"));
+}
+
+TEST_CASE("configurations of another cluster with the same name are refused") {
+  auto initial = three_and_a_gateway();
+  auto foreign = std::make_shared<cluster>(*initial);
+  auto nodes = foreign->members().latest().nodes();
+  nodes[0].roles = {"acceptor"};
+  foreign->decided = configurations{configuration{0, nodes}};
+  foreign->decided.add({1, initial->members().latest().nodes()}, 300);
+  side a{"a", 5, initial}, b{"b", 7, foreign};
+  CHECK(has(a.refusal_for(b), "belong to different clusters"));
+  CHECK(has(b.refusal_for(a), "belong to different clusters"));
+}
+
+} // namespace synod::hello_test

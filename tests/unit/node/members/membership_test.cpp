@@ -1,0 +1,164 @@
+#include "config_directory.hpp"
+#include "harness.hpp"
+
+#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::membership_test {
+
+using namespace synod::test;
+
+namespace {
+
+struct fixture {
+  fixture() {
+    auto known = built_in();
+    auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
+    REQUIRE(read);
+    file = *read;
+    subject.begin(file);
+    REQUIRE(!files->make_directory("/data"));
+  }
+
+  node_id id(const std::string& name) const { return file.find(name)->id; }
+
+  /// Returns configurations in which d replaces c.
+  configurations later() const {
+    auto nodes = file.members().latest().nodes();
+    std::erase_if(nodes, [](auto& x) { return x.name == "c"; });
+    nodes.push_back({77, "d", "host-d", 7309, {"acceptor", "leader", "replica"}, 1});
+    auto all = file.members();
+    all.add({1, nodes}, 300);
+    return all;
+  }
+
+  membership read() {
+    membership found;
+    REQUIRE(!found.read(*files, "/data"));
+    return found;
+  }
+
+  simulation::platter on{1, 0};
+  std::unique_ptr<disk> files = on.plug();
+  cluster file;
+  membership subject;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "nothing needs storing until a change is decided") {
+  CHECK(read().empty());
+  CHECK_FALSE(subject.needs_storing());
+  CHECK(subject.now(file, id("a")).members() == file.members());
+  CHECK(subject.contradiction(file).empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "the decided and the initial configuration are stored") {
+  CHECK_FALSE(subject.learn(file.members()));
+  CHECK(subject.learn(later()));
+  CHECK_FALSE(subject.learn(later()));
+  CHECK(subject.needs_storing());
+  REQUIRE(!subject.remember(*files, "/data")());
+  auto found = read();
+  CHECK(found.all() == later());
+  CHECK(found.beginning() == file.members());
+  CHECK_FALSE(found.needs_storing()); // Already stored.
+  CHECK_FALSE(found.has_left());
+  found.leave();
+  REQUIRE(!found.remember(*files, "/data")());
+  CHECK(read().has_left());
+}
+
+TEST_CASE_FIXTURE(fixture, "a node that joined has no initial configuration") {
+  membership joined;
+  joined.join(file.members());
+  CHECK(joined.needs_storing());
+  REQUIRE(!joined.remember(*files, "/data")());
+  CHECK(read().all() == file.members());
+  CHECK(read().now(file, id("a")).initial_members().empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "peers come from the decided configuration, the local node from the cluster file") {
+  subject.learn(later());
+  auto now = subject.now(file, id("a"));
+  REQUIRE(now.find("d"));
+  CHECK(to_string(now.find("d")->address) == "host-d:7309");
+  CHECK_FALSE(now.find("c"));
+  CHECK(now.find("a")->resp);
+  CHECK(now.members() == later());
+  CHECK(now.initial_members() == file.members());
+  CHECK(subject.now(file, id("c")).find("c")); // A removed node still finds itself.
+}
+
+TEST_CASE_FIXTURE(fixture, "differences between the cluster file and the decided configuration are reported") {
+  subject.learn(later());
+  CHECK(subject.contradiction(file).find("names node 'c', which is not in configuration 1") != std::string::npos);
+  std::erase_if(file.nodes, [](auto& x) { return x.name == "c"; });
+  CHECK(subject.contradiction(file).find("has node 'd', which the cluster file does not name") != std::string::npos);
+  file.nodes[0].address.port = 1;
+  auto moved = subject.address_mismatches(file, 0);
+  REQUIRE(moved.size() == 1);
+  CHECK(moved[0].starts_with("node a is at 127.0.0.1:1 in the cluster file, and at 127.0.0.1:7301 in configuration 1"));
+  CHECK(subject.address_mismatches(file, file.find("a")->id).at(0).ends_with("set-address a 127.0.0.1:1"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a removed node may leave when enough members have snapshots that cover its slots") {
+  CHECK_FALSE(subject.was_removed(id("c")));
+  CHECK_FALSE(subject.was_removed(77)); // Never a member.
+  subject.learn(later());
+  CHECK(subject.was_removed(id("c")));
+  CHECK_FALSE(subject.was_removed(id("a")));
+  subject.note_durable(id("c"), 1000); // Not a member.
+  subject.note_durable(id("a"), 299);
+  subject.note_durable(77, 300);
+  CHECK_FALSE(subject.may_leave(id("c")));
+  subject.note_durable(id("a"), 300);
+  CHECK(subject.may_leave(id("c")));
+  CHECK_FALSE(subject.may_leave(id("a")));
+}
+
+TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
+  REQUIRE(files->create("/data/configurations"));
+  membership found;
+  CHECK(found.read(*files, "/data"));
+}
+
+TEST_CASE_FIXTURE(fixture, "configurations of another cluster with the same name do not continue the history") {
+  auto others = later();
+  auto nodes = others.for_slot(1).nodes();
+  nodes[0].id = 12345;
+  configurations foreign{configuration{0, nodes}};
+  foreign.add(others.latest(), 300);
+  CHECK_FALSE(follows(foreign, file.members()));
+  CHECK(follows(later(), file.members()));
+  nodes = file.members().latest().nodes();
+  nodes[0].roles.push_back("auditor"); // Only Paxos roles must match.
+  configurations same{configuration{0, nodes}};
+  same.add(others.latest(), 300);
+  CHECK(follows(same, file.members()));
+}
+
+TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles is an error") {
+  subject.learn(later());
+  CHECK(subject.role_mismatch(file, id("a")).empty());
+  for (auto& each : file.nodes)
+    each.roles = {"replica", "leader", "gateway"};
+  CHECK(subject.role_mismatch(file, id("a")).find("has no role acceptor in the cluster file") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a node stays removed after its last configuration has been dropped") {
+  subject.learn(later());
+  auto all = subject.all();
+  for (uint64_t number = 2; number <= configurations::max_size + 2; ++number)
+    all.add({number, all.latest().nodes(), {id("c")}}, 300 * number);
+  CHECK_FALSE(all.knows(id("c")));
+  subject.learn(all);
+  CHECK(subject.was_removed(id("c")));
+  CHECK_FALSE(subject.was_removed(4711));
+}
+
+} // namespace synod::membership_test

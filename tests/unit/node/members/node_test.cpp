@@ -1,0 +1,271 @@
+#include "config_directory.hpp"
+#include "harness.hpp"
+#include "test_environment.hpp"
+
+#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <spdlog/sinks/ostream_sink.h>
+#include <spdlog/spdlog.h>
+
+#include <doctest/doctest.h>
+
+#include <sstream>
+
+namespace synod::node_test {
+
+using namespace synod::test;
+
+namespace {
+
+using handles = std::vector<caf::strong_actor_ptr>;
+
+/// Node c; the test plays nodes a and b, which connect to it.
+struct fixture {
+  fixture() {
+    auto known = built_in();
+    auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
+    REQUIRE(read);
+    config = std::make_shared<const cluster>(*read);
+    files = on.plug([this](disk::lane, std::function<caf::error()> work, disk::completion done) {
+      jobs.push_back([work = std::move(work), done = std::move(done)] { done.notify(work()); });
+    });
+    REQUIRE(!tokens->open(*files, "/c"));
+    node::options options;
+    options.file = config;
+    options.members.begin(*config);
+    options.self = config->find("c")->id;
+    options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};
+    options.resident_bytes = [] { return 12345; };
+    options.token = 9;
+    options.keys = std::make_shared<cluster_keys>(*config);
+    options.known = tokens;
+    options.files = files.get();
+    options.host = &host.emplace(in.system);
+    options.log = std::make_shared<spdlog::logger>("c", std::make_shared<spdlog::sinks::ostream_sink_mt>(logged));
+    options.fatal = options.refuse_directory = [this](const std::string& why) { ended = why; };
+    subject = in.spawn<node>(options);
+    in.run();
+  }
+
+  /// Breaks reference cycles: the node's open requests refer to the probes, and their inboxes refer to the node.
+  ~fixture() {
+    for (auto* each : {&role, &auditor, &a, &b})
+      (*each)->inbox.clear();
+  }
+
+  /// Builds the hellos of a peer.
+  struct other {
+    other(const fixture& of, const char* name, uint64_t token, const peer_identities::tokens& met = {}) : files{on.plug()} {
+      REQUIRE(!tokens->open(*files, "/data"));
+      REQUIRE(!tokens->remember_now(*files, met));
+      hellos = std::make_unique<hello_exchange>(of.config, of.config->find(name)->id, token, tokens);
+    }
+
+    simulation::platter on{1, 0};
+    std::unique_ptr<disk> files;
+    std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
+    std::unique_ptr<hello_exchange> hellos;
+  };
+
+  void run_jobs() {
+    for (auto& each : std::exchange(jobs, {}))
+      each();
+    in.run();
+  }
+  /// Sends a hello. Returns the reply, which is null if there was none.
+  std::pair<message<schema::Hello>, handles> send_hello(probe& from, const message<schema::Hello>& hello,
+                                                        const handles& roles = {}) {
+    from->inbox.clear();
+    from.send(subject, hello, roles);
+    in.run();
+    run_jobs();
+    if (!from->has<message<schema::Hello>, handles>())
+      return {};
+    auto [answer, brought] = from->take<message<schema::Hello>, handles>();
+    return {answer, brought};
+  }
+  /// Runs both steps of the hello.
+  void connect(probe& from, const other& x) {
+    send_hello(from, x.hellos->opening());
+    auto [answer, brought] = send_hello(from, x.hellos->accepting({"leader"}), {from.ptr()});
+    REQUIRE(answer);
+    CHECK(brought.size() == 2);
+  }
+  /// Returns the handle of the last `peer` message to the local role; null if it reported a loss or there was none.
+  caf::strong_actor_ptr last_peer_handle() {
+    caf::strong_actor_ptr last;
+    while (role->has<peer>())
+      last = std::get<0>(role->take<peer>()).handle;
+    return last;
+  }
+
+  simulation::platter on{1, 0};
+  std::unique_ptr<disk> files;
+  std::vector<std::function<void()>> jobs;
+  std::shared_ptr<const cluster> config;
+  std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
+  std::ostringstream logged;
+  std::string ended;
+  std::optional<test_environment> host; // outlives the actors
+  actor_world in;
+  probe role{in}, auditor{in}, a{in}, b{in};
+  node_actor subject;
+};
+
+bool has(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "role handles are exchanged only in the second step of the hello") {
+  other of_b{*this, "b", 7};
+  last_peer_handle();
+  auto [shown, none] = send_hello(b, of_b.hellos->opening());
+  REQUIRE(shown);
+  CHECK(shown->getToken() == 9);
+  CHECK_FALSE(shown->getTakes());
+  CHECK(none.empty());
+  CHECK_FALSE(last_peer_handle());
+  auto [accepting, brought] = send_hello(b, of_b.hellos->accepting({"leader"}), {b.ptr()});
+  CHECK(accepting->getTakes());
+  REQUIRE(brought.size() == 2);
+  CHECK(brought[0] == role.ptr());
+  CHECK(last_peer_handle() == b.ptr());
+  CHECK(host->reported("node is now connected to a peer"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a peer's identity is stored durably before its hello is answered") {
+  other of_b{*this, "b", 7};
+  b.send(subject, of_b.hellos->opening(), handles{});
+  in.run();
+  CHECK_FALSE(b->has<message<schema::Hello>, handles>());
+  CHECK(host->reported("node delayed hello: new peer identities must be stored first"));
+  run_jobs();
+  CHECK(b->has<message<schema::Hello>, handles>());
+  CHECK(tokens->has({{"b", 7}}));
+}
+
+TEST_CASE_FIXTURE(fixture, "a node with a wiped directory gets no handles and does not disturb the real node's link") {
+  connect(b, {*this, "b", 7});
+  last_peer_handle();
+  probe impostor{in};
+  other emptied{*this, "b", 8};
+  for (auto& hello : {emptied.hellos->opening(), emptied.hellos->accepting({"leader"})}) {
+    auto [answer, brought] = send_hello(impostor, hello, {impostor.ptr()});
+    CHECK(has(answer->getRefusal().cStr(), "was wiped or replaced"));
+    CHECK(brought.empty());
+  }
+  CHECK(role->count<peer>() == 0);
+  CHECK(has(logged.str(), "cannot work with node b at"));
+  CHECK(host->reported("node refused hello: the data directory of node 'b' was wiped or replaced"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a refusal by the peer takes the link down") {
+  other of_b{*this, "b", 7};
+  connect(b, of_b);
+  CHECK(last_peer_handle() == b.ptr());
+  send_hello(b, of_b.hellos->refusing("no"));
+  CHECK(role->count<peer>() == 1);
+  CHECK_FALSE(last_peer_handle());
+  CHECK(host->reported("node is now disconnected from a peer: refused by the peer: no"));
+  CHECK(has(logged.str(), "lost connection to node b: refused by the peer: no"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a new identity is passed on to connected peers, and a peer that disagrees is disconnected") {
+  connect(b, {*this, "b", 7});
+  last_peer_handle();
+  b->inbox.clear();
+  other of_a{*this, "a", 5};
+  a.send(subject, of_a.hellos->opening(), handles{});
+  in.run();
+  run_jobs();
+  auto [asked, none] = b->take<message<schema::Hello>, handles>();
+  CHECK(tokens_of(asked->getKnown()) == peer_identities::tokens{{"a", 5}, {"b", 7}});
+  CHECK(none.empty());
+  // b first agrees on a's token, then disagrees.
+  send_hello(b, other{*this, "b", 7, {{"a", 5}}}.hellos->opening());
+  CHECK(role->count<peer>() == 0);
+  send_hello(b, other{*this, "b", 7, {{"a", 6}}}.hellos->opening());
+  CHECK(role->count<peer>() == 1);
+  CHECK_FALSE(last_peer_handle());
+}
+
+TEST_CASE_FIXTURE(fixture, "a connected process is notified when another process connects under its name") {
+  other of_b{*this, "b", 7};
+  connect(b, of_b);
+  probe copy{in};
+  send_hello(copy, of_b.hellos->opening());
+  b->inbox.clear();
+  send_hello(copy, of_b.hellos->accepting({"leader"}), {copy.ptr()});
+  auto [refusal, none] = b->take<message<schema::Hello>, handles>();
+  CHECK(has(refusal->getRefusal().cStr(), "another process"));
+  CHECK(has(logged.str(), "lost connection to node b: another process has connected as that node"));
+}
+
+TEST_CASE_FIXTURE(fixture, "an unknown node is logged once") {
+  builder<schema::Hello> stranger;
+  stranger->setVersion(protocol_versions.newest);
+  stranger->setCluster(config->name);
+  stranger->setNode("intruder");
+  auto hello = stranger.finish();
+  for (int i = 0; i < 3; ++i) {
+    auto [answer, brought] = send_hello(b, hello);
+    CHECK(has(answer->getRefusal().cStr(), "'intruder' is not listed as a peer"));
+    CHECK(brought.empty());
+  }
+  auto text = logged.str();
+  CHECK(has(text, "intruder"));
+  CHECK(text.find("intruder") == text.rfind("intruder"));
+}
+
+TEST_CASE_FIXTURE(fixture, "missing nodes and a missing majority are logged once") {
+  in.pass(std::chrono::seconds{3});
+  CHECK_FALSE(has(logged.str(), "majority")); // The others may be about to start, too.
+  in.pass(std::chrono::seconds{7});
+  auto text = logged.str();
+  CHECK(has(text, "node a has not connected"));
+  CHECK(has(text, "node b has not connected"));
+  CHECK(text.find("node a has") == text.rfind("node a has"));
+  CHECK(has(text, "no majority: 1 of 3"));
+  CHECK(host->reported("node is now without a majority"));
+  CHECK(text.find("majority") == text.rfind("majority"));
+  connect(b, {*this, "b", 7});
+  in.pass(std::chrono::seconds{2});
+  CHECK(has(logged.str(), "a majority is reachable"));
+  send_hello(b, other{*this, "b", 7}.hellos->refusing("no"));
+  in.pass(std::chrono::seconds{2});
+  CHECK(logged.str().rfind("no majority: 1 of 3") > logged.str().rfind("a majority is reachable"));
+}
+
+TEST_CASE_FIXTURE(fixture, "explain asks only the roles that support it, and status asks all roles") {
+  a.send(subject, explain_atom_v, uint64_t{7});
+  in.run();
+  CHECK(std::get<1>(role->take<explain_atom, uint64_t>()) == 7);
+  CHECK_FALSE(auditor->has<explain_atom, uint64_t>());
+  in.pass(std::chrono::seconds{2});
+  a.send(subject, status_atom_v);
+  in.run();
+  CHECK(role->has<status_atom>());
+  CHECK(auditor->has<status_atom>());
+  in.pass(std::chrono::seconds{3}); // Neither role answers, so both are omitted.
+  REQUIRE(a->count<message<schema::NodeStatus>>() == 2);
+  a->take<message<schema::NodeStatus>>();
+  auto [status] = a->take<message<schema::NodeStatus>>();
+  CHECK(status->getResidentBytes() == 12345);
+  CHECK(status->getUptimeMs() >= 2000);
+}
+
+TEST_CASE_FIXTURE(fixture, "a role that fails stops the process") {
+  in.end(role.as<caf::actor>());
+  CHECK(ended.empty()); // A regular shutdown is not a failure.
+  fixture second;
+  caf::anon_send_exit(second.role.as<caf::actor>(), caf::exit_reason::out_of_workers);
+  second.in.run();
+  CHECK(has(second.ended, "role acceptor stopped unexpectedly"));
+}
+
+} // namespace synod::node_test

@@ -1,0 +1,6 @@
+synod_sources(unit-tests
+  cluster_file_test.cpp
+  credentials_test.cpp
+  process_test.cpp
+  run_test.cpp
+)

@@ -1,0 +1,182 @@
+#include "synod/actors/node/restore/restore.hpp"
+
+#include "harness.hpp"
+#include "replica/fresh_state.hpp"
+
+#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::restore_test {
+
+using namespace synod::test;
+
+namespace {
+
+constexpr slot_number slot_out = 42;
+
+struct fixture {
+  fixture() {
+    REQUIRE(!files->make_directory("/backups"));
+    write_backup();
+    auto found = describe_snapshot(*files, backup);
+    REQUIRE(found);
+    what = *found;
+    config = local_cluster(3, 7101, built_in());
+    config.name = "new";
+    config.role_options.at("acceptor")
+      .set("segment-size", int64_t{64 << 10}); // Small, because the test writes one for every simulated crash.
+    config.origin = origin_of(what);
+  }
+
+  void write_backup() {
+    auto state = fresh();
+    state.slot_out = slot_out;
+    state.log_time = 77;
+    state.members = configurations{configuration{{8, 9}, {8, 9}, {8, 9}, 3}};
+    for (int i = 0; i < 100; ++i) {
+      auto key = "key " + std::to_string(i);
+      std::string_view command[]{"SET", key, "value"};
+      state.machine->apply(command, reply{});
+    }
+    state.sessions.open(5, 65536, true, 3);
+    state_snapshot source{state, {"old", "key-value"}, 99};
+    unfinished_file file{*files, backup};
+    for (auto records = source.next(); !records.empty(); records = source.next())
+      for (auto& each : records) {
+        std::span<const std::byte> parts[]{std::as_bytes(std::span{&each.header, 1}), std::as_bytes(each.content->words())};
+        REQUIRE(!file.append(parts));
+      }
+    REQUIRE(!file.finish());
+  }
+
+  std::string restore() {
+    if (auto failure = files->make_directory("/data"))
+      return text_of(failure);
+    auto failure = restore_data_directory(
+      built_in(), *files, "/data", config, config.nodes.front(), {backup, what.origin.machine, what.info.slot_out},
+      [this] { return random += 7; }, [](const std::string&) { return progress{}; });
+    return failure ? text_of(failure) : std::string{};
+  }
+
+  data_directory::owner owner() const {
+    auto& self = config.nodes.front();
+    return {config.name, self.name, self.id, shared_settings_of(config)};
+  }
+
+  bool has_identity() {
+    auto names = files->list("/data");
+    return names && std::find(names->begin(), names->end(), "identity") != names->end();
+  }
+
+  /// Returns the findings of the roles' `verify` hooks, with problems marked.
+  std::string stored() {
+    std::string all;
+    std::string cluster = config.name, node = config.nodes.front().name;
+    std::filesystem::path data{"/data"};
+    std::function<void(const finding&)> on_finding = [&](const finding& x) {
+      all += (x.is_problem ? "PROBLEM " : "") + x.text + "\n";
+    };
+    std::function<progress(const std::string&)> reading = [](const std::string&) { return progress{}; };
+    for (auto* name : {"acceptor", "replica"})
+      built_in().role(name)->verify({*files, data, cluster, node, on_finding, reading});
+    return all;
+  }
+
+  bool is_whole() {
+    auto all = stored();
+    return all.find("PROBLEM") == std::string::npos && all.find("first kept slot 42, highest slot 41") != std::string::npos
+           && all.find("every slot below 42") != std::string::npos;
+  }
+
+  simulation::platter on{1, 0};
+  std::unique_ptr<disk> files = on.plug();
+  std::filesystem::path backup{"/backups/one"};
+  snapshot_description what;
+  cluster config;
+  uint64_t random = 1;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "a restored node starts with the backup's slot and state, in a new cluster") {
+  REQUIRE(restore() == "");
+  CHECK(is_whole());
+  data_directory directory;
+  auto wrong = directory.open(*files, "/data", owner(), 1);
+  REQUIRE_MESSAGE(!wrong, wrong->text);
+  CHECK(directory.incarnation() == 1);
+  CHECK(directory.has_stored("acceptor"));
+  CHECK(directory.has_stored("replica"));
+  CHECK(directory.token() != 0);
+  auto into = fresh();
+  auto read = restore_snapshot(*files, snapshot_path("/data/replica", slot_out), {"new", "key-value"}, into);
+  REQUIRE_MESSAGE(read, text_of(read.error()));
+  CHECK(into.slot_out == slot_out);
+  CHECK(into.log_time == 77);
+  CHECK(into.members.latest() == config.members().latest()); // Not those of the old cluster.
+  CHECK(into.sessions.size() == 1);
+  builder<schema::Reply> value;
+  std::string_view command[]{"GET", "key 7"};
+  into.machine->apply(command, reply{*value});
+  CHECK(view(value->asReader().getBulk()) == "value");
+}
+
+TEST_CASE_FIXTURE(fixture, "nodes with different origins have different shared settings") {
+  REQUIRE(restore() == "");
+  CHECK(data_directory::origin_of(*files, "/data") == config.origin);
+  CHECK(data_directory::origin_of(*files, "/none") == "");
+  auto other = config;
+  other.origin.clear();
+  REQUIRE(disagreement(shared_settings_of(config), shared_settings_of(other)));
+  CHECK(without_members(shared_settings_of(config)) != without_members(shared_settings_of(other)));
+  what.info.token = 100;
+  other.origin = origin_of(what);
+  CHECK(disagreement(shared_settings_of(config), shared_settings_of(other)));
+  auto wrong = data_directory{}.check(*files, "/data", {"new", owner().node, owner().id, shared_settings_of(other)});
+  REQUIRE(wrong);
+  CHECK(wrong->kind == data_directory::fault::wrong_directory);
+}
+
+TEST_CASE_FIXTURE(fixture, "restore refuses a non-empty directory and a backup of another state machine") {
+  REQUIRE(!files->make_directory("/data"));
+  REQUIRE(files->create("/data/something"));
+  CHECK(restore() == "/data: is not empty (found 'something'): restore needs an empty directory");
+  REQUIRE(!files->remove("/data/something"));
+  config.state_machine = "other";
+  CHECK(restore() == "/backups/one: was written by state machine 'key-value', but the cluster file says 'other'");
+}
+
+TEST_CASE_FIXTURE(fixture, "a crash during restore leaves a complete data directory or no valid one") {
+  on.behaviour().torn = true;
+  auto partial = 0, whole = 0;
+  for (uint64_t operations = 0; whole == 0; ++operations) {
+    REQUIRE(operations < 1000);
+    on.unplug_after(operations);
+    static_cast<void>(restore());
+    auto finished = on.plugged();
+    on.unplug();
+    on.cut_power();
+    files = on.plug();
+    if (has_identity()) {
+      CHECK(is_whole());
+      CHECK(!data_directory{}.check(*files, "/data", owner()));
+    } else if (auto wrong = data_directory{}.check(*files, "/data", owner())) {
+      ++partial;
+      CHECK(wrong->text.find("is not empty and not a data directory") != std::string::npos);
+    }
+    whole += finished;
+    on.erase();
+    files = on.plug();
+    REQUIRE(!files->make_directory("/backups"));
+    write_backup();
+  }
+  CHECK(partial > 5);
+}
+
+} // namespace synod::restore_test

@@ -1,0 +1,272 @@
+#include "harness.hpp"
+#include "temporary_directory.hpp"
+
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+#include "synod/messages/log.capnp.h"
+
+#include <xxhash.h>
+
+#include <doctest/doctest.h>
+
+namespace synod::data_directory_test {
+
+using namespace synod::test;
+
+namespace {
+
+struct fixture {
+  std::optional<data_directory::failure> open(const char* cluster = "test", const char* node = "a", node_id id = 1) {
+    files = on.plug();
+    subject = {};
+    return subject.open(*files, "/data", {cluster, node, id, shared_settings}, token);
+  }
+
+  /// Writes over one byte of a file.
+  void damage(const char* file, size_t offset) {
+    files = on.plug();
+    std::vector<std::byte> bytes(1, std::byte{0x77});
+    std::span<const std::byte> parts[]{bytes};
+    REQUIRE(!(*files->open(file))->write(offset, parts));
+  }
+
+  simulation::platter on{1, 0};
+  std::unique_ptr<disk> files;
+  data_directory subject;
+  uint64_t token = 5;
+  std::string shared_settings = "one thing\nanother thing\n";
+};
+
+using fault = data_directory::fault;
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "each start increments the incarnation") {
+  for (uint32_t start = 1; start <= 3; ++start) {
+    CHECK(!open());
+    CHECK(subject.incarnation() == start);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a power failure never causes the incarnation of a successful start to be reused") {
+  simulation::random_stream random{1, "starts"};
+  uint32_t last = 0;
+  int interrupted = 0;
+  for (int i = 0; i < 500; ++i) {
+    files = on.plug();
+    on.behaviour().torn = random.below(2) == 0;
+    if (random.below(2) == 0)
+      on.unplug_after(random.below(8));
+    auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
+    if (on.plugged()) {
+      REQUIRE_MESSAGE(!wrong, wrong->text);
+      CHECK(subject.incarnation() > last);
+      last = subject.incarnation();
+    } else {
+      ++interrupted;
+    }
+    on.unplug();
+    if (random.below(2) == 0)
+      on.cut_power();
+  }
+  CHECK(interrupted > 100);
+}
+
+TEST_CASE_FIXTURE(fixture, "a directory keeps its token until it is wiped") {
+  REQUIRE(!open());
+  CHECK(subject.token() == 5);
+  token = 7;
+  REQUIRE(!open());
+  CHECK(subject.token() == 5);
+  on.erase();
+  REQUIRE(!open());
+  CHECK(subject.token() == 7);
+}
+
+TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start is refused") {
+  REQUIRE(!open());
+  REQUIRE(files->create("/data/acceptor/000000000001.log"));
+  REQUIRE(files->create("/data/nodes"));
+  REQUIRE(!subject.seal(*files, {"replica", "acceptor"}));
+  REQUIRE(!open());
+  std::string gone;
+  SUBCASE("a role's folder with only lost+found and an unfinished file") {
+    gone = "acceptor";
+    REQUIRE(!files->remove("/data/acceptor/000000000001.log"));
+    REQUIRE(files->create("/data/acceptor/extent.new"));
+    REQUIRE(files->create("/data/acceptor/lost+found/x"));
+  }
+  SUBCASE("a role's folder") {
+    gone = "acceptor";
+    REQUIRE(!files->remove("/data/acceptor/000000000001.log"));
+  }
+  SUBCASE("the incarnation") {
+    gone = "incarnation";
+    REQUIRE(!files->remove("/data/incarnation"));
+  }
+  SUBCASE("the known nodes") {
+    gone = "nodes";
+    REQUIRE(!files->remove("/data/nodes"));
+  }
+  auto wrong = open();
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(wrong->text.find("missing " + gone + " (present") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "has_stored reports whether a role had data at an earlier start") {
+  REQUIRE(!open());
+  CHECK_FALSE(subject.has_stored("acceptor"));
+  REQUIRE(files->create("/data/acceptor/000000000001.log"));
+  REQUIRE(!subject.seal(*files, {"replica", "acceptor"}));
+  REQUIRE(files->create("/data/nodes"));
+  REQUIRE(!open());
+  CHECK(subject.has_stored("acceptor"));
+  CHECK_FALSE(subject.has_stored("replica"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a start that failed before sealing can be repeated") {
+  REQUIRE(!open()); // Not sealed.
+  REQUIRE(!open());
+  CHECK(subject.incarnation() == 2);
+}
+
+TEST_CASE_FIXTURE(fixture, "changed shared settings are refused") {
+  REQUIRE(!open());
+  shared_settings = "another thing\none thing more\n";
+  auto wrong = open();
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(wrong->text.find("was created with \"one thing\", but the cluster file says \"one thing more\"") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a node whose id has changed is refused") {
+  REQUIRE(!open());
+  auto wrong = open("test", "a", 2);
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(wrong->text.find("belongs to the node with id 1, and 'a' has id 2") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a directory of another node or cluster is refused") {
+  REQUIRE(!open());
+  for (auto [cluster, node] : {std::pair{"test", "b"}, std::pair{"other", "a"}}) {
+    auto wrong = open(cluster, node);
+    REQUIRE(wrong);
+    CHECK(wrong->kind == fault::wrong_directory);
+    CHECK(wrong->text.find("belongs to node 'a' of cluster 'test'") != std::string::npos);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refused, and both versions are named") {
+  builder<schema::Identity> older;
+  older->setFormatVersion(5);
+  older->setCluster("test");
+  older->setNode("a");
+  auto content = older.finish();
+  std::vector<uint64_t> words{XXH3_64bits(content.words().data(), content.size_bytes())};
+  words.insert(words.end(), content.words().begin(), content.words().end());
+  files = on.plug();
+  REQUIRE(!write_atomically(*files, "/data/identity", std::as_bytes(std::span{words})));
+  auto wrong = open();
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(wrong->text.find("has format version 5, but this program supports only version 6") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {
+  files = on.plug();
+  REQUIRE(files->create("/data/identity.new"));
+  REQUIRE(files->create("/data/photo.jpg"));
+  auto wrong = open();
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(wrong->text.find("photo.jpg") != std::string::npos);
+  REQUIRE(!files->remove("/data/photo.jpg"));
+  CHECK(!open());
+}
+
+TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
+  REQUIRE(!open());
+  auto file = std::string{"/data/incarnation"};
+  SUBCASE("identity") {
+    file = "/data/identity";
+  }
+  SUBCASE("incarnation") {}
+  auto opened = files->open(file);
+  REQUIRE(opened);
+  for (auto copy : {size_t{0}, (*opened)->size() / 2}) // The file holds two copies.
+    damage(file.c_str(), copy + 20);
+  auto wrong = open();
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(wrong->text.find(file + ": is damaged") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a missing incarnation file is refused once a role has stored data") {
+  REQUIRE(!open());
+  REQUIRE(!files->remove("/data/incarnation"));
+  CHECK(!open()); // As after a crash between the two files.
+  REQUIRE(!files->remove("/data/incarnation"));
+  REQUIRE(files->create("/data/acceptor"));
+  auto wrong = open();
+  REQUIRE(wrong);
+  CHECK(wrong->text.find("/data/incarnation: is missing") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "checking a directory writes no file") {
+  files = on.plug();
+  CHECK(!subject.check(*files, "/data", {"test", "a", 1, shared_settings}));
+  CHECK(files->list("/data")->empty());
+  REQUIRE(!open());
+  auto wrong = data_directory{}.check(*files, "/data", {"test", "b", 1, shared_settings});
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(!data_directory{}.check(*files, "/data", {"test", "a", 1, shared_settings}));
+  CHECK(files->list("/data")->size() == 2);
+}
+
+TEST_CASE_FIXTURE(fixture, "a disk error is reported as fault::unusable, not as fault::wrong_directory") {
+  REQUIRE(!open());
+  files = on.plug();
+  on.behaviour().error_per_million = 1'000'000;
+  auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
+  REQUIRE(wrong);
+  CHECK(wrong->kind == fault::unusable);
+}
+
+TEST_CASE("one process at a time uses a directory") {
+  temporary_directory directory;
+  directory_lock first, second;
+  CHECK(!first.acquire(directory.path()));
+  auto wrong = second.acquire(directory.path());
+  REQUIRE(wrong);
+  CHECK(wrong->text.find("another process uses this data directory") != std::string::npos);
+}
+
+TEST_CASE("the lock applies to the directory itself and needs no file") {
+  temporary_directory directory;
+  directory_lock first, second, third;
+  CHECK(!first.acquire(directory.path()));
+  std::filesystem::remove_all(directory.path());
+  CHECK(second.acquire(directory.path())->text.find("cannot open") != std::string::npos);
+  std::filesystem::create_directory(directory.path());
+  CHECK(!third.acquire(directory.path())); // A new directory with the same name.
+  CHECK(std::filesystem::is_empty(directory.path()));
+}
+
+TEST_CASE_FIXTURE(fixture, "a node can start on a full disk") {
+  REQUIRE(!open());
+  REQUIRE(!write_atomically(*files, "/data/nodes", std::vector<std::byte>(8)));
+  REQUIRE(!subject.seal(*files, {}));
+  REQUIRE(!write_atomically(*files, "/data/replica/snapshot", std::vector<std::byte>(100)));
+  on.fill(0);
+  for (uint32_t start = 2; start <= 4; ++start) {
+    REQUIRE(!open());
+    CHECK(subject.incarnation() == start);
+    CHECK(!subject.seal(*files, {"replica"})); // Adds a required entry to `identity`.
+    CHECK(subject.has_stored("replica"));
+  }
+}
+
+} // namespace synod::data_directory_test

@@ -1,0 +1,1 @@
+synod_sources(unit-tests key_value_test.cpp)

@@ -1,0 +1,10 @@
+synod_sources(unit-tests
+  connection_login_test.cpp
+  connection_test.cpp
+  connection_transaction_test.cpp
+  gateway_commands_test.cpp
+  gateway_test.cpp
+  gateway_unread_test.cpp
+  local_commands_test.cpp
+  transaction_test.cpp
+)

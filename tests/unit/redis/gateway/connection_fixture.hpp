@@ -1,0 +1,115 @@
+// A connection without sockets and replicas, for tests.
+#pragma once
+
+#include "synod/actors/redis/gateway/connection.hpp"
+#include "synod/actors/redis/store/machine.hpp"
+#include "synod/messages/message.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace synod::test {
+
+/// Records the commands that a connection submits. The test decides when they are answered.
+struct test_services : gateway_services {
+  bool has_majority() const override { return majority; }
+  bool can_watch() const override { return versions; }
+  const user_table* users() const override { return known_users ? &*known_users : nullptr; }
+  std::optional<user_table> known_users;
+  bool majority = true;
+  bool versions = true;
+  struct submitted {
+    std::string what;
+    ticket origin;
+  };
+
+  bool take(const char* how, ticket origin, arguments args) {
+    if (full)
+      return false;
+    std::string text = how;
+    for (auto each : args)
+      text += " " + std::string{each};
+    all.push_back({text, origin});
+    return true;
+  }
+
+  bool submit(ticket origin, arguments args) override { return take("decide", origin, args); }
+  bool submit_read(ticket origin, arguments args) override { return take("read", origin, args); }
+  bool submit_versions(ticket origin, arguments keys, bool decided) override {
+    return take(decided ? "decide-versions" : "versions", origin, keys);
+  }
+  bool submit_transaction(ticket origin, const transaction& whole) override {
+    auto count = std::count_if(whole.commands().begin(), whole.commands().end(), [](auto& each) { return !each.local(); });
+    std::string text = std::to_string(count) + " commands";
+    for (auto& [key, version] : whole.watched())
+      text += " " + key + "@" + std::to_string(version);
+    std::string_view one = text;
+    return take("transaction", origin, {&one, 1});
+  }
+  const gateway_commands& commands() const override { return table; }
+  int64_t wall_clock_us() const override { return 1'234'567; }
+  void warn(std::string_view what, const std::string&) override { warned += what; }
+  void report_refused(uint64_t, const char*) override {}
+  void report_delayed(uint64_t, const char*) override {}
+  client_state::time_point now() const override { return client_state::time_point{} + std::chrono::seconds{70}; }
+  std::string info(arguments sections) const override { return sections.empty() ? information : ""; }
+  const std::vector<setting>& settings() const override { return known_settings; }
+  std::vector<client_view> clients() const override {
+    std::vector<client_view> all;
+    for (auto* each : connections)
+      all.push_back(each->view());
+    return all;
+  }
+  void disconnect_client(uint64_t id) override { ended.push_back(id); }
+
+  key_value::machine machine{{}, 1};
+  gateway_commands table{local_commands(), machine.commands()};
+  std::vector<setting> known_settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}};
+  std::vector<const connection*> connections;
+  std::vector<uint64_t> ended;
+  std::vector<submitted> all;
+  bool full = false;
+  std::string warned;
+  std::string information = "# Server\r\n";
+};
+
+struct connection_fixture {
+  std::string say(const std::string& line) {
+    subject.receive(line + "\r\n", {});
+    return out();
+  }
+  std::string out() { return std::exchange(subject.output(), {}); }
+
+  void answer(size_t index, const char* status) {
+    give(index, [&](auto reply) { reply.setStatus(status); });
+    subject.resume();
+  }
+  void answer_list(size_t index, std::vector<int64_t> numbers) {
+    builder<schema::Reply> reply;
+    auto list = reply->initArray(static_cast<unsigned>(numbers.size()));
+    for (unsigned i = 0; i < list.size(); ++i)
+      list[i].setInteger(numbers[i]);
+    auto built = reply.finish();
+    subject.deliver(services_.all[index].origin.number, *built);
+    subject.resume();
+  }
+  void answer_bulk(size_t index, std::string_view bytes) {
+    give(index, [&](auto reply) { reply.setBulk(as_data(bytes)); });
+    subject.resume();
+  }
+  template <class Write>
+  void give(size_t index, Write write) {
+    builder<schema::Reply> reply;
+    write(*reply);
+    subject.deliver(services_.all[index].origin.number, *reply.finish());
+  }
+  std::string submitted(size_t index) const { return index < services_.all.size() ? services_.all[index].what : "nothing"; }
+
+  test_services services_;
+  connection subject{9, {"127.0.0.1:1", "127.0.0.1:2"}, {1000}, {}, services_};
+};
+
+} // namespace synod::test

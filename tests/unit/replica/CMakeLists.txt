@@ -1,0 +1,21 @@
+synod_sources(unit-tests
+  catch_up_test.cpp
+  clients_test.cpp
+  common_rules_test.cpp
+  decisions_test.cpp
+  execution_test.cpp
+  followers_test.cpp
+  log_clock_test.cpp
+  proposer_test.cpp
+  read_rounds_test.cpp
+  replica_lease_test.cpp
+  replica_members_test.cpp
+  replica_reading_test.cpp
+  replica_routing_test.cpp
+  replica_sessions_test.cpp
+  replica_snapshot_test.cpp
+  replica_test.cpp
+  request_table_test.cpp
+  sessions_test.cpp
+)
+add_subdirectory(snapshots)

@@ -1,0 +1,335 @@
+// Snapshot transfers between snapshot_serving and snapshot_copy.
+#include "harness.hpp"
+#include "replica/fresh_state.hpp"
+
+#include "synod/actors/replica/snapshots/snapshot_copy.hpp"
+#include "synod/actors/replica/snapshots/snapshot_serving.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::snapshot_copy_test {
+
+using namespace synod::test;
+using std::chrono::milliseconds;
+
+namespace {
+
+struct fixture : actor_world {
+  fixture() {
+    std::string_view command[]{"SET", "k", value};
+    state.machine->apply(command, reply{});
+    take(100);
+  }
+
+  /// Takes a snapshot at the serving replica.
+  void take(slot_number slot_out) {
+    state.slot_out = slot_out;
+    available.performed(1 << 20);
+    available.begin(std::make_unique<state_snapshot>(state, origin, slot_out + 1));
+    while (auto work = available.next_work())
+      REQUIRE(available.done(work->run(), now).empty());
+  }
+
+  std::optional<snapshot_copy::chunk_request> to_ask(node_set connected = {1, 2}, std::optional<node_id> leading = std::nullopt) {
+    return subject.to_ask(connected, leading, now);
+  }
+
+  static message<schema::AskSnapshot> as_message(const snapshot_copy::chunk_request& x) {
+    builder<schema::AskSnapshot> built;
+    built->setAbove(x.above);
+    built->setToken(x.token);
+    built->setOffset(x.offset);
+    return built.finish();
+  }
+
+  /// Returns the serving replica's reply.
+  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& x, probe& from) {
+    auto work = serving.on_ask(from.ptr(), *as_message(x), available, now);
+    if (!work)
+      return serving.empty_reply();
+    return serving.done(from.ptr(), work->run());
+  }
+  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& x) { return answer(x, asker); }
+
+  /// Delivers and writes a chunk. Returns `nullopt` if it is ignored.
+  std::optional<snapshot_copy::outcome> take(const message<schema::SnapshotChunk>& chunk) {
+    auto work = subject.on_chunk(*chunk);
+    if (!work)
+      return std::nullopt;
+    return subject.done(work->run(), now);
+  }
+
+  /// Fetches chunks until the download is complete or has failed.
+  snapshot_copy::outcome fetch() {
+    for (;;) {
+      auto request = to_ask();
+      if (!request) {
+        now += milliseconds{50};
+        continue;
+      }
+      if (auto outcome = take(answer(*request)); outcome && *outcome != snapshot_copy::outcome::needs_more)
+        return *outcome;
+    }
+  }
+
+  snapshot_copy::outcome restore() {
+    auto work = subject.restore(fresh());
+    return subject.done(work.run(), now);
+  }
+
+  snapshot_origin origin{"test", "key-value"};
+  std::string value = std::string(9000, 'v');
+  simulation::platter there{1, 0}, here{1, 1};
+  std::unique_ptr<disk> files_there = there.plug(), files_here = here.plug();
+  snapshots::time_point now{std::chrono::hours{1}};
+  replicated_state state = fresh();
+  snapshots available{*files_there, {"/s", origin, 1000}, {}, 1};
+  snapshot_serving serving{*files_there, 1, 1000};
+  snapshot_copy subject{*files_here, {"/h", origin, 1 << 20}};
+  probe asker{*this}, second{*this}, third{*this};
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a file and a state") {
+  CHECK_FALSE(to_ask());
+  subject.want(7);
+  CHECK(fetch() == snapshot_copy::outcome::complete);
+  CHECK(subject.slot_out() == 100);
+  CHECK_FALSE(to_ask());
+  CHECK(restore() == snapshot_copy::outcome::restored);
+  auto [restored, info] = subject.take();
+  CHECK(restored.slot_out == 100);
+  CHECK(dynamic_cast<key_value::machine&>(*restored.machine).data().find("k")->value() == value);
+  CHECK(info == *available.latest());
+  CHECK(*check_snapshot(*files_here, snapshot_path("/h", 100), origin) == info);
+  CHECK_FALSE(subject.wanted());
+  CHECK_FALSE(to_ask());
+  subject.want(100); // A second download.
+  now += milliseconds{5000};
+  CHECK(to_ask()->above == 100);
+}
+
+TEST_CASE_FIXTURE(fixture, "a lost chunk is requested again; repeated, damaged and misplaced chunks are ignored") {
+  subject.want(7);
+  auto first = to_ask();
+  REQUIRE(first);
+  CHECK_FALSE(to_ask());
+  now += milliseconds{1000};
+  auto again = to_ask();
+  REQUIRE(again);
+  CHECK(again->offset == 0);
+  auto chunk = answer(*again);
+  auto damaged = [&](auto change) {
+    builder<schema::SnapshotChunk> other{4096};
+    other->setNode(chunk->getNode());
+    other->setToken(chunk->getToken());
+    other->setSlotOut(chunk->getSlotOut());
+    other->setFileBytes(chunk->getFileBytes());
+    other->setOffset(chunk->getOffset());
+    other->setBytes(chunk->getBytes());
+    other->setChecksum(chunk->getChecksum());
+    change(*other);
+    return other.finish();
+  };
+  CHECK_FALSE(take(damaged([](auto& x) { x.getBytes()[500] ^= 1; })));
+  CHECK(std::string_view{subject.ignore_reason()}.starts_with("its size or checksum is wrong"));
+  CHECK_FALSE(take(damaged([](auto& x) { x.setOffset(1000); })));
+  CHECK_FALSE(take(damaged([](auto& x) { x.setNode(2); })));
+  CHECK_FALSE(take(damaged([](auto& x) { x.setSlotOut(7); })));
+  CHECK_FALSE(take(damaged([](auto& x) { x.setFileBytes(900); })));
+  CHECK(take(chunk) == snapshot_copy::outcome::needs_more);
+  CHECK_FALSE(take(chunk));
+  auto next = to_ask();
+  CHECK(next->offset == 1000);
+  CHECK_FALSE(take(chunk));
+  CHECK(take(answer(*next)) == snapshot_copy::outcome::needs_more);
+}
+
+TEST_CASE_FIXTURE(fixture, "a silent or empty source is replaced, and the active leader's node is asked last") {
+  subject.want(7);
+  auto first = to_ask({1, 2}, 1);
+  CHECK(first->replica == 2);
+  CHECK_FALSE(take(serving.empty_reply())); // From a replica that was not asked.
+  builder<schema::SnapshotChunk> none;
+  none->setNode(2);
+  CHECK_FALSE(take(none.finish()));
+  CHECK_FALSE(to_ask({1, 2}, 1));
+  now += milliseconds{1000};
+  CHECK(to_ask({1, 2}, 1)->replica == 1);
+  for (int i = 0; i < 2; ++i) {
+    now += milliseconds{5000};
+    CHECK(to_ask({1, 2}, 1)->replica == 1);
+  }
+  now += milliseconds{5000};
+  CHECK(to_ask({1, 2}, 1)->replica == 2);
+  SUBCASE("a disconnected source that has sent nothing is replaced at once") {
+    now += milliseconds{5000};
+    CHECK(to_ask({1}, 1)->replica == 1);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a download resumes after a short disconnection, and restarts elsewhere after a long one") {
+  subject.want(7);
+  take(answer(*to_ask({1})));
+  auto lost = to_ask({1});
+  CHECK(lost->offset == 1000);
+  now += milliseconds{1000};
+  CHECK_FALSE(to_ask({2})); // The source may reconnect.
+  now += milliseconds{2000};
+  auto again = to_ask({1, 2});
+  REQUIRE(again);
+  CHECK(again->replica == 1);
+  CHECK(again->offset == 1000);
+  for (int i = 0; i < 2; ++i, now += milliseconds{5000})
+    to_ask({2});
+  auto other = to_ask({2});
+  REQUIRE(other);
+  CHECK(other->replica == 2);
+  CHECK(other->token == 0);
+  CHECK(other->offset == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "a transfer keeps its snapshot, and restarts with the latest one if that snapshot is removed") {
+  subject.want(7);
+  take(answer(*to_ask()));
+  take(200);
+  take(300);
+  auto next = answer(*to_ask());
+  CHECK(next->getSlotOut() == 100);
+  take(next);
+  now += snapshot_serving::idle_timeout;
+  available.expire_pins(now);
+  auto other = answer(*to_ask());
+  CHECK(other->getSlotOut() == 300);
+  CHECK(other->getOffset() == 0);
+  take(other);
+  CHECK(subject.slot_out() == 300);
+  CHECK(subject.fetched_bytes() == 1000);
+  CHECK(fetch() == snapshot_copy::outcome::complete);
+  CHECK(restore() == snapshot_copy::outcome::restored);
+  CHECK(subject.take().state.slot_out == 300);
+}
+
+TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replica is asked") {
+  std::byte wrong[]{std::byte{0xff}};
+  std::span<const std::byte> part{wrong};
+  REQUIRE(!(*files_there->open(available.path_of(*available.latest())))->write(500, {&part, 1}));
+  subject.want(7);
+  CHECK(fetch() == snapshot_copy::outcome::complete);
+  CHECK(restore() == snapshot_copy::outcome::failed);
+  CHECK(subject.problem().find("damaged") != std::string::npos);
+  auto discard = subject.discard();
+  REQUIRE(discard);
+  REQUIRE(!discard->run());
+  CHECK(files_here->list("/h")->empty());
+  CHECK_FALSE(subject.discard());
+  CHECK_FALSE(to_ask());
+  now += milliseconds{5000};
+  auto next = to_ask();
+  CHECK(next->replica == 2);
+  CHECK(next->token == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "an intact snapshot is refused if its first chunk announced another slot") {
+  subject.want(7);
+  auto chunk = answer(*to_ask());
+  builder<schema::SnapshotChunk> mislabelled{4096};
+  mislabelled->setNode(chunk->getNode());
+  mislabelled->setToken(chunk->getToken());
+  mislabelled->setSlotOut(chunk->getSlotOut() + 1);
+  mislabelled->setFileBytes(chunk->getFileBytes());
+  mislabelled->setBytes(chunk->getBytes());
+  mislabelled->setChecksum(chunk->getChecksum());
+  REQUIRE(take(mislabelled.finish()) == snapshot_copy::outcome::needs_more);
+  REQUIRE(fetch() == snapshot_copy::outcome::complete);
+  CHECK(restore() == snapshot_copy::outcome::failed);
+  CHECK(subject.problem().find("is not the requested snapshot") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a cancelled download leaves no file") {
+  subject.want(7);
+  take(answer(*to_ask()));
+  CHECK(files_here->list("/h")->size() == 1);
+  subject.give_up();
+  CHECK_FALSE(subject.wanted());
+  CHECK_FALSE(to_ask());
+  REQUIRE(!subject.discard()->run());
+  CHECK(files_here->list("/h")->empty());
+  subject.want(8);
+  now += milliseconds{5000};
+  CHECK(to_ask()->token == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "a download and a local snapshot of the same slot do not share a file") {
+  subject.want(7);
+  take(answer(*to_ask()));
+  snapshots own{*files_here, {"/h", origin, 1000}, {}, 1};
+  own.performed(1 << 20);
+  own.begin(std::make_unique<state_snapshot>(state, origin, 5));
+  while (auto work = own.next_work())
+    REQUIRE(own.done(work->run(), now).empty());
+  CHECK(fetch() == snapshot_copy::outcome::complete);
+  CHECK(restore() == snapshot_copy::outcome::restored);
+  CHECK(subject.take().info.token == 101);
+}
+
+TEST_CASE_FIXTURE(fixture, "a download obeys its rate limit") {
+  snapshot_copy slow{*files_here, {"/h", origin, 2000}};
+  slow.want(7);
+  uint64_t bytes = 0;
+  for (int i = 0; i < 40; ++i, now += milliseconds{50}) {
+    auto request = slow.to_ask({1}, std::nullopt, now);
+    auto work = request ? slow.on_chunk(*answer(*request)) : std::nullopt;
+    if (work)
+      slow.done(work->run(), now);
+    bytes = slow.fetched_bytes();
+  }
+  CHECK(bytes >= 3000);
+  CHECK(bytes <= 5200); // Two seconds at the rate, plus the last chunk.
+}
+
+TEST_CASE_FIXTURE(fixture, "a replica serves two transfers at a time, one chunk each, and no snapshot that is too old") {
+  auto useless = as_message({1, 100, 0, 0});
+  CHECK(serving.on_ask(asker.ptr(), *useless, available, now) == std::nullopt);
+  auto useful = as_message({1, 7, 0, 0});
+  auto ask = *useful;
+  auto work = serving.on_ask(asker.ptr(), ask, available, now);
+  REQUIRE(work);
+  CHECK(serving.is_reading_for(asker.ptr()));
+  CHECK_FALSE(serving.on_ask(asker.ptr(), ask, available, now));
+  REQUIRE(serving.on_ask(second.ptr(), ask, available, now));
+  CHECK_FALSE(serving.on_ask(third.ptr(), ask, available, now));
+  CHECK_FALSE(serving.is_reading_for(third.ptr()));
+  auto failed = serving.done(asker.ptr(), caf::make_error(caf::sec::runtime_error, "gone"));
+  CHECK(failed->getToken() == 0);
+  CHECK(serving.done(asker.ptr(), {})->getToken() == 0);
+  now += snapshot_serving::idle_timeout;
+  CHECK(serving.on_ask(third.ptr(), ask, available, now));
+}
+
+TEST_CASE_FIXTURE(fixture, "a local disk error is reported, and the download restarts") {
+  subject.want(7);
+  auto chunk = answer(*to_ask());
+  here.behaviour().error_per_million = 1'000'000;
+  CHECK(take(chunk) == snapshot_copy::outcome::failed);
+  here.behaviour().error_per_million = 0;
+  now += milliseconds{5000};
+  CHECK(to_ask()->offset == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "while the disk is too full for the first chunk, the download is retried every few seconds") {
+  subject.want(1);
+  for (int i = 0; i < 10; ++i) {
+    auto before = now;
+    std::optional<disk_work> work;
+    for (; !work; now += milliseconds{50})
+      if (auto request = to_ask())
+        work = subject.on_chunk(*answer(*request));
+    CHECK(now - before < milliseconds{15'000});
+    CHECK(subject.done(disk_full_error("the disk is full"), now) == snapshot_copy::outcome::failed);
+  }
+}
+
+} // namespace synod::snapshot_copy_test

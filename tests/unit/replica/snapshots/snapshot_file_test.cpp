@@ -1,0 +1,230 @@
+#include "harness.hpp"
+#include "replica/fresh_state.hpp"
+
+#include "synod/actors/replica/snapshots/snapshot_file.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::snapshot_file_test {
+
+using namespace synod::test;
+
+namespace {
+
+struct fixture {
+  fixture() { REQUIRE(!files->make_directory("/s")); }
+
+  void set(const std::string& key, const std::string& value) {
+    std::string_view command[]{"SET", key, value};
+    state.machine->apply(command, reply{});
+  }
+
+  /// Writes a complete snapshot.
+  void write(slot_number slot_out = 7) {
+    state.slot_out = slot_out;
+    state_snapshot source{state, origin, 99};
+    unfinished_file file{*files, path};
+    bytes = 0;
+    for (auto records = source.next(); !records.empty(); records = source.next())
+      for (auto& each : records) {
+        std::span<const std::byte> parts[]{std::as_bytes(std::span{&each.header, 1}), std::as_bytes(each.content->words())};
+        bytes += record_bytes(each.content);
+        REQUIRE(!file.append(parts));
+      }
+    REQUIRE(!file.finish());
+  }
+
+  std::string problem() {
+    auto into = fresh();
+    auto restored = restore_snapshot(*files, path, origin, into);
+    auto checked = check_snapshot(*files, path, origin);
+    CHECK(static_cast<bool>(restored) == static_cast<bool>(checked));
+    if (restored)
+      return {};
+    CHECK(restored.error() == caf::sec::invalid_argument);
+    return text_of(restored.error());
+  }
+
+  void overwrite(size_t offset, std::byte with) {
+    std::span<const std::byte> part{&with, 1};
+    REQUIRE(!(*files->open(path))->write(offset, {&part, 1}));
+  }
+
+  std::vector<std::byte> content() {
+    std::vector<std::byte> all(bytes);
+    REQUIRE(!(*files->open(path))->read(0, all));
+    return all;
+  }
+
+  void write(std::span<const std::byte> all) { REQUIRE(!write_atomically(*files, path, all)); }
+
+  simulation::platter on{1, 0};
+  std::unique_ptr<disk> files = on.plug();
+  snapshot_origin origin{"test", "key-value"};
+  std::filesystem::path path = snapshot_path("/s", 7);
+  replicated_state state = fresh();
+  size_t bytes = 0;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "a snapshot restores the state machine, the sessions with their results, log time and slot_out") {
+  set("k", "v");
+  set("large", std::string(3u << 20, 'x')); // Larger than one record.
+  state.sessions.open(5, 65536, true, 3);
+  builder<schema::Reply> kept;
+  kept->setBulk(as_data("result"));
+  state.sessions.advance(65536, 4);
+  state.sessions.keep(65536, 1, kept.finish());
+  state.sessions.expire(100);
+  state.log_time = 100;
+  write();
+  auto into = fresh();
+  auto found = restore_snapshot(*files, path, origin, into);
+  REQUIRE(found);
+  CHECK(*found == snapshot_info{7, 99, bytes});
+  CHECK(into.slot_out == 7);
+  CHECK(into.log_time == 100);
+  CHECK(into.sessions.next_cid(65536) == 2);
+  CHECK(view(into.sessions.result(65536, 1)->getBulk()) == "result");
+  CHECK(into.sessions.expired_at() == 100);
+  auto& machine = dynamic_cast<key_value::machine&>(*into.machine);
+  CHECK(machine.data().find("k")->value() == "v");
+  CHECK(machine.data().find("large")->value().size() == 3u << 20);
+  CHECK(*read_snapshot_header(*files, path, origin) == *found);
+}
+
+TEST_CASE_FIXTURE(fixture, "snapshots work for an empty state and for more sessions than fit into one record") {
+  write();
+  CHECK(problem().empty());
+  for (uint64_t i = 1; i <= 3000; ++i)
+    state.sessions.open(i, i, false, 0);
+  write();
+  auto into = fresh();
+  REQUIRE(restore_snapshot(*files, path, origin, into));
+  CHECK(into.sessions.size() == 3000);
+}
+
+TEST_CASE_FIXTURE(fixture, "a flipped bit at any position is reported with file and offset") {
+  set("k", "v");
+  state.sessions.open(5, 65536, true, 3);
+  write();
+  auto whole = content();
+  for (size_t offset = 0; offset < bytes; ++offset) {
+    overwrite(offset, whole[offset] ^ std::byte{4});
+    INFO("offset ", offset);
+    CHECK(problem().find("00000000000000000007.snapshot: offset ") != std::string::npos);
+    overwrite(offset, whole[offset]);
+  }
+  CHECK(problem().empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a truncated snapshot and one with trailing bytes are reported as damaged") {
+  set("k", "v");
+  write();
+  auto whole = content();
+  for (size_t size = 8; size < bytes; size += 8) {
+    write(std::span{whole}.first(size));
+    CHECK(problem().find("damaged") != std::string::npos);
+  }
+  auto longer = whole;
+  longer.resize(bytes + 8);
+  write(longer);
+  CHECK(problem().find("damaged") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot that lacks whole records is reported as damaged") {
+  set("k", "v");
+  state_snapshot source{state, origin, 99};
+  unfinished_file file{*files, path};
+  for (auto records = source.next(); !records.empty(); records = source.next())
+    for (auto& each : records) {
+      if (each.header.kind == record_kind::snapshot_piece)
+        continue;
+      std::span<const std::byte> parts[]{std::as_bytes(std::span{&each.header, 1}), std::as_bytes(each.content->words())};
+      REQUIRE(!file.append(parts));
+    }
+  REQUIRE(!file.finish());
+  CHECK(problem().find("a record is missing or invalid") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage") {
+  set("k", "v");
+  write();
+  auto whole = content();
+  state_snapshot other{state, origin, 98};
+  std::vector<std::byte> mixed;
+  for (auto records = other.next(); !records.empty(); records = other.next())
+    for (auto& each : records) {
+      auto header = std::as_bytes(std::span{&each.header, 1});
+      auto words = std::as_bytes(each.content->words());
+      mixed.insert(mixed.end(), header.begin(), header.end());
+      mixed.insert(mixed.end(), words.begin(), words.end());
+    }
+  REQUIRE(mixed.size() == whole.size());
+  std::copy(whole.begin(), whole.begin() + 200, mixed.begin());
+  write(mixed);
+  CHECK(problem().find("damaged") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is refused with both names") {
+  write();
+  origin.cluster = "other";
+  CHECK(problem().find("belongs to cluster 'test' with state machine 'key-value', expected 'other' with 'key-value'")
+        != std::string::npos);
+  origin = {"test", "bank"};
+  CHECK(problem().find("expected 'test' with 'bank'") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "a state machine must read all its pieces, but need not read past the last one") {
+  struct reads : state_machine {
+    explicit reads(int pieces) : pieces_{pieces} {}
+    std::span<const command_spec> commands() const override { return {}; }
+    void apply(arguments, reply) override {}
+    void query(arguments, reply) const override {}
+    void snapshot(const std::function<void(std::string_view)>& write) const override { write("one"), write("two"); }
+    std::optional<std::string> restore(const std::function<std::string()>& read) override {
+      for (int i = 0; i < pieces_; ++i)
+        read();
+      return std::nullopt;
+    }
+    int pieces_;
+  };
+  state.machine = std::make_unique<reads>(2);
+  write();
+  for (int pieces : {1, 2, 3}) {
+    auto into = fresh();
+    into.machine = std::make_unique<reads>(pieces);
+    CHECK(static_cast<bool>(restore_snapshot(*files, path, origin, into)) == (pieces > 1));
+  }
+}
+
+TEST_CASE("a snapshot's file name encodes its slot") {
+  CHECK(snapshot_path("/s", 7).filename() == "00000000000000000007.snapshot");
+  CHECK(snapshot_slot("00000000000000000007.snapshot") == 7);
+  CHECK(snapshot_slot("7.snapshot") == 7);
+  for (auto* name : {"7", "x7.snapshot", "7x.snapshot", ".snapshot", "7.snapshot.new", "snapshot"})
+    CHECK_FALSE(snapshot_slot(name));
+}
+
+TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
+  for (int i = 0; i < 100; ++i)
+    set("key" + std::to_string(i), std::string(1000, 'x'));
+  write();
+  uint64_t last = 0;
+  size_t times = 0;
+  auto on_progress = [&](uint64_t done, uint64_t of_bytes) {
+    CHECK(of_bytes == bytes);
+    CHECK(done > last);
+    last = done;
+    ++times;
+  };
+  auto into = fresh();
+  REQUIRE(restore_snapshot(*files, path, origin, into, on_progress));
+  CHECK(last == bytes);
+  CHECK(times > 1);
+}
+
+} // namespace synod::snapshot_file_test

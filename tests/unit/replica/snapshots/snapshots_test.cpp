@@ -1,0 +1,271 @@
+#include "harness.hpp"
+#include "replica/fresh_state.hpp"
+
+#include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::snapshots_test {
+
+using namespace synod::test;
+
+namespace {
+
+struct fixture {
+  fixture() { begin(); }
+
+  /// Simulates a start of the replica.
+  void begin() {
+    subject.reset();
+    files = on.plug();
+    auto found = restore_latest(*files, "/s", origin, [] { return fresh(); });
+    REQUIRE(found);
+    state = std::make_unique<replicated_state>(std::move(found->state));
+    problems = found->problems;
+    subject = std::make_unique<snapshots>(*files, snapshots::options{"/s", origin, 1000}, std::move(found->found), 1);
+  }
+
+  void set(const std::string& key, const std::string& value) {
+    std::string_view command[]{"SET", key, value};
+    state->machine->apply(command, reply{});
+  }
+
+  std::string get(const std::string& key) {
+    auto* found = dynamic_cast<key_value::machine&>(*state->machine).data().find(key);
+    return found ? std::string{found->value()} : "";
+  }
+
+  /// Advances the state to `slot_out` and starts a snapshot.
+  void begin_at(slot_number slot_out) {
+    state->slot_out = slot_out;
+    subject->performed(2000);
+    REQUIRE(subject->due(1, now));
+    subject->begin(std::make_unique<state_snapshot>(*state, origin, slot_out * 10));
+  }
+
+  /// Runs the next disk job. Returns false if there is none.
+  bool work() {
+    auto next = subject->next_work();
+    if (!next)
+      return false;
+    error_text = subject->done(next->run(), now);
+    return true;
+  }
+
+  void take(slot_number slot_out) {
+    begin_at(slot_out);
+    while (work()) {
+    }
+    CHECK(error_text.empty());
+    CHECK_FALSE(subject->taking());
+  }
+
+  std::vector<std::string> names() {
+    auto found = *files->list("/s");
+    std::sort(found.begin(), found.end());
+    return found;
+  }
+
+  void damage(slot_number slot) {
+    std::byte wrong[]{std::byte{0xff}};
+    std::span<const std::byte> part{wrong};
+    REQUIRE(!(*files->open(snapshot_path("/s", slot)))->write(100, {&part, 1}));
+  }
+
+  simulation::platter on{1, 0};
+  std::unique_ptr<disk> files;
+  snapshot_origin origin{"test", "key-value"};
+  std::unique_ptr<replicated_state> state;
+  std::unique_ptr<snapshots> subject;
+  std::vector<std::string> problems;
+  std::string error_text;
+  snapshots::time_point now{std::chrono::hours{1}};
+};
+
+std::string name_of(slot_number slot) {
+  return snapshot_path("", slot).string();
+}
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture,
+                  "a snapshot is due after after_bytes, or after a quarter of the last snapshot's size if that is more") {
+  subject->performed(999);
+  CHECK_FALSE(subject->due(1, now));
+  subject->performed(251); // Covers the largest jitter.
+  CHECK(subject->due(1, now));
+  set("large", std::string(100'000, 'x'));
+  take(5);
+  subject->performed(25'000);
+  CHECK_FALSE(subject->due(1, now));
+  subject->performed(8'000);
+  CHECK(subject->due(1, now));
+}
+
+TEST_CASE_FIXTURE(fixture, "a start restores the newest snapshot, and the second newest counts as durable") {
+  CHECK(subject->durable_below() == 1);
+  set("k", "1");
+  take(5);
+  CHECK(subject->durable_below() == 1);
+  set("k", "2");
+  take(9);
+  CHECK(subject->durable_below() == 5);
+  set("k", "3");
+  begin();
+  CHECK(state->slot_out == 9);
+  CHECK(get("k") == "2");
+  CHECK(subject->durable_below() == 5);
+  CHECK(subject->latest()->token == 90);
+  CHECK(subject->find(50));
+  CHECK_FALSE(subject->find(7));
+}
+
+TEST_CASE_FIXTURE(fixture, "the two newest snapshots and the pinned ones are kept") {
+  take(5);
+  take(9);
+  take(12);
+  CHECK(names() == std::vector<std::string>{name_of(9), name_of(12)});
+  subject->pin(*subject->find(90), now + std::chrono::seconds{1});
+  take(15);
+  CHECK(names() == std::vector<std::string>{name_of(9), name_of(12), name_of(15)});
+  CHECK(subject->durable_below() == 12);
+  subject->expire_pins(now);
+  CHECK_FALSE(work());
+  subject->expire_pins(now + std::chrono::seconds{1});
+  CHECK(work());
+  CHECK(names() == std::vector<std::string>{name_of(12), name_of(15)});
+}
+
+TEST_CASE_FIXTURE(fixture, "a damaged snapshot is skipped at the start, and removed after the next snapshot") {
+  set("k", "1");
+  take(5);
+  set("k", "2");
+  take(9);
+  damage(9);
+  begin();
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].find(name_of(9)) != std::string::npos);
+  CHECK(state->slot_out == 5);
+  CHECK(get("k") == "1");
+  CHECK(subject->durable_below() == 1);
+  CHECK(names() == std::vector<std::string>{name_of(5), name_of(9)});
+  take(7);
+  CHECK(names() == std::vector<std::string>{name_of(5), name_of(7)});
+  damage(5);
+  damage(7);
+  begin();
+  CHECK(problems.size() == 2);
+  CHECK(state->slot_out == 1);
+  CHECK(get("k").empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a power failure at any point of a snapshot leaves an intact snapshot and no unfinished file") {
+  set("k", "1");
+  take(5);
+  for (uint64_t operations = 0; operations < 20; ++operations) {
+    set("k", "2");
+    begin_at(9);
+    on.unplug_after(operations);
+    while (work()) {
+    }
+    on.cut_power();
+    begin();
+    INFO("disk operations before the power failure: ", operations);
+    CHECK(problems.empty());
+    CHECK((state->slot_out == 5 || state->slot_out == 9));
+    CHECK(get("k") == (state->slot_out == 5 ? "1" : "2"));
+    for (auto& name : names())
+      CHECK(name.ends_with(".snapshot"));
+    if (state->slot_out == 9)
+      return;
+  }
+  FAIL("the new snapshot was never completed");
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot that cannot be written is aborted, reported, and retried after a pause") {
+  take(5);
+  begin_at(9);
+  on.behaviour().error_per_million = 1'000'000;
+  CHECK(work());
+  CHECK(error_text.find("cannot write a snapshot: ") != std::string::npos);
+  CHECK_FALSE(subject->taking());
+  CHECK_FALSE(subject->due(1, now));
+  on.behaviour().error_per_million = 0;
+  while (work()) {
+  }
+  CHECK(names() == std::vector<std::string>{name_of(5)});
+  now += std::chrono::milliseconds{999};
+  CHECK_FALSE(subject->due(1, now));
+  now += std::chrono::milliseconds{1};
+  take(12);
+  CHECK(subject->durable_below() == 5);
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot that is aborted during a write leaves no file") {
+  begin_at(9);
+  auto first = subject->next_work();
+  subject->give_up(now);
+  CHECK(subject->done(first->run(), now).empty());
+  while (work()) {
+  }
+  CHECK(names().empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot that is aborted during its final rename leaves no file") {
+  begin_at(9);
+  std::optional<disk_work> last;
+  for (auto next = subject->next_work(); next; next = subject->next_work()) {
+    REQUIRE(!next->run());
+    last = std::move(next);
+    if (names() == std::vector<std::string>{name_of(9)})
+      break;
+    subject->done({}, now);
+  }
+  subject->give_up(now);
+  CHECK(subject->done({}, now).empty());
+  while (work()) {
+  }
+  CHECK(names().empty());
+  CHECK(subject->latest() == nullptr);
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot that overwrites a damaged file is not removed") {
+  take(9);
+  damage(9);
+  begin();
+  CHECK(problems.size() == 1);
+  take(9);
+  CHECK(names() == std::vector<std::string>{name_of(9)});
+  begin();
+  CHECK(problems.empty());
+  CHECK(state->slot_out == 9);
+}
+
+TEST_CASE_FIXTURE(fixture, "a fetched snapshot is inserted in slot order") {
+  take(9);
+  subject->add({5, 7, 100});
+  CHECK(subject->latest()->slot_out == 9);
+  CHECK(subject->durable_below() == 5);
+  subject->add({20, 8, 100});
+  CHECK(subject->latest()->slot_out == 20);
+  CHECK(subject->durable_below() == 9);
+}
+
+TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot counts against a limit") {
+  std::string large(1u << 20, 'x');
+  auto bounds = key_value::machine::limits{};
+  state->machine = std::make_unique<key_value::machine>(bounds, 1);
+  for (int i = 0; i < 80; ++i)
+    set(std::to_string(i), large);
+  begin_at(9);
+  CHECK_FALSE(subject->exceeds_memory_limit());
+  for (int i = 0; i < 80; ++i)
+    set(std::to_string(i), "small");
+  CHECK(subject->held_bytes() > snapshots::held_limit_bytes);
+  CHECK(subject->exceeds_memory_limit());
+  subject->give_up(now);
+  CHECK(subject->held_bytes() == 0);
+}
+
+} // namespace synod::snapshots_test

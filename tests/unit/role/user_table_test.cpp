@@ -1,0 +1,34 @@
+#include "synod/actors/role/user_table.hpp"
+
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::user_table_test {
+
+TEST_CASE("a user logs in with any of its own passwords") {
+  auto abc = user_table::hash("abc"), other = user_table::hash("other");
+  CHECK(abc == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"); // FIPS 180-2, appendix B.1
+  auto table = user_table::parse("# comment\n\n app read,admin " + abc + "\t" + other + "\r\nlog write " + other, "users");
+  REQUIRE(table);
+  auto app = table->authenticate("app", abc);
+  REQUIRE(app);
+  CHECK((app->rights.read && app->rights.admin && !app->rights.write));
+  CHECK(table->authenticate("app", other));
+  CHECK(!table->authenticate("log", abc));
+  CHECK(!table->authenticate("App", abc));
+  CHECK(!table->authenticate("app", ""));
+}
+
+TEST_CASE("an error in a users file names the line and quotes no password") {
+  auto hash = user_table::hash("abc");
+  for (auto& line : std::vector<std::string>{"b", "b read", "b hunter2", "b read hunter2", "b read, " + hash,
+                                             "b read " + hash + "0", "a write " + hash, "b\x01 read " + hash}) {
+    auto table = user_table::parse("a read " + hash + "\n" + line, "users");
+    REQUIRE_MESSAGE(!table, line);
+    CHECK(text_of(table.error()).starts_with("users:2: "));
+    CHECK(text_of(table.error()).find("hunter2") == std::string::npos);
+  }
+}
+
+} // namespace synod::user_table_test
