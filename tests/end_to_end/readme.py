@@ -14,7 +14,9 @@ from cluster import BIN, CONFIG, Cluster, check
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/example/README.md"
-PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "apps/compare/README.md", "tests/README.md"]
+RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES = ["config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases")]
+PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "apps/compare/README.md", "tests/README.md",
+         *(str(page.relative_to(ROOT)) for page in ROOT.glob("config/operations/*.md"))]
 
 # The sections whose commands are tested. blocks() adds those that run here; other tests run the ones listed below.
 covered = {
@@ -30,8 +32,8 @@ covered = {
 
 def sections(page):
     """Returns the text of each section by its title."""
-    parts = re.split(r"^##+ (.*)\n", (ROOT / page).read_text(), flags=re.M)
-    return dict(zip(["", *parts[1::2]], parts[::2]))
+    parts = re.split(r"(?:\A#|^##+) (.*)\n", (ROOT / page).read_text(), flags=re.M)
+    return dict(zip(parts[1::2], parts[2::2]))
 
 
 def blocks(page, *titles, language="sh"):
@@ -96,27 +98,27 @@ def application_examples(folder):
 
 
 def backup_and_disaster(folder):
-    restore, start = blocks(OPERATIONS, "After losing a majority of disks")[0].splitlines()
+    restore, start = blocks(BACKUP, "After losing a majority of disks")[0].splitlines()
     # Node c may have connected late and missed slots. The page then advises --past-gaps.
     accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
-    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), accepted, *blocks(OPERATIONS, "Runbook", "Backup and restore"), STOP_NODES,
-                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES)
+    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), accepted, *blocks(RUNBOOK, "Runbook"),
+                 *blocks(BACKUP, "Backup and restore"), STOP_NODES, "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES)
     check("\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output)
     check(sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node")
 
 
 def changing_members(folder):
     with open(folder + "/cluster.conf", "a") as config:
-        config.write(*blocks(OPERATIONS, "Leases", language="toml"))
-    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), "kill $!; wait $!; rm -r data/c", *blocks(OPERATIONS, "Changing members"),
+        config.write(*blocks(LEASES, "Leases", language="toml"))
+    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), "kill $!; wait $!; rm -r data/c", *blocks(MEMBERS, "Changing members"),
                  wait_for(7203), "redis-cli -p 7203 get greeting", STOP_NODES)
     check(output.count("hello\n") == 2, "the new node has the data: %s" % output)
 
 
 def secured_cluster(_):
     titles = "The secret", "Users", "TLS for clients"
-    *prepare, use = blocks(OPERATIONS, *titles)
-    *top, end = blocks(OPERATIONS, *titles, language="toml")
+    *prepare, use = blocks(SECURITY, *titles)
+    *top, end = blocks(SECURITY, *titles, language="toml")
     cluster = Cluster(top="".join(top), extra=end)
     cluster.resp["a"] = 7201
     cluster.write_config(cluster.config, cluster.layout)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The three steps of config/README.md change the secret while one node is down, and exclude that node. Then a rolling restart."""
+"""The three steps of config/operations/security.md change the secret while one node is down, and exclude that node. Then a rolling restart."""
 
 import os
 
