@@ -61,7 +61,7 @@ client::client(caf::actor_config& config, environment_ptr environment, options o
               .max_in_flight = opts.session.max_in_flight,
               .seed = environment_->random()},
              events_},
-    replicas_{opts.session.outstanding_limit_bytes},
+    replicas_{opts.local_node},
     replica_timeout_{opts.session.replica_timeout} {}
 
 client::behavior_type client::make_behavior() {
@@ -82,11 +82,10 @@ client::behavior_type client::make_behavior() {
 
 void client::on_exit() {
   session_.end(*this);
-  if (auto* to = replica_node_ ? replicas_.find(*replica_node_) : nullptr)
+  if (replicas_.current())
     if (auto closing = session_.closing_request())
-      send(to->handle, *closing);
+      send(replicas_.current(), *closing);
   replicas_.clear();
-  acks_.take();
 }
 
 // -- operations -------------------------------------------------------------------
@@ -169,7 +168,7 @@ void client::on_opened(const message<schema::Opened>& opened) {
 }
 
 void client::on_responses(const message<schema::Responses>& responses) {
-  note_ack_offset(responses->getAckOffset());
+  replicas_.note_ack_offset(*this, responses->getAckOffset());
   if (responses->getAnswered() > 0 || responses->getSessionEnded())
     note_answer(request_answered_);
   if (!session_.on_responses(responses, clock().now(), *this))
@@ -178,7 +177,7 @@ void client::on_responses(const message<schema::Responses>& responses) {
 }
 
 void client::on_answers(const message<schema::Answers>& answers) {
-  note_ack_offset(answers->getAckOffset());
+  replicas_.note_ack_offset(*this, answers->getAckOffset());
   if (answers->getAnswered() > 0)
     note_answer(query_answered_);
   session_.on_answers(answers, clock().now(), *this);
@@ -191,36 +190,21 @@ void client::note_answer(caf::actor_clock::time_point& last) {
 
 // -- replicas -------------------------------------------------------------------
 
-void client::flush() {
-  auto* to = replica_node_ ? replicas_.find(*replica_node_) : nullptr;
-  if (!to)
-    return;
-  auto now = clock().now();
-  while (auto request = session_.next_request(now))
-    send(to->handle, *request);
-  while (auto query = session_.next_query(now))
-    send(to->handle, *query);
-}
-
 void client::on_peer(const peer& change) {
   if (change.role != "replica")
     return; // The node announces every role.
   replicas_.renew(change);
   auto is_local = change.node == options_.local_node && change.handle;
-  if (replica_node_ && *replica_node_ != change.node && !is_local)
-    return; // The change does not affect the current replica.
-  if (is_local)
-    replica_node_.reset();
-  choose_replica();
-  use_replica(change.handle ? "a replica has connected" : "the connection to a replica was lost");
+  if (is_local || !replicas_.current())
+    switch_replica(is_local, change.handle ? "a replica has connected" : "the connection to a replica was lost");
 }
 
-/// Sends all unanswered operations to the chosen replica.
-void client::use_replica(const char* reason) {
+/// Chooses another replica, and sends it all unanswered operations.
+void client::switch_replica(bool prefers_local, const char* reason) {
   session_.lose_replica(*this);
-  if (!replica_node_)
+  if (!replicas_.choose(prefers_local))
     return events_.delayed("operations", "no replica is connected");
-  events_.changed("using a replica", reason, {{"replica", node_ref{*replica_node_}}});
+  events_.changed("using a replica", reason, {{"replica", node_ref{replicas_.node()}}});
   request_answered_ = query_answered_ = clock().now();
   session_.begin();
   flush();
@@ -236,35 +220,13 @@ bool client::check_timeout() {
   return expired;
 }
 
-/// Chooses the next replica by node id. Without a current replica, prefers the local one.
-void client::choose_replica() {
-  auto before = std::exchange(replica_node_, std::nullopt);
-  if (replicas_.empty())
-    return;
-  auto next = std::find_if(replicas_.begin(), replicas_.end(), [&](auto& x) { return before && x.node > *before; });
-  auto& chosen = before ? (next == replicas_.end() ? *replicas_.begin() : *next)
-                        : *(replicas_.find(options_.local_node) ? replicas_.find(options_.local_node) : &*replicas_.begin());
-  replica_node_ = chosen.node;
-}
-
 void client::on_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
-  send_acks(*this, acks_, options_.local_node);
-  if (check_timeout()) {
-    choose_replica();
-    use_replica("the previous replica did not answer in time");
-  }
+  replicas_.send_acks(*this);
+  if (check_timeout())
+    switch_replica(false, "the previous replica did not answer in time");
   session_.on_tick(clock().now(), *this);
   flush();
-}
-
-/// Flow control: the replica limits its unacknowledged bytes, so the client must return ack offsets. 0 means none.
-void client::note_ack_offset(uint64_t ack_offset) {
-  if (ack_offset == 0)
-    return;
-  acks_.note(current_sender(), ack_offset);
-  if (acks_.urgent())
-    send_acks(*this, acks_, options_.local_node);
 }
 
 message<schema::RoleStatus> client::status() const {

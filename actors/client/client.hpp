@@ -4,7 +4,7 @@
 #include "synod/actors/role/client_session.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
-#include "synod/actors/role/peers.hpp"
+#include "synod/actors/role/replica_selector.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <map>
@@ -84,20 +84,16 @@ private:
   void on_answers(const message<schema::Answers>& answers);
   void note_answer(caf::actor_clock::time_point& last);
   void on_tick();
-  void choose_replica();
-  void use_replica(const char* reason);
+  void switch_replica(bool prefers_local, const char* reason);
   bool check_timeout();
-  void flush();
-  void note_ack_offset(uint64_t ack_offset);
+  void flush() { replicas_.flush(*this, session_); }
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
   event_reporter events_{*environment_, "client"};
   options options_;
   client_session session_;
-  peers<replica_actor> replicas_;
-  std::optional<node_id> replica_node_; // node of the current replica
-  pending_acks acks_;                   // to be returned to replicas
+  replica_selector replicas_;
   std::map<uint64_t, pending_request> pending_;
   uint64_t last_request_ = 0;
   // The time of the last answer, or the start of the wait. Kept twice, because a replica may answer only requests or only

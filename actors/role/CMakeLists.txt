@@ -31,6 +31,7 @@ synod_headers(synod
   progress.hpp
   registry.hpp
   remote_actors.hpp
+  replica_selector.hpp
   sockets.hpp
   state_machine.hpp
   user_table.hpp

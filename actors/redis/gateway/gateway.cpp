@@ -44,7 +44,7 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
     sockets_{std::move(clients)},
     options_{std::move(opts)},
     commands_{local_commands(), options_.machine->commands()},
-    replicas_{options_.outstanding_limit_bytes},
+    replicas_{options_.node},
     local_backoff_{make_local_backoff()},
     lagging_backoff_{gateway_tick_interval, options_.request_timeout},
     session_{{.timeout = options_.request_timeout,
@@ -108,9 +108,7 @@ void gateway::on_exit() {
       send_output(id, found->second.state);
   sockets_->stop();
   clients_.clear();
-  replica_ = nullptr;
   replicas_.clear();
-  acks_.take();
 }
 
 // -- sockets --------------------------------------------------------------------
@@ -294,17 +292,6 @@ bool gateway::flush_when_full(bool accepted) {
   return accepted;
 }
 
-/// Sends the session's waiting requests and queries. Without a replica they stay in the session.
-void gateway::flush() {
-  if (!replica_)
-    return;
-  auto now = clock().now();
-  while (auto request = session_.next_request(now))
-    send(replica_, *request);
-  while (auto query = session_.next_query(now))
-    send(replica_, *query);
-}
-
 // -- replies --------------------------------------------------------------------
 
 void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
@@ -340,7 +327,7 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
 }
 
 void gateway::on_responses(const message<schema::Responses>& responses) {
-  note_ack_offset(responses->getAckOffset());
+  replicas_.note_ack_offset(*this, responses->getAckOffset());
   if (responses->getAnswered() > 0)
     note_answer();
   if (session_.on_responses(responses, clock().now(), *this))
@@ -351,27 +338,18 @@ void gateway::on_responses(const message<schema::Responses>& responses) {
   events_.changed("without a session", cause);
   environment_->log().warn("gateway opens a new session: {}; each write in flight gets an error that states whether it may have "
                            "been performed; replica={}",
-                           cause, name_of_node(replica_node_));
+                           cause, name_of_node(replicas_.node()));
   flush();
 }
 
 void gateway::on_answers(const message<schema::Answers>& answers) {
-  note_ack_offset(answers->getAckOffset());
+  replicas_.note_ack_offset(*this, answers->getAckOffset());
   if (answers->getAnswered() > 0)
     note_answer(answers->getNumber() == probe_number);
   if (answers->getNumber() != probe_number)
     session_.on_answers(answers, clock().now(), *this);
   else if (answers->getRefused())
     events_.delayed("probe", "the replica refused it");
-}
-
-/// Flow control: the replica limits its unacknowledged bytes, so the gateway must return ack offsets. 0 means none.
-void gateway::note_ack_offset(uint64_t ack_offset) {
-  if (ack_offset == 0)
-    return;
-  acks_.note(current_sender(), ack_offset);
-  if (acks_.urgent())
-    send_acks(*this, acks_, options_.node);
 }
 
 // -- time -----------------------------------------------------------------------
@@ -387,7 +365,7 @@ void gateway::on_tick() {
   give_up_waiting(now);
   close_inactive(now);
   renew_users();
-  send_acks(*this, acks_, options_.node);
+  replicas_.send_acks(*this);
   flush();
   exit_if_drained();
 }

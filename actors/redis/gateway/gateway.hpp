@@ -7,7 +7,7 @@
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/log_throttle.hpp"
-#include "synod/actors/role/peers.hpp"
+#include "synod/actors/role/replica_selector.hpp"
 #include "synod/messages/status.hpp"
 
 #include <map>
@@ -133,7 +133,7 @@ private:
   void serve(uint64_t id);
   bool send_output(uint64_t id, connection& state);
   bool flush_when_full(bool accepted);
-  void flush();
+  void flush() { replicas_.flush(*this, session_); }
   /// Returns the backoff for the local replica. The first pause is long enough to try two other replicas.
   backoff make_local_backoff() const { return {2 * options_.request_timeout, 10 * options_.request_timeout}; }
   std::string name_of_node(node_id id) const { return name_or_id(id, options_.config.get()); }
@@ -146,7 +146,6 @@ private:
   void probe_majority(time_point now, bool timed_out);
   void poll_replica_status(time_point now);
   void note_answer(bool to_probe = false);
-  void note_ack_offset(uint64_t ack_offset);
   void give_up_waiting(time_point now);
   void close_inactive(time_point now);
   void limit_unread();
@@ -166,9 +165,7 @@ private:
   std::vector<uint64_t> dirty_;  // clients to serve at the end of the turn
   size_t unread_bytes_ = 0;      // sum over all clients
 
-  peers<replica_actor> replicas_;
-  node_id replica_node_ = 0;
-  replica_actor replica_; // the current replica; null if none is connected
+  replica_selector replicas_;
   time_point chosen_{};
   time_point answered_{};                      // last answer of the current replica except to probes; at least `chosen_`
   time_point last_answer_{};                   // from any replica, also to a probe
@@ -180,7 +177,6 @@ private:
   backoff local_backoff_;   // until the local replica may be used again
   backoff lagging_backoff_; // limits how often the gateway leaves a lagging replica
   client_session session_;
-  pending_acks acks_; // to be returned to replicas
 
   std::map<std::string_view, log_throttle> warning_throttles_; // by the text of the warning
 

@@ -12,38 +12,33 @@ namespace synod {
 void gateway::on_peer(const peer& change) {
   if (change.role != "replica")
     return; // The node announces every role.
-  replicas_.renew(change);
   if (change.node == options_.node)
     local_backoff_ = make_local_backoff();
-  if (replica_ && change.node == replica_node_)
+  if (replicas_.renew(change))
     lose_replica("the connection to the replica was lost");
-  if (!replica_)
+  if (!replicas_.current())
     choose_replica(clock().now());
   flush();
 }
 
 void gateway::lose_replica(const char* why) {
-  replica_ = nullptr;
-  events_.changed("without a replica", why, {{"replica", node_ref{replica_node_}}});
+  events_.changed("without a replica", why, {{"replica", node_ref{replicas_.node()}}});
   environment_->log().warn("gateway stopped using a replica: {}; opening a new session; replica={}", why,
-                           name_of_node(replica_node_));
+                           name_of_node(replicas_.node()));
   session_.lose_replica(*this);
 }
 
 /// Chooses the local replica if it is connected and its backoff has expired, otherwise the next replica by node id.
 void gateway::choose_replica(time_point now) {
-  if (replicas_.empty())
+  auto previous = replicas_.node();
+  auto prefers_local = local_backoff_.due(now) && replicas_.has_local();
+  if (!replicas_.choose(prefers_local))
     return events_.delayed("commands", "no replica is connected");
-  auto* local_replica = local_backoff_.due(now) ? replicas_.find(options_.node) : nullptr;
-  auto next = std::find_if(replicas_.begin(), replicas_.end(), [&](auto& x) { return x.node > replica_node_; });
-  auto& chosen = local_replica ? *local_replica : next != replicas_.end() ? *next : *replicas_.begin();
-  if (chosen.node != replica_node_)
+  if (replicas_.node() != previous)
     environment_->log().info("gateway now uses the replica of {}",
-                             chosen.node == options_.node ? "this node" : "node " + name_of_node(chosen.node));
-  events_.changed("using a replica", local_replica ? "the local replica is preferred" : "it is the next connected replica",
-                  {{"replica", node_ref{chosen.node}}});
-  replica_ = chosen.handle;
-  replica_node_ = chosen.node;
+                             replicas_.is_local() ? "this node" : "node " + name_of_node(replicas_.node()));
+  events_.changed("using a replica", prefers_local ? "the local replica is preferred" : "it is the next connected replica",
+                  {{"replica", node_ref{replicas_.node()}}});
   chosen_ = answered_ = now;
   session_.begin();
 }
@@ -51,9 +46,8 @@ void gateway::choose_replica(time_point now) {
 /// Switches replicas if the current one does not answer, or if the local one has become available.
 void gateway::check_replica(time_point now, bool timed_out) {
   auto silent = (timed_out || !has_majority()) && now - answered_ >= options_.request_timeout && replicas_.size() > 1;
-  auto is_local = replica_node_ == options_.node;
-  auto to_local = !is_local && local_backoff_.due(now) && replicas_.find(options_.node) && session_.idle();
-  if (!replica_ || (!silent && !to_local))
+  auto to_local = !replicas_.is_local() && local_backoff_.due(now) && replicas_.has_local() && session_.idle();
+  if (!replicas_.current() || (!silent && !to_local))
     return;
   leave_replica(silent ? "the replica did not answer within request-timeout" : "the local replica is available", now);
 }
@@ -85,7 +79,7 @@ void gateway::probe_majority(time_point now, bool timed_out) {
     events_.changed("probing for a majority", "a command timed out");
   }
   auto waits = !session_.idle() && now - last_answer_ >= interval;
-  if ((!unanswered_since_ && !waits) || !replica_ || now - probed_ < interval)
+  if ((!unanswered_since_ && !waits) || !replicas_.current() || now - probed_ < interval)
     return;
   probed_ = now;
   builder<schema::Query> probe;
@@ -93,16 +87,16 @@ void gateway::probe_majority(time_point now, bool timed_out) {
   operation_writer versions;
   versions.versions({""});
   versions.write(probe->initOperations());
-  send(replica_, probe.finish());
+  send(replicas_.current(), probe.finish());
 }
 
 /// Requests the replica's status every second, because INFO must reply without waiting for a replica.
 void gateway::poll_replica_status(time_point now) {
   constexpr std::chrono::seconds interval{1};
-  if (!replica_ || now - status_requested_ < interval)
+  if (!replicas_.current() || now - status_requested_ < interval)
     return;
   status_requested_ = now;
-  request(replica_, interval, status_atom_v)
+  request(replicas_.current(), interval, status_atom_v)
     .then(
       [this](const message<schema::RoleStatus>& status) {
         leader_ = text_in(*status, "active leader");
@@ -113,7 +107,7 @@ void gateway::poll_replica_status(time_point now) {
 
 /// Switches to another replica. Leaving the local replica starts its backoff.
 void gateway::leave_replica(const char* why, time_point now) {
-  auto is_local = replica_node_ == options_.node;
+  auto is_local = replicas_.is_local();
   if (is_local && answered_ - chosen_ > local_backoff_.pause()) // The replica worked for longer than the pause.
     local_backoff_.reset();
   if (is_local)
@@ -125,13 +119,13 @@ void gateway::leave_replica(const char* why, time_point now) {
 /// Leaves a replica that reports that it is lagging. All replicas may be lagging, so each switch waits longer than the last.
 void gateway::on_replica_lagging() {
   auto now = clock().now();
-  auto is_current = replica_ && current_sender() == caf::actor_cast<caf::strong_actor_ptr>(replica_);
+  auto is_current = replicas_.current() && current_sender() == caf::actor_cast<caf::strong_actor_ptr>(replicas_.current());
   if (!is_current || session_.session() != 0)
     return events_.ignored("lag report", "it answers an earlier request");
   if (replicas_.size() < 2)
-    return events_.ignored("lag report", "no other replica is connected", {{"replica", node_ref{replica_node_}}});
+    return events_.ignored("lag report", "no other replica is connected", {{"replica", node_ref{replicas_.node()}}});
   if (!lagging_backoff_.due(now))
-    return events_.ignored("lag report", "the last switch is too recent", {{"replica", node_ref{replica_node_}}});
+    return events_.ignored("lag report", "the last switch is too recent", {{"replica", node_ref{replicas_.node()}}});
   lagging_backoff_.tried(now);
   leave_replica("the replica is lagging", now);
   flush();

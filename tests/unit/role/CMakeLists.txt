@@ -9,6 +9,7 @@ synod_sources(unit-tests
   operation_buffer_test.cpp
   peers_test.cpp
   progress_test.cpp
+  replica_selector_test.cpp
   user_table_test.cpp
 )
 add_subdirectory(internal)

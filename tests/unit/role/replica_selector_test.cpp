@@ -1,0 +1,44 @@
+#include "synod/actors/role/replica_selector.hpp"
+
+#include "harness.hpp"
+
+namespace synod::replica_selector_test {
+
+struct fixture {
+  bool connect(node_id node) { return subject.renew({node, "replica", replica.as<caf::strong_actor_ptr>()}); }
+  bool disconnect(node_id node) { return subject.renew({node, "replica", nullptr}); }
+  node_id choose(bool prefers_local) { return subject.choose(prefers_local) ? subject.node() : 0; }
+
+  test::actor_world world;
+  test::probe replica{world};
+  replica_selector subject{2};
+};
+
+TEST_CASE_FIXTURE(fixture, "replicas are chosen in the order of their ids, unless the local one is preferred and connected") {
+  CHECK(choose(true) == 0);
+  connect(3);
+  connect(1);
+  CHECK(choose(true) == 1);
+  CHECK(choose(true) == 3);
+  connect(2);
+  CHECK(choose(false) == 1);
+  CHECK(choose(false) == 2);
+  CHECK(choose(true) == 2);
+  CHECK(choose(false) == 3);
+}
+
+TEST_CASE_FIXTURE(fixture, "the current replica is released when it disconnects or gets a new handle") {
+  for (node_id node : {1, 2, 3})
+    CHECK_FALSE(connect(node));
+  REQUIRE(choose(true) == 2);
+  CHECK_FALSE(disconnect(1));
+  CHECK(bool{subject.current()});
+  CHECK(connect(2));
+  CHECK_FALSE(bool{subject.current()});
+  CHECK(choose(false) == 3);
+  CHECK(disconnect(3));
+  CHECK_FALSE(bool{subject.current()});
+  CHECK(choose(false) == 2);
+}
+
+} // namespace synod::replica_selector_test
