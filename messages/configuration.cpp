@@ -32,7 +32,7 @@ const member* configuration::find(const std::string& name) const {
   return found == nodes_.end() ? nullptr : &*found;
 }
 
-std::string refusal_of(const configuration& next, const configuration& current) {
+std::optional<std::string> check_successor(const configuration& next, const configuration& current) {
   if (next.number() != current.number() + 1)
     return "configuration " + std::to_string(current.number()) + " must be followed by number "
            + std::to_string(current.number() + 1) + ", not " + std::to_string(next.number());
@@ -53,7 +53,7 @@ std::string refusal_of(const configuration& next, const configuration& current) 
   for (auto* members : {&next.replicas(), &next.leaders(), &next.acceptors()})
     if (members->empty())
       return "a replica, a leader and an acceptor must be left";
-  return {};
+  return std::nullopt;
 }
 
 configuration configuration_of(schema::Configuration::Reader source) {

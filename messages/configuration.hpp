@@ -153,8 +153,8 @@ private:
   size_t accepts_needed_ = 1;
 };
 
-/// Returns why `next` cannot follow `current`, or an empty string if it can.
-std::string refusal_of(const configuration& next, const configuration& current);
+/// Returns why `next` cannot follow `current`, or `nullopt` if it can.
+std::optional<std::string> check_successor(const configuration& next, const configuration& current);
 
 configuration configuration_of(schema::Configuration::Reader source);
 void write(const configuration& source, schema::Configuration::Builder to);

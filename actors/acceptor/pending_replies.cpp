@@ -64,7 +64,8 @@ bool pending_replies::is_pending(const requester& from, const request_key& key) 
   return std::any_of(pages_.begin(), pages_.end(), [&](auto& x) { return x.outgoing.to == from && x.outgoing.key == key; });
 }
 
-std::optional<const char*> pending_replies::hold(page_reply pending, record_number record, std::optional<read>& needed_read) {
+std::optional<std::string_view> pending_replies::hold(page_reply pending, record_number record,
+                                                      std::optional<read>& needed_read) {
   auto earlier = std::find_if(pages_.begin(), pages_.end(), [&](auto& each) { return each.outgoing.to == pending.to; });
   if (earlier == pages_.end() && pages_.size() >= max_pages)
     return "too many replies are pending";

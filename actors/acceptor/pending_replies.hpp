@@ -95,7 +95,7 @@ public:
   /// Queues a reply until `record` is durable and its values are in memory. Replaces an earlier reply to the same requester.
   /// Returns `nullopt`, or the reason why the reply was dropped. If `needed_read` is set, run that read and then call
   /// `values_read`.
-  std::optional<const char*> hold(page_reply pending, record_number record, std::optional<read>& needed_read);
+  std::optional<std::string_view> hold(page_reply pending, record_number record, std::optional<read>& needed_read);
   /// Completes the read with this number.
   void values_read(uint64_t number);
 

@@ -92,9 +92,8 @@ void client::on_exit() {
 
 client::answer_promise client::on_request(const operations& requested, bool is_query) {
   auto promise = make_response_promise<message<schema::Replies>>();
-  auto why = refusal_of(requested, is_query ? session_.read_bytes() : session_.outstanding_bytes());
-  if (!why.empty()) {
-    refuse(promise, client_fault::not_performed, why);
+  if (auto reason = check_operations(requested, is_query ? session_.read_bytes() : session_.outstanding_bytes())) {
+    refuse(promise, client_fault::not_performed, *reason);
     return promise;
   }
   if (requested->getCount() == 0) {
@@ -118,18 +117,20 @@ client::answer_promise client::on_request(const operations& requested, bool is_q
 }
 
 void client::refuse(answer_promise& promise, client_fault fault, const std::string& reason) {
-  events_.refused("request", reason.c_str());
+  events_.refused("request", reason);
   promise.deliver(client_error(fault, reason));
 }
 
-/// Returns the reason to refuse the operations, or an empty string if they may be submitted.
-std::string client::refusal_of(const operations& requested, size_t outstanding_bytes) const {
+/// Returns the reason to refuse the operations, or `nullopt` if they may be submitted.
+std::optional<std::string> client::check_operations(const operations& requested, size_t outstanding_bytes) const {
   auto limit = options_.session.outstanding_limit_bytes;
   if (requested->getCount() > max_operations || requested.size_bytes() > std::min(max_operations_bytes, limit))
     return "the request exceeds the maximum size or number of operations";
   if (outstanding_bytes + requested.size_bytes() > limit)
     return "too many operations are in flight";
-  return is_allowed(*requested) ? "" : "the operations are malformed or contain a close or a keep-alive";
+  if (!is_allowed(*requested))
+    return "the operations are malformed or contain a close or a keep-alive";
+  return std::nullopt;
 }
 
 void client::deliver(ticket origin, schema::Reply::Reader reply) {

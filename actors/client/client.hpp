@@ -76,7 +76,7 @@ private:
   void fail(ticket origin, session_failure failure, std::string_view why) override;
 
   answer_promise on_request(const operations& requested, bool is_query);
-  std::string refusal_of(const operations& requested, size_t outstanding_bytes) const;
+  std::optional<std::string> check_operations(const operations& requested, size_t outstanding_bytes) const;
   void refuse(answer_promise& promise, client_fault fault, const std::string& reason);
   void on_peer(const peer& change);
   void on_opened(const message<schema::Opened>& opened);

@@ -91,8 +91,8 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_of
     leading->decided.insert_below(proposal->getDecidedBelow()); // R2: the proposer has performed all lower slots.
   if (leading->decided.contains(slot) || leading->proposals.contains(slot))
     return events_.ignored("propose", "the slot is already decided or in flight", {{"slot", slot}});
-  if (auto* reason = cannot_propose_now(*leading, proposal))
-    return events_.ignored("propose", reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
+  if (auto reason = cannot_propose_now(*leading, proposal))
+    return events_.ignored("propose", *reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
   transfer_.on_proposal(clock().now());
   start_commander(*leading, slot, proposal);
 }
@@ -148,7 +148,7 @@ void leader::on_preempted(ballot by) {
 }
 
 // All these conditions are temporary, and the replica retransmits its proposal.
-const char* leader::cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const {
+std::optional<std::string_view> leader::cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const {
   auto slot = proposal->getSlot();
   if (leading.disks_block(slot))
     return "no quorum of acceptors has disk space";
@@ -158,7 +158,7 @@ const char* leader::cannot_propose_now(const active& leading, const message<sche
     return "the slot is beyond the window (R5)";
   if (leading.proposals.size() + slot_recovery::max_slots >= options_.max_proposals())
     return "too many proposals are in flight";
-  return nullptr;
+  return std::nullopt;
 }
 
 leader::active& leader::become_active(const adopted& result) {

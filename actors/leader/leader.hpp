@@ -126,9 +126,9 @@ private:
   void on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset);
   void on_adopted(adopted& result);
   void on_preempted(ballot by);
-  /// Returns why no commander can start for the proposal now, or null if one can. The reasons are full disks, a configuration
-  /// that has not promised the ballot, a slot beyond the window, and too many proposals in flight.
-  const char* cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const;
+  /// Returns why no commander can start for the proposal now, or `nullopt` if one can. The reasons are full disks, a
+  /// configuration that has not promised the ballot, a slot beyond the window, and too many proposals in flight.
+  std::optional<std::string_view> cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const;
   active& become_active(const adopted& result);
   void step_down();
 

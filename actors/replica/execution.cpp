@@ -77,7 +77,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
 void execution::perform_configuration(schema::Configuration::Reader proposed) {
   auto& members = state_.members;
   auto next = configuration_of(proposed);
-  if (state_.slot_out >= members.latest_from() && refusal_of(next, members.latest()).empty())
+  if (state_.slot_out >= members.latest_from() && !check_successor(next, members.latest()))
     members.add(std::move(next), state_.slot_out + state_.window);
 }
 

@@ -105,18 +105,18 @@ void replica::on_request(const request& asked) {
   if (redirect_if_lagging(asked, client))
     return report_request(event_kind::refused, asked, "this replica is lagging, so new sessions should use another one");
   // The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
-  auto* obstacle = cannot_accept_now(asked, client);
+  auto obstacle = cannot_accept_now(asked, client);
   auto queued_before = requests_.queued();
-  auto added = requests_.add(asked, client, obstacle == nullptr, next_cids_known());
+  auto added = requests_.add(asked, client, !obstacle, next_cids_known());
   if (added == request_table::outcome::repeated)
     return on_repeated(asked, client);
   if (added == request_table::outcome::refused)
-    return refuse(asked, client, obstacle ? obstacle : requests_.refusal_reason());
+    return refuse(asked, client, obstacle.value_or(requests_.refusal_reason()));
   auto is_early = requests_.queued() == queued_before;
   send_requests(); // Calls propose(), or forwards to the replica that proposes.
   if (events_.enabled())
-    if (auto* reason = is_early ? "an earlier request of its session is missing" : cannot_send_requests_now())
-      report_request(event_kind::delayed, asked, reason);
+    if (auto reason = is_early ? "an earlier request of its session is missing" : cannot_send_requests_now())
+      report_request(event_kind::delayed, asked, *reason);
 }
 
 // propose(): while slot_in < slot_out + WINDOW, move a batch from `requests` to `proposals` and send it to the leader.
@@ -235,20 +235,20 @@ void replica::store_decision(const message<schema::Pvalue>& pvalue) {
   }
 }
 
-/// Returns why no slot can be performed now, or null.
-const char* replica::cannot_perform_now(time_point now) const {
+/// Returns why no slot can be performed now, or `nullopt`.
+std::optional<std::string_view> replica::cannot_perform_now(time_point now) const {
   if (execution_->members().empty())
     return "a joining replica needs a snapshot first";
   if (clients_.should_pause(now))
     return "a client must acknowledge earlier replies first";
-  return nullptr;
+  return std::nullopt;
 }
 
 void replica::report_waiting_decision(slot_number slot) {
   if (!decisions_.has(slot))
     return;
-  if (auto* reason = decisions_.has(slot_out()) ? cannot_perform_now(clock().now()) : "an earlier decision is missing")
-    events_.delayed("decision", reason, {{"slot", slot}, {"slot_out", slot_out()}});
+  if (auto reason = decisions_.has(slot_out()) ? cannot_perform_now(clock().now()) : "an earlier decision is missing")
+    events_.delayed("decision", *reason, {{"slot", slot}, {"slot_out", slot_out()}});
 }
 
 /// Resumes everything that waits for slot_out to advance.

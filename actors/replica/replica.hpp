@@ -150,7 +150,7 @@ private:
   // -- decisions
 
   void store_decision(const message<schema::Pvalue>& pvalue);
-  const char* cannot_perform_now(time_point now) const;
+  std::optional<std::string_view> cannot_perform_now(time_point now) const;
   void report_waiting_decision(slot_number slot);
   void update_requests(const std::vector<execution::outcome>& outcomes, slot_number slot);
   void after_performing();
@@ -167,22 +167,22 @@ private:
 
   void on_configuration(const request& asked);
   void on_forward(const request& asked);
-  /// Returns why a new request must be refused, or null. The reasons are full disks, an oversized request, and a client with too
-  /// many unacknowledged replies. `request_table` has further limits.
-  const char* cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client);
+  /// Returns why a new request must be refused, or `nullopt`. The reasons are full disks, an oversized request, and a client with
+  /// too many unacknowledged replies. `request_table` has further limits.
+  std::optional<std::string_view> cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client);
   void on_repeated(const request& asked, const caf::strong_actor_ptr& client);
   bool next_cids_known() const;
   void send_requests();
   bool forward(const request& asked);
   bool redirect_if_lagging(const request& asked, const caf::strong_actor_ptr& client);
   bool answer_if_performed(const request& asked, const caf::strong_actor_ptr& client);
-  void refuse(const request& asked, const caf::strong_actor_ptr& client, const char* reason);
+  void refuse(const request& asked, const caf::strong_actor_ptr& client, std::string_view reason);
   /// Builds the reply to an open request. `session` is 0 if the session table is full.
   static message<schema::Opened> opened_reply(uint64_t number, uint64_t session);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
   void resend_requests();
-  const char* cannot_send_requests_now() const;
-  void report_request(event_kind kind, const request& asked, const char* reason, const char* subject = "request") const;
+  std::optional<std::string_view> cannot_send_requests_now() const;
+  void report_request(event_kind kind, const request& asked, std::string_view reason, const char* subject = "request") const;
 
   // -- reads
 
@@ -190,7 +190,7 @@ private:
   void on_highest(const message<schema::Highest>& answer);
   void on_leased(const message<schema::Leased>& lease);
   void report_lease_expiry();
-  void refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason);
+  void refuse_query(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason);
   void serve_reads();
   void answer(read_rounds::read query);
   void serve_held(const caf::strong_actor_ptr& client);

@@ -27,7 +27,7 @@ void replica::on_query(const message<schema::Query>& query) {
   serve_reads();
 }
 
-void replica::refuse_query(uint64_t number, const caf::strong_actor_ptr& client, const char* reason) {
+void replica::refuse_query(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason) {
   if (!clients_.can_send_refusals(client))
     return events_.ignored("Query", "flow control allows no reply to this client", {{"number", number}});
   events_.refused("Query", reason, {{"number", number}, {"waiting_bytes", reads_.bytes()}});

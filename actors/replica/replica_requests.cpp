@@ -15,14 +15,14 @@ bool is_too_large(const message<schema::Request>& asked) {
 
 // -- repeated and refused requests --------------------------------------------
 
-const char* replica::cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client) {
+std::optional<std::string_view> replica::cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client) {
   if (full_.refuses_writes(clock().now()))
     return "the disks of too many acceptors are full";
   if (is_too_large(asked))
     return "it is too large";
   if (!clients_.can_send_responses(client))
     return "the client has too many unacknowledged bytes";
-  return nullptr;
+  return std::nullopt;
 }
 
 /// A request that is already in the table is answered once, to the client that sent it last.
@@ -91,7 +91,7 @@ void replica::send_session_ended(uint64_t session, const caf::strong_actor_ptr& 
   send_to_client(client, answer);
 }
 
-void replica::refuse(const request& asked, const caf::strong_actor_ptr& client, const char* reason) {
+void replica::refuse(const request& asked, const caf::strong_actor_ptr& client, std::string_view reason) {
   if (!clients_.can_send_refusals(client))
     return report_request(event_kind::ignored, asked, "flow control allows no reply to this client");
   report_request(event_kind::refused, asked, reason);
@@ -114,7 +114,7 @@ void replica::refuse(const request& asked, const caf::strong_actor_ptr& client, 
 }
 
 /// Reports that a request was ignored, refused or delayed, with the fields that identify it.
-void replica::report_request(event_kind kind, const request& asked, const char* reason, const char* subject) const {
+void replica::report_request(event_kind kind, const request& asked, std::string_view reason, const char* subject) const {
   if (!events_.enabled())
     return;
   auto report = [&](event_reporter::fields fields) { events_.report(kind, subject, reason, fields); };
@@ -144,7 +144,7 @@ void replica::on_configuration(const request& asked) {
 
 // A request that another replica has forwarded. That replica sends it again until it is performed, so it may be dropped here.
 void replica::on_forward(const request& asked) {
-  auto ignore = [&](const char* reason) { report_request(event_kind::ignored, asked, reason, "forwarded request"); };
+  auto ignore = [&](std::string_view reason) { report_request(event_kind::ignored, asked, reason, "forwarded request"); };
   if (!proposes())
     return ignore("this replica does not propose");
   if (is_too_large(asked))
@@ -170,10 +170,11 @@ void replica::send_requests() {
     requests_.take(0, clock().now());
 }
 
-/// Returns why `send_requests` has left requests in the queue, or null if there are none or they only wait for the next batch.
-const char* replica::cannot_send_requests_now() const {
+/// Returns why `send_requests` has left requests in the queue, or `nullopt` if there are none or they only wait for the next
+/// batch.
+std::optional<std::string_view> replica::cannot_send_requests_now() const {
   if (requests_.queued() == 0)
-    return nullptr;
+    return std::nullopt;
   if (!active_)
     return "no active leader is known";
   if (!proposes())
@@ -183,7 +184,9 @@ const char* replica::cannot_send_requests_now() const {
     return "no leader is connected";
   if (!log_clock_.has_cluster_time())
     return "the leader has not reported cluster time";
-  return proposer_.slot_in() >= slot_out() + options_.window ? "the window is full" : nullptr;
+  if (proposer_.slot_in() >= slot_out() + options_.window)
+    return "the window is full";
+  return std::nullopt;
 }
 
 /// Returns false if the proposing replica is not connected or has too many unacknowledged bytes.

@@ -1,5 +1,6 @@
 // Part of class replica: taking, serving, fetching and installing snapshots.
 #include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -34,8 +35,8 @@ void replica::take_snapshot() {
   if (auto work = snapshots_.next_work())
     submit(std::move(*work), [this](auto& failure) {
       auto taken_before = snapshots_.taken();
-      if (auto problem = snapshots_.done(failure, clock().now()); !problem.empty())
-        environment_->log().error("replica: {}", problem);
+      if (auto problem = snapshots_.done(failure, clock().now()))
+        environment_->log().error("replica: {}", text_of(problem));
       if (snapshots_.taken() > taken_before)
         events_.changed("done with its snapshot", "the file is synced", {{"durable_below", snapshots_.durable_below()}});
       report_durable();

@@ -32,7 +32,7 @@ std::string to_string(const event& reported, const cluster* names) {
 
 event_reporter::event_reporter(environment& host, const char* role) : host_{host.wants_events() ? &host : nullptr}, role_{role} {}
 
-void event_reporter::deliver(event_kind kind, const char* subject, const char* reason, fields details) const {
+void event_reporter::deliver(event_kind kind, const char* subject, std::string_view reason, fields details) const {
   host_->report({kind, role_, subject, reason, details});
 }
 

@@ -70,26 +70,26 @@ public:
 
   bool enabled() const { return host_ != nullptr; }
 
-  void ignored(const char* message, const char* reason, fields details = {}) const {
+  void ignored(const char* message, std::string_view reason, fields details = {}) const {
     report(event_kind::ignored, message, reason, details);
   }
-  void refused(const char* message, const char* reason, fields details = {}) const {
+  void refused(const char* message, std::string_view reason, fields details = {}) const {
     report(event_kind::refused, message, reason, details);
   }
-  void delayed(const char* message, const char* reason, fields details = {}) const {
+  void delayed(const char* message, std::string_view reason, fields details = {}) const {
     report(event_kind::delayed, message, reason, details);
   }
-  void changed(const char* state, const char* reason, fields details = {}) const {
+  void changed(const char* state, std::string_view reason, fields details = {}) const {
     report(event_kind::changed, state, reason, details);
   }
 
-  void report(event_kind kind, const char* subject, const char* reason, fields details) const {
+  void report(event_kind kind, const char* subject, std::string_view reason, fields details) const {
     if (enabled()) [[unlikely]]
       deliver(kind, subject, reason, details);
   }
 
 private:
-  void deliver(event_kind kind, const char* subject, const char* reason, fields details) const;
+  void deliver(event_kind kind, const char* subject, std::string_view reason, fields details) const;
 
   environment* host_ = nullptr; // null if it wants no events
   const char* role_ = "";

@@ -38,17 +38,17 @@ caf::expected<user_table> user_table::parse(const std::string& text, const std::
   std::istringstream lines{text};
   std::string line;
   for (size_t number = 1; std::getline(lines, line); ++number)
-    if (auto problem = table.add(line); !problem.empty())
-      return caf::make_error(caf::sec::invalid_argument, file + ":" + std::to_string(number) + ": " + problem);
+    if (auto problem = table.add(line))
+      return caf::make_error(caf::sec::invalid_argument, file + ":" + std::to_string(number) + ": " + *problem);
   return table;
 }
 
-/// Returns what is wrong with the line, or an empty string. The error never quotes a word, which could be a misplaced password.
-std::string user_table::add(const std::string& line) {
+/// Returns what is wrong with the line, or `nullopt`. The error never quotes a word, which could be a misplaced password.
+std::optional<std::string> user_table::add(const std::string& line) {
   std::istringstream words{line};
   std::string name, rights_text;
   if (!(words >> name) || name.starts_with('#'))
-    return {};
+    return std::nullopt;
   if (name.size() > max_user_name_bytes || !std::all_of(name.begin(), name.end(), [](char c) { return c >= '!' && c <= '~'; }))
     return "expected a user name of at most " + std::to_string(max_user_name_bytes) + " printable ASCII characters";
   words >> rights_text;
@@ -63,7 +63,7 @@ std::string user_table::add(const std::string& line) {
     return "expected NAME RIGHTS HASH, where HASH is the 64 hexadecimal digits that synod-ctl hash-password prints";
   if (!users_.try_emplace(name, entry{*rights, std::move(hashes)}).second)
     return "an earlier line has the same user: expected all hashes of a user in one line";
-  return {};
+  return std::nullopt;
 }
 
 std::string user_table::hash(std::string_view password) {

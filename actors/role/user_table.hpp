@@ -45,7 +45,7 @@ private:
     std::vector<std::string> hashes;
   };
 
-  std::string add(const std::string& line);
+  std::optional<std::string> add(const std::string& line);
 
   std::map<std::string, entry, std::less<>> users_;
 };

@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/program_options.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>
@@ -12,7 +13,7 @@
 
 namespace synod::simulation {
 
-std::optional<int> parse_options(program_options& parsed, int argc, char** argv) {
+caf::error parse_options(program_options& parsed, int argc, char** argv) {
   auto& [options, runs, jobs, trace_file] = parsed;
   std::string faults = "all";
   unsigned nodes = 0, clients = 0, seconds = 60;
@@ -43,15 +44,15 @@ std::optional<int> parse_options(program_options& parsed, int argc, char** argv)
     footer += fmt::format("  {:12} {}\n", each.name, each.help);
   footer += "\nExit status: 0 all runs passed, 1 a run failed (a minimized command to repeat it is printed), 2 invalid options.";
   app.footer(footer);
-  if (auto status = parse_command_line(app, argc, argv))
-    return *status;
+  if (auto problem = parse_command_line(app, argc, argv))
+    return problem;
   options.draws_faults = faults.starts_with("all") || faults.starts_with('-');
   if (auto problem = parse_faults(faults, options.faults))
-    return bad_arguments(*problem + "\nSee " + options.program + " --help.");
+    return invalid_input(*problem + "\nSee " + options.program + " --help.");
   if (!trace_file.empty() && runs > 1)
-    return bad_arguments("--trace requires --runs=1");
+    return invalid_input("--trace requires --runs=1");
   if (options.seed + (runs - 1) < options.seed)
-    return bad_arguments(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
+    return invalid_input(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
   options.virtual_time = std::chrono::seconds{seconds};
   if (nodes > 0)
     options.nodes = nodes;
@@ -59,7 +60,7 @@ std::optional<int> parse_options(program_options& parsed, int argc, char** argv)
     options.clients = clients;
   if (seed->count() == 0)
     options.seed = std::random_device{}();
-  return std::nullopt;
+  return caf::none;
 }
 
 } // namespace synod::simulation

@@ -3,8 +3,9 @@
 
 #include "synod/actors/simulation/plan.hpp"
 
+#include <caf/error.hpp>
+
 #include <cstdint>
-#include <optional>
 #include <string>
 
 namespace synod::simulation {
@@ -16,8 +17,7 @@ struct program_options {
   std::string trace_file = {}; ///< empty: no trace
 };
 
-/// Reads the command line into `parsed`. Returns the exit status after --help, --version or a bad option, or `nullopt` if the
-/// simulator should run.
-std::optional<int> parse_options(program_options& parsed, int argc, char** argv);
+/// Reads the command line into `parsed`. Returns errors as `parse_command_line` does.
+caf::error parse_options(program_options& parsed, int argc, char** argv);
 
 } // namespace synod::simulation

@@ -89,8 +89,8 @@ int trace_one(const run_options& options, const registry& known, const std::stri
 
 int simulate(const registry& known, const run_options& defaults, int argc, char** argv) {
   program_options given{defaults};
-  if (auto status = parse_options(given, argc, argv))
-    return *status;
+  if (auto problem = parse_options(given, argc, argv))
+    return report_error(problem);
   if (!given.trace_file.empty())
     return trace_one(given.first_run, known, given.trace_file);
   run_statistics numbers;
@@ -110,16 +110,13 @@ int run_simulator(const registry& known, const workload& user_workload, int argc
   run_options options;
   options.program = std::filesystem::path{argv[0]}.filename();
   options.user_workload = &user_workload;
-  std::string problem;
-  if (auto* machine = known.machine(user_workload.machine); !machine)
-    problem = "the registry has no state machine '" + user_workload.machine + "'";
-  else if (!user_workload.next)
-    problem = "the workload has no 'next' function to generate commands";
+  if (!known.machine(user_workload.machine))
+    return bad_arguments("the registry has no state machine '" + user_workload.machine + "'");
+  if (!user_workload.next)
+    return bad_arguments("the workload has no 'next' function to generate commands");
   for (auto& role : user_workload.roles)
     if (!known.role(role))
-      problem = "the registry has no role '" + role + "'";
-  if (!problem.empty())
-    return bad_arguments(problem);
+      return bad_arguments("the registry has no role '" + role + "'");
   return simulate(known, options, argc, argv);
 }
 

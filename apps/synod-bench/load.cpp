@@ -2,6 +2,8 @@
 
 #include "resp_connection.hpp"
 
+#include "synod/actors/role/internal/error_text.hpp"
+
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/timerfd.h>
@@ -69,26 +71,26 @@ load::~load() {
     ::close(due_timer_);
 }
 
-/// Resolves the addresses of the targets. Returns an error text, or an empty string.
-std::string load::resolve() {
+/// Resolves the addresses of the targets.
+caf::error load::resolve() {
   for (auto& each : options_.targets) {
     addrinfo hints{}, *found = nullptr;
     hints.ai_socktype = SOCK_STREAM;
     if (auto failure = ::getaddrinfo(each.host.c_str(), each.port.c_str(), &hints, &found); failure != 0)
-      return each.name() + ": " + ::gai_strerror(failure);
+      return runtime_failure(each.name() + ": " + ::gai_strerror(failure));
     auto& address = addresses_.emplace_back();
     std::memcpy(&address, found->ai_addr, found->ai_addrlen);
     ::freeaddrinfo(found);
   }
-  return {};
+  return caf::none;
 }
 
-std::string load::run() {
-  if (auto problem = resolve(); !problem.empty())
+caf::error load::run() {
+  if (auto problem = resolve())
     return problem;
   due_timer_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
   if (due_timer_ < 0)
-    return std::strerror(errno);
+    return runtime_failure(std::strerror(errno));
   uv_timer_init(&loop_, &timer_);
   uv_poll_init(&loop_, &due_poll_, due_timer_);
   timer_.data = due_poll_.data = this;
@@ -134,8 +136,8 @@ std::string load::run() {
 }
 
 void load::fail(const std::string& why) {
-  if (problem_.empty())
-    problem_ = why;
+  if (!problem_)
+    problem_ = runtime_failure(why);
   uv_stop(&loop_);
 }
 

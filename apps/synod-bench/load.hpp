@@ -6,6 +6,7 @@
 #include "options.hpp"
 #include "results.hpp"
 
+#include <caf/error.hpp>
 #include <uv.h>
 
 #include <chrono>
@@ -44,8 +45,8 @@ public:
   load(const options& x, progress on_progress, transport through);
   ~load();
 
-  /// Runs all phases. Returns an error text, or an empty string. A failed run may still have results.
-  std::string run();
+  /// Runs all phases. A failed run may still have results.
+  caf::error run();
   const results& measured() const { return results_; }
 
 private:
@@ -53,7 +54,7 @@ private:
 
   enum class phase { connecting, filling, warming_up, measuring, ending };
 
-  std::string resolve();
+  caf::error resolve();
   void begin(phase next);
   void on_tick();
   void send_due();
@@ -107,7 +108,7 @@ private:
   uint64_t answered_at_last_tick_ = 0;
   clock::time_point last_tick_;
   size_t next_free_ = 0; // with a rate: the connection to try first
-  std::string problem_;
+  caf::error problem_;
 };
 
 } // namespace synod::bench

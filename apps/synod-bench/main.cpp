@@ -140,11 +140,11 @@ volatile std::sig_atomic_t interrupted = 0;
 
 using stages = std::vector<synod::bench::stages::stage>;
 
-int print_results(const options& settings, const output& how, const std::string& problem, const synod::bench::results& outcome,
+int print_results(const options& settings, const output& how, const caf::error& problem, const synod::bench::results& outcome,
                   const stages& write_stages) {
-  if (!problem.empty())
-    std::cerr << "error: " << problem << std::endl;
-  if (!problem.empty() && outcome.seconds == 0)
+  if (problem)
+    std::cerr << "error: " << synod::text_of(problem) << std::endl;
+  if (problem && outcome.seconds == 0)
     return synod::exit_status::failed;
   if (how.json)
     std::cout << report_json(settings, outcome, write_stages).dump(2) << std::endl;
@@ -156,7 +156,7 @@ int print_results(const options& settings, const output& how, const std::string&
     || (write_histogram(file + ".writes.hgrm", outcome.writes) && write_histogram(file + ".reads.hgrm", outcome.reads));
   if (outcome.in_time == 0)
     std::cerr << "error: no command succeeded during the measurement" << std::endl;
-  return problem.empty() && written && std::cout && outcome.in_time > 0 ? synod::exit_status::clean : synod::exit_status::failed;
+  return !problem && written && std::cout && outcome.in_time > 0 ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
 synod::bench::load::progress progress_printer(synod::terminal_progress& on, bool quiet) {
@@ -181,12 +181,13 @@ int run_own(options settings, const output& how) {
   auto by_clients = settings.through == options::own::client;
   auto& cluster =
     *new synod::bench::own_cluster{{settings.nodes, settings.data_directory, by_clients ? settings.clients : 0, settings.staged}};
-  auto status = cluster.start();
-  if (!status && interrupted) {
-    std::cerr << "error: interrupted before the load started" << std::endl;
+  auto status = synod::exit_status::clean;
+  if (auto failure = cluster.start()) {
+    status = synod::report_error(failure);
+  } else if (interrupted) {
+    status = synod::failure("interrupted before the load started");
     cluster.end();
-    status = synod::exit_status::failed;
-  } else if (!status) {
+  } else {
     auto at = cluster.gateway_at();
     settings.targets = {{at.host, std::to_string(at.port)}};
     std::unique_ptr<synod::bench::actor_bridge> bridge;
@@ -210,7 +211,7 @@ int run_own(options settings, const output& how) {
     status = print_results(settings, how, problem, load.measured(), cluster.watch() ? cluster.watch()->measured() : stages{});
     cluster.end();
   }
-  std::_Exit(*status); // CAF's shutdown would wait for memory that messages in flight still hold.
+  std::_Exit(status); // CAF's shutdown would wait for memory that messages in flight still hold.
 }
 
 } // namespace
@@ -275,8 +276,8 @@ int main(int argc, char** argv) {
   app.add_flag("--json", json, "Prints the results as JSON");
   app.add_flag("--quiet", quiet, "Shows no progress");
   app.set_version_flag("--version", synod::release_version);
-  if (auto ended = synod::parse_command_line(app, argc, argv))
-    return *ended;
+  if (auto problem = synod::parse_command_line(app, argc, argv))
+    return synod::report_error(problem);
   if (auto problem = load_credentials(credentials, settings))
     return synod::bad_arguments(synod::text_of(problem));
   if (!in_process.empty() && !targets.empty())

@@ -8,6 +8,7 @@
 #include "synod/actors/redis/gateway/gateway_role.hpp"
 #include "synod/actors/replica/replica_role.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/status.hpp"
 
 #include <iostream>
@@ -176,7 +177,7 @@ role_definition own_cluster::clients_role() {
           }};
 }
 
-std::optional<int> own_cluster::start() {
+caf::error own_cluster::start() {
   known_ = built_in();
   known_.add(clients_role());
   auto config = local_cluster(options_.nodes, 0, known_);
@@ -195,14 +196,12 @@ std::optional<int> own_cluster::start() {
   if (where.empty()) {
     std::error_code missing;
     auto pattern = (fs::temp_directory_path(missing) / "synod-bench-XXXXXX").string();
-    if (missing || !::mkdtemp(pattern.data())) {
-      std::cerr << "error: cannot make a temporary directory " << pattern << std::endl;
-      return exit_status::failed;
-    }
+    if (missing || !::mkdtemp(pattern.data()))
+      return runtime_failure("cannot make a temporary directory " + pattern);
     where = temporary_ = pattern;
   }
   running_ = new process{known_, config_, {"warn", false, [this] { delete_temporary(); }}};
-  std::optional<int> failure;
+  caf::error failure;
   for (auto& each : config_->nodes)
     if (!failure)
       failure = running_->start(each, fs::path{where} / each.name, false);

@@ -27,8 +27,8 @@ public:
 
   explicit own_cluster(options x) : options_{std::move(x)} {}
 
-  /// Starts all nodes. Returns `nullopt` once their roles run, or the exit status if the start failed.
-  std::optional<int> start();
+  /// Starts all nodes. Returns when their roles run, or the start has failed.
+  caf::error start();
   /// Returns the address of the first node's gateway.
   endpoint gateway_at() const;
   const std::vector<session_actor>& clients() const { return clients_; }

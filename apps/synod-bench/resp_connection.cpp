@@ -101,8 +101,8 @@ void resp_connection::decrypt(std::string_view bytes) {
     log_in();
   for (std::optional<size_t> size; !uv_is_closing(handle()) && (size = tls_->read(buffer_.data(), buffer_.size())) > 0u;)
     on_bytes(buffer_.data(), *size);
-  if (!tls_->failure().empty())
-    return owner_.fail(name_ + ": TLS has failed: " + tls_->failure());
+  if (tls_->failure())
+    return owner_.fail(name_ + ": TLS has failed: " + *tls_->failure());
   flush();
 }
 

@@ -35,8 +35,8 @@ constexpr milliseconds poll_interval{200};
 
 /// The result of one attempt to fetch a snapshot.
 struct fetch_result {
-  std::string problem;   ///< empty on success
-  bool is_local = false; ///< the failure is on this host, so trying another node does not help
+  std::optional<std::string> problem; ///< `nullopt` on success
+  bool is_local = false;              ///< the failure is on this host, so trying another node does not help
 };
 
 /// Fetches a snapshot from the replica of one node, with at most `bytes_per_second`. Blocks.
@@ -52,7 +52,7 @@ public:
       return {"no linearizable read succeeded, because the node cannot reach a majority or does not answer"};
     auto slot_out = number_of({{}, from_.status(), {}}, "replica", "slot_out");
     if (!slot_out)
-      return {from_.problem().empty() ? "the replica did not report its status" : from_.problem()};
+      return {from_.problem() ? synod::text_of(from_.problem()) : "the replica did not report its status"};
     return fetch(download{node_.id, static_cast<slot_number>(*slot_out)});
   }
 
@@ -225,16 +225,15 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     if (auto problem = unfinished.append({})) // Detects an unwritable file before a replica creates a snapshot.
       return failure(synod::text_of(problem));
     node_connection node{self, file, each.node.address};
-    fetch_result end{node.problem()};
-    if (end.problem.empty())
-      end = snapshot_fetch{self, node, each.node, unfinished, shown, rate}.run();
+    auto end = node.problem() ? fetch_result{synod::text_of(node.problem())}
+                              : snapshot_fetch{self, node, each.node, unfinished, shown, rate}.run();
     shown.clear();
-    if (end.problem.empty())
+    if (!end.problem)
       end = finish(files, unfinished, to, shown, json);
-    if (end.problem.empty())
+    if (!end.problem)
       return exit_status::clean;
     unfinished.discard();
-    problems += (problems.empty() ? "node " : "; node ") + each.node.name + ": " + end.problem;
+    problems += (problems.empty() ? "node " : "; node ") + each.node.name + ": " + *end.problem;
     if (end.is_local)
       break;
   }

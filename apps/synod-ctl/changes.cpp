@@ -82,7 +82,7 @@ int await_change(caf::scoped_actor& self, const cluster& file, const endpoint& w
   while (clock::now() - last_reply < change_silence_limit) {
     if (interrupted != 0)
       return stop_waiting("interrupted", change->getConfiguration(), missed, json);
-    if (auto state = to->problem().empty() ? ask() : message<schema::ChangeState>{}) {
+    if (auto state = to->problem() ? message<schema::ChangeState>{} : ask()) {
       last_reply = clock::now();
       change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));
       std::string reply_text = state->getText().cStr();
@@ -108,12 +108,11 @@ std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& fi
   for (auto& each : file.nodes) {
     if (!only.empty() && each.name != only)
       continue;
-    std::string problem;
-    auto hello = request_hello(self, file, each.address, problem);
+    auto hello = request_hello(self, file, each.address);
     if (!hello)
       continue;
-    auto members = configurations_of(hello->getConfigurations());
-    auto* node = members.empty() ? nullptr : members.latest().find(hello->getId());
+    auto members = configurations_of((*hello)->getConfigurations());
+    auto* node = members.empty() ? nullptr : members.latest().find((*hello)->getId());
     if (!only.empty())
       return each.address; // If this node cannot propose, its refusal explains why.
     if (!node || !node->has("replica"))
@@ -157,7 +156,7 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
   node_connection node{self, file, found.front().node.address};
   auto started = clock::now();
   std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
-  while (node.problem().empty() && !leads_with_majority(node)) {
+  while (!node.problem() && !leads_with_majority(node)) {
     if (clock::now() - started > leader_limit)
       return print_outcome(schema::ChangeState::Outcome::REFUSED,
                            "the leader of node " + to + " did not become active: " + waits_for, json);
@@ -171,8 +170,8 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
       waits_for = state->getText().cStr();
     self->receive([] {}, caf::after(change_poll_interval) >> [] {});
   }
-  if (!node.problem().empty())
-    return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + node.problem(), json);
+  if (node.problem())
+    return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + synod::text_of(node.problem()), json);
   return print_outcome(schema::ChangeState::Outcome::DONE, "node " + to + " leads", json);
 }
 

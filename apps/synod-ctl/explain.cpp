@@ -92,8 +92,8 @@ std::vector<event> events_of(const std::vector<answer>& answers) {
   return all;
 }
 
-/// Returns why an acceptor's report is incomplete, or an empty string if it is complete.
-std::string unknown_of_acceptor(const answer& from) {
+/// Returns why an acceptor's report is incomplete, or `nullopt` if it is complete.
+std::optional<std::string> unknown_of_acceptor(const answer& from) {
   auto state = text_of(from, "acceptor", "state").value_or("");
   auto when_known = number_of(from, "acceptor", "accepted at ms").has_value();
   auto first_kept = number_of(from, "acceptor", "first kept slot").value_or(0);
@@ -109,11 +109,11 @@ std::string unknown_of_acceptor(const answer& from) {
   if (!when_known)
     return fmt::format("has a vote under {} in its log; it keeps times only for the last {} slots since its start",
                        cell(text_of(from, "acceptor", "ballot")), remembered);
-  return {};
+  return std::nullopt;
 }
 
-/// Returns why a replica's report is incomplete, or an empty string if it is complete.
-std::string unknown_of_replica(const answer& from, uint64_t slot) {
+/// Returns why a replica's report is incomplete, or `nullopt` if it is complete.
+std::optional<std::string> unknown_of_replica(const answer& from, uint64_t slot) {
   auto slot_out = static_cast<uint64_t>(number_of(from, "replica", "slot_out").value_or(1));
   if (slot >= slot_out)
     return fmt::format("has not performed the slot: its slot_out is {}", slot_out);
@@ -122,14 +122,14 @@ std::string unknown_of_replica(const answer& from, uint64_t slot) {
       "has performed the slot or loaded a later snapshot; it keeps times only for the last {} slots since its start", remembered);
   if (!number_of(from, "replica", "decision heard at ms"))
     return "did not receive the decision from a leader; it learned the value from acceptors";
-  return {};
+  return std::nullopt;
 }
 
 std::vector<std::string> unknown_in(uint64_t slot, const std::vector<answer>& answers, const chosen_value& chosen) {
   std::vector<std::string> all;
-  auto say = [&](const answer& of, const char* role, const std::string& text) {
-    if (!text.empty())
-      all.push_back(fmt::format("The {} of node {} {}.", role, of.node.name, text));
+  auto say = [&](const answer& of, const char* role, const std::optional<std::string>& text) {
+    if (text)
+      all.push_back(fmt::format("The {} of node {} {}.", role, of.node.name, *text));
   };
   auto led = false;
   for (auto& each : answers) {

@@ -152,8 +152,8 @@ int run(int argc, char** argv) {
   app.require_subcommand(1);
   for (auto* each : {status, explain, verify, backup, restore, add, remove, replace, move, lead, secret, hash})
     each->fallthrough(); // Global options may also follow the subcommand.
-  if (auto exit = synod::parse_command_line(app, argc, argv))
-    return *exit;
+  if (auto problem = synod::parse_command_line(app, argc, argv))
+    return synod::report_error(problem);
   if (secret->parsed())
     return synod::ctl::make_secret(json);
   if (hash->parsed())

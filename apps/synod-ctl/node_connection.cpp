@@ -13,25 +13,22 @@ namespace synod::ctl {
 node_connection::node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where)
   : self_{self}, connector_{spawn_connector(self->system(), std::make_shared<cluster_keys>(file), {})} {
   self_->request(connector_, answer_limit, caf::connect_atom::value, where.host, where.port)
-    .receive([&](const caf::strong_actor_ptr& found) { node_ = found; },
-             [&](const caf::error& why) { problem_ = synod::text_of(why); });
-  if (!node_ && problem_.empty())
-    problem_ = "the process at this address has no node actor";
+    .receive([&](const caf::strong_actor_ptr& found) { node_ = found; }, [&](const caf::error& why) { problem_ = why; });
+  if (!node_ && !problem_)
+    problem_ = runtime_failure("the process at this address has no node actor");
 }
 
 message<schema::ChangeState> node_connection::ask(const message<schema::Change>& what) {
   message<schema::ChangeState> got;
   self_->request(caf::actor_cast<node_actor>(node_), answer_limit, what)
-    .receive([&](const message<schema::ChangeState>& state) { got = state; },
-             [&](const caf::error& why) { problem_ = synod::text_of(why); });
+    .receive([&](const message<schema::ChangeState>& state) { got = state; }, [&](const caf::error& why) { problem_ = why; });
   return got;
 }
 
 message<schema::NodeStatus> node_connection::status() {
   message<schema::NodeStatus> got;
   self_->request(caf::actor_cast<node_actor>(node_), answer_limit, status_atom_v)
-    .receive([&](const message<schema::NodeStatus>& status) { got = status; },
-             [&](const caf::error& why) { problem_ = synod::text_of(why); });
+    .receive([&](const message<schema::NodeStatus>& status) { got = status; }, [&](const caf::error& why) { problem_ = why; });
   return got;
 }
 

@@ -21,8 +21,8 @@ public:
   node_connection(const node_connection&) = delete;
   node_connection& operator=(const node_connection&) = delete;
 
-  /// Returns the last error of connecting or of a request, or an empty string if there was none.
-  const std::string& problem() const { return problem_; }
+  /// Returns the last error of connecting or of a request.
+  const caf::error& problem() const { return problem_; }
   const caf::strong_actor_ptr& node() const { return node_; }
 
   /// Both requests return null on failure, and set `problem`.
@@ -33,7 +33,7 @@ private:
   caf::scoped_actor& self_;
   connector_actor connector_;
   caf::strong_actor_ptr node_;
-  std::string problem_;
+  caf::error problem_;
 };
 
 /// Returns 64 random bits, for use as the unique id of a request, a change or a file.

@@ -62,7 +62,7 @@ caf::error restore_node(disk& files, const fs::path& directory, const cluster& c
     return problem;
   directory_lock lock;
   if (auto wrong = lock.acquire(directory))
-    return caf::make_error(caf::sec::invalid_argument, wrong->text);
+    return wrong;
   auto problem = restore_data_directory(built_in(), files, directory, config, node, from, random_number,
                                         [&](const std::string& what) { return shown.of(what); });
   shown.clear();
@@ -117,24 +117,23 @@ class surviving_cluster {
 public:
   explicit surviving_cluster(disk& files) : slots{files}, files_{files} {}
 
-  /// Returns an error text, or an empty string.
-  std::string read(const std::vector<fs::path>& directories, const cluster& file, terminal_progress& shown) {
+  caf::error read(const std::vector<fs::path>& directories, const cluster& file, terminal_progress& shown) {
     for (auto& each : directories) {
       if (auto wrong = locks_.emplace_back().acquire(each))
-        return wrong->text;
+        return wrong;
       std::error_code none;
       if (!fs::exists(each / data_directory::identity_file, none))
-        return each.string() + ": is not a data directory of a node: it has no file 'identity'";
+        return invalid_input(each.string() + ": is not a data directory of a node: it has no file 'identity'");
       auto found = read_message<schema::Identity>(files_, each / data_directory::identity_file);
       if (!found)
-        return synod::text_of(found.error());
-      if (auto wrong = mismatch(each, **found, file); !wrong.empty())
-        return wrong;
+        return found.error();
+      if (auto wrong = mismatch(each, **found, file))
+        return invalid_input(*wrong);
       auto from = origin_in((*found)->getAgreement().cStr());
       if (!names.empty() && from != origin_)
-        return fmt::format("{}: belongs to a different cluster than {}: one was restored from {}, the other from {}",
-                           each.string(), directories.front().string(), from.empty() ? "nothing" : from,
-                           origin_.empty() ? "nothing" : origin_);
+        return invalid_input(
+          fmt::format("{}: belongs to a different cluster than {}: one was restored from {}, the other from {}", each.string(),
+                      directories.front().string(), from.empty() ? "nothing" : from, origin_.empty() ? "nothing" : origin_));
       origin_ = from;
       names.emplace_back((*found)->getNode().cStr());
       if (!fs::is_directory(each / "acceptor", none))
@@ -143,9 +142,9 @@ public:
         slots.add({each, (*found)->getCluster().cStr(), names.back()}, shown.of("reading the log in " + each.string()));
       shown.clear();
       if (problem)
-        return synod::text_of(problem);
+        return problem;
     }
-    return {};
+    return caf::none;
   }
 
   /// Selects the latest valid snapshot. Prints a warning for each later snapshot that is unusable.
@@ -173,15 +172,16 @@ public:
 
 private:
   /// The state machine must compute the same state again, so its options must not differ.
-  static std::string mismatch(const fs::path& directory, schema::Identity::Reader x, const cluster& file) {
+  static std::optional<std::string> mismatch(const fs::path& directory, schema::Identity::Reader x, const cluster& file) {
     if (auto reason = data_directory::check_format(x))
       return directory.string() + ": " + *reason;
     auto same = file;
     same.origin = origin_in(x.getAgreement().cStr());
     auto differs = change_since(without_members(x.getAgreement().cStr()), without_members(shared_settings_of(same)));
-    return differs ? fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(),
-                                 differs->first, differs->second)
-                   : std::string{};
+    if (differs)
+      return fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(), differs->first,
+                         differs->second);
+    return std::nullopt;
   }
 
   disk& files_;
@@ -237,8 +237,8 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
     if (is_within(directory, each))
       return failure(directory.string() + ": is within " + each.string() + ", which must not change");
   surviving_cluster found{files};
-  if (auto wrong = found.read(options.directories, file, shown); !wrong.empty())
-    return failure(wrong);
+  if (auto wrong = found.read(options.directories, file, shown))
+    return failure(synod::text_of(wrong));
   auto config = single_node_cluster(file, node, found.names);
   found.state.machine = config.state_machine;
   found.find_snapshot(options.directories, config, shown);

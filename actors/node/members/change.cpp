@@ -10,13 +10,13 @@ namespace synod {
 
 namespace {
 
-/// The next configuration while it is being edited. Each edit returns an error text, or an empty string on success.
+/// The next configuration while it is being edited. Each edit returns an error text, or `nullopt` on success.
 class draft {
 public:
   explicit draft(const configuration& current)
     : number_{current.number() + 1}, nodes_{current.nodes()}, removed_{current.removed()} {}
 
-  std::string add(const std::string& name, const guest_finder& guests) {
+  std::optional<std::string> add(const std::string& name, const guest_finder& guests) {
     if (find(name) != nodes_.end())
       return fmt::format("node '{}' is already a member", name);
     auto* joined = guests(name);
@@ -28,32 +28,32 @@ public:
     auto same_id = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.id == added.id; });
     if (same_id != nodes_.end())
       return fmt::format("node '{}' has id {}, like node '{}': ids must be unique", name, added.id, same_id->name);
-    if (auto problem = address_error(added.name, added.host, added.port); !problem.empty())
+    if (auto problem = address_error(added.name, added.host, added.port))
       return problem;
     nodes_.push_back(std::move(added));
-    return {};
+    return std::nullopt;
   }
 
-  std::string remove(const std::string& name) {
+  std::optional<std::string> remove(const std::string& name) {
     auto found = find(name);
     if (found == nodes_.end())
       return unknown(name);
     removed_.insert(found->id);
     nodes_.erase(found);
-    return {};
+    return std::nullopt;
   }
 
-  std::string move(const std::string& name, const std::string& host, uint16_t port) {
+  std::optional<std::string> move(const std::string& name, const std::string& host, uint16_t port) {
     auto found = find(name);
     if (found == nodes_.end())
       return unknown(name);
     if (found->host == host && found->port == port)
       return fmt::format("node '{}' is already at {}:{}", name, host, port);
-    if (auto problem = address_error(name, host, port); !problem.empty())
+    if (auto problem = address_error(name, host, port))
       return problem;
     found->host = host;
     found->port = port;
-    return {};
+    return std::nullopt;
   }
 
   bool lacks_guest() const { return lacks_guest_; }
@@ -64,14 +64,14 @@ public:
   }
 
 private:
-  std::string address_error(const std::string& name, const std::string& host, uint16_t port) const {
+  std::optional<std::string> address_error(const std::string& name, const std::string& host, uint16_t port) const {
     if (host.empty() || port == 0 || is_any_address(host))
       return fmt::format("expected an address (HOST:PORT) at which other nodes can reach node '{}', found {}:{}", name, host,
                          port);
     for (auto& each : nodes_)
       if (each.name != name && each.host == host && each.port == port)
         return fmt::format("the address is in use: node '{}' is at {}:{}", each.name, host, port);
-    return {};
+    return std::nullopt;
   }
 
   std::vector<member>::iterator find(const std::string& name) {
@@ -95,7 +95,7 @@ private:
 
 changed_configuration change(const configuration& current, schema::Change::Reader request, const guest_finder& guests) {
   draft next{current};
-  std::string problem;
+  std::optional<std::string> problem;
   switch (request.which()) {
     case schema::Change::ADD_NODE:
       problem = next.add(request.getAddNode().cStr(), guests);
@@ -105,7 +105,7 @@ changed_configuration change(const configuration& current, schema::Change::Reade
       break;
     case schema::Change::REPLACE_NODE:
       problem = next.remove(request.getReplaceNode().getNode().cStr());
-      if (problem.empty())
+      if (!problem)
         problem = next.add(request.getReplaceNode().getBy().cStr(), guests);
       break;
     case schema::Change::SET_ADDRESS: {
@@ -116,14 +116,14 @@ changed_configuration change(const configuration& current, schema::Change::Reade
     default:
       problem = "the request is not a configuration change";
   }
-  if (!problem.empty())
+  if (problem)
     return {{}, std::move(problem), next.lacks_guest()};
   auto made = next.finish();
-  auto refusal = refusal_of(made, current);
+  auto refusal = check_successor(made, current);
   return {std::move(made), std::move(refusal), false};
 }
 
-std::string missing_quorum(const configuration& next, const node_set& reachable) {
+std::optional<std::string> missing_quorum(const configuration& next, const node_set& reachable) {
   auto among = [&](const node_set& members) {
     return static_cast<size_t>(
       std::count_if(members.begin(), members.end(), [&](auto each) { return reachable.contains(each); }));
@@ -135,7 +135,7 @@ std::string missing_quorum(const configuration& next, const node_set& reachable)
     return "no leader is reachable";
   if (among(next.replicas()) == 0)
     return "no replica is reachable";
-  return {};
+  return std::nullopt;
 }
 
 } // namespace synod

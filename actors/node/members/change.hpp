@@ -5,6 +5,7 @@
 #include "synod/messages/node.capnp.h"
 
 #include <functional>
+#include <optional>
 #include <string>
 
 namespace synod {
@@ -12,8 +13,8 @@ namespace synod {
 /// The result of `change`: the next configuration, or the reason for refusing the request.
 struct changed_configuration {
   configuration next;
-  std::string refusal;       ///< empty if `next` can be proposed
-  bool is_temporary = false; ///< the node to add has not joined, so the same request may succeed later
+  std::optional<std::string> refusal; ///< `nullopt` if `next` can be proposed
+  bool is_temporary = false;          ///< the node to add has not joined, so the same request may succeed later
 };
 
 /// Returns the guest of that name as its hello described it, or null. A guest is a connected node that is not a member.
@@ -22,8 +23,8 @@ using guest_finder = std::function<const member*(const std::string& name)>;
 /// Applies a request to add, remove or replace a node, or to set its address. Proposes nothing.
 changed_configuration change(const configuration& current, schema::Change::Reader request, const guest_finder& guests);
 
-/// Returns an empty string if `reachable` contains a quorum of the acceptors, a leader and a replica of `next`. Otherwise returns
+/// Returns `nullopt` if `reachable` contains a quorum of the acceptors, a leader and a replica of `next`. Otherwise returns
 /// a text that says which is missing.
-std::string missing_quorum(const configuration& next, const node_set& reachable);
+std::optional<std::string> missing_quorum(const configuration& next, const node_set& reachable);
 
 } // namespace synod

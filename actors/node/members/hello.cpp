@@ -70,18 +70,20 @@ uint64_t start_of(schema::Hello::Reader hello) {
   return all.size() == 0 ? 0 : all[all.size() - 1].getNumber();
 }
 
-std::string hello_exchange::refusal_of(schema::Hello::Reader hello) const {
+std::optional<std::string> hello_exchange::check(schema::Hello::Reader hello) const {
   if (hello.getCluster() != config_->name.c_str())
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), config_->name);
-  if (auto problem = refusal_of_members(hello); !problem.empty())
+  if (auto problem = check_members(hello))
     return problem;
-  if (auto problem = refusal_of_directories(hello); !problem.empty())
+  if (auto problem = check_directories(hello))
     return problem;
-  return hello.getRefusal().size() > 0 ? fmt::format("refused by the peer: {}", hello.getRefusal().cStr()) : std::string{};
+  if (hello.getRefusal().size() > 0)
+    return fmt::format("refused by the peer: {}", hello.getRefusal().cStr());
+  return std::nullopt;
 }
 
 /// Members are compared only if both nodes know the same configuration. Otherwise the later one must extend the earlier one.
-std::string hello_exchange::refusal_of_members(schema::Hello::Reader hello) const {
+std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader hello) const {
   auto same = configuration_number_of(hello) == latest().number();
   auto* sender = sender_of(hello);
   if (!sender && same && !hello.getJoins() && !was_member(hello.getId()))
@@ -108,11 +110,11 @@ std::string hello_exchange::refusal_of_members(schema::Hello::Reader hello) cons
     return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
   if (sender && sender->id != hello.getId())
     return fmt::format("node '{}' has id {}, expected {}", sender->name, hello.getId(), sender->id);
-  return {};
+  return std::nullopt;
 }
 
 /// Checks the sender's own directory first: if that was replaced, its claims about other nodes may also be wrong.
-std::string hello_exchange::refusal_of_directories(schema::Hello::Reader hello) const {
+std::optional<std::string> hello_exchange::check_directories(schema::Hello::Reader hello) const {
   if (auto problem = known_->differs({{hello.getNode().cStr(), hello.getToken()}}))
     return replaced_directory_error(*problem);
   if (known_->is_older_copy(hello.getNode().cStr(), history_of(hello.getStarts(), hello.getRecord())))
@@ -126,7 +128,7 @@ std::string hello_exchange::refusal_of_directories(schema::Hello::Reader hello) 
   if (auto problem = known_->differs(directories_in(hello)))
     return fmt::format("the peer knows node '{}' with a different data directory: {}", problem->node,
                        replaced_directory_error(*problem));
-  return {};
+  return std::nullopt;
 }
 
 bool hello_exchange::has_seen_later_start(schema::Hello::Reader hello) const {

@@ -8,6 +8,7 @@
 #include "synod/messages/versions.hpp"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,8 +36,8 @@ public:
 
   /// Returns the member that sent the hello, or null if the sender is not another member.
   const node_description* sender_of(schema::Hello::Reader hello) const;
-  /// Returns why this node refuses the sender or the sender refuses this node, or an empty string if neither does.
-  std::string refusal_of(schema::Hello::Reader hello) const;
+  /// Returns why this node refuses the sender or the sender refuses this node, or `nullopt` if neither does.
+  std::optional<std::string> check(schema::Hello::Reader hello) const;
   /// Returns whether the sender has seen a start or a record of this node that its data directory lacks, because it is an older
   /// copy.
   bool has_seen_later_start(schema::Hello::Reader hello) const;
@@ -46,8 +47,8 @@ public:
 
 private:
   message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal) const;
-  std::string refusal_of_members(schema::Hello::Reader hello) const;
-  std::string refusal_of_directories(schema::Hello::Reader hello) const;
+  std::optional<std::string> check_members(schema::Hello::Reader hello) const;
+  std::optional<std::string> check_directories(schema::Hello::Reader hello) const;
   const configuration& latest() const { return members_.latest(); }
   bool was_member(node_id node) const {
     return !latest().find(node) && (members_.knows(node) || latest().removed().contains(node));

@@ -20,8 +20,8 @@ constexpr std::chrono::seconds join_reply_timeout{5};
 constexpr std::chrono::milliseconds pause{500};
 constexpr int rounds_between_messages = 20;
 
-/// Returns why this node cannot join the sender's cluster, or an empty string.
-std::string refusal(const cluster& file, const node_description& self, schema::Hello::Reader x) {
+/// Returns why this node cannot join the sender's cluster, or `nullopt`.
+std::optional<std::string> check_cluster(const cluster& file, const node_description& self, schema::Hello::Reader x) {
   if (x.getCluster() != file.name.c_str())
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", x.getCluster().cStr(), file.name);
   auto now = file;
@@ -33,25 +33,23 @@ std::string refusal(const cluster& file, const node_description& self, schema::H
     return "the peer sent no configuration";
   if (reported.knows(self.id) || reported.latest().removed().contains(self.id) || reported.latest().find(self.name))
     return fmt::format("the cluster has or had a node with name '{}' or id {}: choose a new name and id", self.name, self.id);
-  return {};
+  return std::nullopt;
 }
 
 } // namespace
 
-message<schema::Hello> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where, std::string& problem) {
-  message<schema::Hello> got;
+caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where) {
+  caf::expected<message<schema::Hello>> hello{runtime_failure("no node answers at this address")};
   caf::strong_actor_ptr node;
-  auto failed = [&](const caf::error& why) { problem = text_of(why); };
+  auto failed = [&](const caf::error& why) { hello = why; };
   auto connector = spawn_connector(asker->system(), std::make_shared<cluster_keys>(file), {});
   asker->request(connector, join_reply_timeout, caf::connect_atom::value, where.host, where.port)
     .receive([&](const caf::strong_actor_ptr& found) { node = found; }, failed);
   if (node)
     asker->request(caf::actor_cast<node_actor>(node), join_reply_timeout, caf::get_atom::value)
-      .receive([&](const message<schema::Hello>& found) { got = found; }, failed);
-  else if (problem.empty())
-    problem = "no node answers at this address";
+      .receive([&](const message<schema::Hello>& found) { hello = found; }, failed);
   asker->send_exit(connector, caf::exit_reason::user_shutdown);
-  return got;
+  return hello;
 }
 
 caf::expected<join_info> fetch_join_info(const cluster& file, const std::string& self) {
@@ -69,15 +67,15 @@ caf::expected<join_info> fetch_join_info(const cluster& file, const std::string&
     for (auto& each : file.nodes) {
       if (each.id == own.id)
         continue;
-      std::string problem;
-      auto hello = request_hello(asker, present, each.address, problem);
-      if (hello && (problem = refusal(file, own, *hello)).empty())
-        return join_info{configurations_of(hello->getConfigurations()), origin_in(hello->getAgreement().cStr())};
-      if (hello)
-        return caf::make_error(caf::sec::invalid_argument,
-                               fmt::format("cannot join through node {} at {}: {}", each.name, to_string(each.address), problem));
+      auto hello = request_hello(asker, present, each.address);
+      if (hello) {
+        if (auto reason = check_cluster(file, own, **hello))
+          return invalid_input(fmt::format("cannot join through node {} at {}: {}", each.name, to_string(each.address), *reason));
+        return join_info{configurations_of((*hello)->getConfigurations()), origin_in((*hello)->getAgreement().cStr())};
+      }
       if (round % rounds_between_messages == 0)
-        std::cerr << "waiting for node " << each.name << " at " << to_string(each.address) << ": " << problem << std::endl;
+        std::cerr << "waiting for node " << each.name << " at " << to_string(each.address) << ": " << text_of(hello.error())
+                  << std::endl;
     }
     asker->receive([] {}, caf::after(pause) >> [] {});
   }

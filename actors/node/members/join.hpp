@@ -19,7 +19,7 @@ struct join_info {
 /// if the cluster does not match the file, or has already used this node's name or id. Blocks without a time limit.
 caf::expected<join_info> fetch_join_info(const cluster& file, const std::string& self);
 
-/// Fetches the hello of the node at `where` without becoming its peer. On failure, returns null and sets `problem`. Blocks.
-message<schema::Hello> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where, std::string& problem);
+/// Fetches the hello of the node at `where` without becoming its peer. Blocks.
+caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where);
 
 } // namespace synod

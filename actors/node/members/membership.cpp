@@ -100,17 +100,17 @@ cluster membership::now(const cluster& file, node_id self) const {
   return x;
 }
 
-std::string membership::role_mismatch(const cluster& file, node_id self) const {
+std::optional<std::string> membership::role_mismatch(const cluster& file, node_id self) const {
   auto* known = all_.empty() || number() == 0 ? nullptr : all_.latest().find(self);
   auto* own = file.find(self);
   if (!known || !own)
-    return {};
+    return std::nullopt;
   for (auto* role : {"acceptor", "leader", "replica"})
     if (known->has(role) != own->has(role))
       return fmt::format("node '{}' has {}role {} in the cluster file, unlike in configuration {}: to change the roles acceptor, "
                          "leader or replica, replace the node (synod-ctl replace-node)",
                          own->name, own->has(role) ? "" : "no ", role, number());
-  return {};
+  return std::nullopt;
 }
 
 std::vector<std::string> membership::address_mismatches(const cluster& file, node_id self) const {
@@ -133,9 +133,9 @@ std::vector<std::string> membership::address_mismatches(const cluster& file, nod
   return all;
 }
 
-std::string membership::contradiction(const cluster& file) const {
+std::optional<std::string> membership::contradiction(const cluster& file) const {
   if (number() == 0)
-    return {};
+    return std::nullopt;
   auto& now = all_.latest();
   for (auto& each : file.nodes) {
     auto* known = now.find(each.name);
@@ -148,7 +148,7 @@ std::string membership::contradiction(const cluster& file) const {
   for (auto& each : now.nodes())
     if (!file.find(each.name))
       return fmt::format("configuration {} has node '{}', which the cluster file does not name", now.number(), each.name);
-  return {};
+  return std::nullopt;
 }
 
 } // namespace synod

@@ -67,11 +67,11 @@ public:
   cluster now(const cluster& file, node_id self) const;
   /// Returns a warning for each node whose address in the cluster file differs from the decided one.
   std::vector<std::string> address_mismatches(const cluster& file, node_id self) const;
-  /// Returns the first difference in node names or ids between the file and the decided configuration, or an empty string.
-  std::string contradiction(const cluster& file) const;
-  /// Returns an error text if the file gives `self` other Paxos roles than the decided configuration, or an empty string. The
+  /// Returns the first difference in node names or ids between the file and the decided configuration, or `nullopt`.
+  std::optional<std::string> contradiction(const cluster& file) const;
+  /// Returns an error text if the file gives `self` other Paxos roles than the decided configuration, or `nullopt`. The
   /// node must not start with such a file.
-  std::string role_mismatch(const cluster& file, node_id self) const;
+  std::optional<std::string> role_mismatch(const cluster& file, node_id self) const;
 
 private:
   configurations all_;

@@ -40,7 +40,7 @@ node::behavior_type node::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) {
     for (auto& [other, link] : links_)
       if (link.other && link.other->address() == down.source) {
-        link.problem.clear(); // Any refusal concerned another process that claimed to be this peer.
+        link.problem.reset(); // Any refusal concerned another process that claimed to be this peer.
         return link_down(other, text_of(down.reason));
       }
     for (auto& role : options_.roles)
@@ -159,12 +159,14 @@ void node::abandon_attempt(node_id other) {
     connect_later(other);
 }
 
-std::string node::refusal_of(node_id other, const schema::Hello::Reader& answer) const {
+std::optional<std::string> node::check_reply(node_id other, const schema::Hello::Reader& answer) const {
   if (auto* sender = hello_.sender_of(answer); sender && sender->id != other)
     return "the address belongs to node '" + sender->name + "'";
-  if (auto why = hello_.refusal_of(answer); !why.empty())
+  if (auto why = hello_.check(answer))
     return why;
-  return answer.getId() == other ? std::string{} : std::string{"the address belongs to node '"} + answer.getNode().cStr() + "'";
+  if (answer.getId() != other)
+    return std::string{"the address belongs to node '"} + answer.getNode().cStr() + "'";
+  return std::nullopt;
 }
 
 /// Returns whether the answer comes from the intended peer and is not itself a refusal. A different node at that address must get
@@ -186,11 +188,11 @@ void node::send_hello(node_id other, const node_actor& to, const message<schema:
           events_.ignored("hello reply", "the peer was removed", {{"peer", node_ref{other}}});
           return remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(to));
         }
-        auto why = refusal_of(other, *answer);
-        if (why.empty() && learn(configurations_of(answer->getConfigurations())))
-          why = refusal_of(other, *answer);
-        if (!why.empty())
-          return disconnect(other, to, why, needs_refusal(other, *answer));
+        auto why = check_reply(other, *answer);
+        if (!why && learn(configurations_of(answer->getConfigurations())))
+          why = check_reply(other, *answer);
+        if (why)
+          return disconnect(other, to, *why, needs_refusal(other, *answer));
         then(answer, peer_roles);
       },
       [this, other, to](const caf::error&) {
@@ -224,7 +226,7 @@ void node::exchange_roles(node_id other, const node_actor& to) {
 
 /// Refuses the peer and closes the connection. Sends the reason first if `notify_peer` is set.
 void node::disconnect(node_id other, const node_actor& from, const std::string& why, bool notify_peer) {
-  events_.refused("hello reply", why.c_str(), {{"peer", node_ref{other}}});
+  events_.refused("hello reply", why, {{"peer", node_ref{other}}});
   refuse(other, why);
   if (notify_peer)
     send_refusal(from, why);
@@ -246,26 +248,26 @@ void node::send_refusal(const node_actor& to, const std::string& why) {
 caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<schema::Hello>& hello, const handles& roles) {
   if (exit_if_older_copy(*hello))
     return {hello_.refusing(older_copy_error(self().name)), handles{}};
-  auto why = hello_.refusal_of(*hello);
-  if (why.empty() && learn(configurations_of(hello->getConfigurations())))
-    why = hello_.refusal_of(*hello);
+  auto why = hello_.check(*hello);
+  if (!why && learn(configurations_of(hello->getConfigurations())))
+    why = hello_.check(*hello);
   auto other = hello->getId();
-  if (why.empty() && !ensure_link(other, *hello))
+  if (!why && !ensure_link(other, *hello))
     why = "too many nodes are waiting to join";
-  if (!why.empty())
-    events_.refused("hello", why.c_str(), {{"peer", hello->getNode().cStr()}});
+  if (why)
+    events_.refused("hello", *why, {{"peer", hello->getNode().cStr()}});
   auto* sender = hello_.sender_of(*hello);
-  if (!sender && !why.empty()) {
-    log_stranger(hello->getNode().cStr(), why);
-    return {hello_.refusing(why), handles{}};
+  if (!sender && why) {
+    log_stranger(hello->getNode().cStr(), *why);
+    return {hello_.refusing(*why), handles{}};
   }
   auto from = current_sender(); // Copy it now, because the promise moves it away.
-  if (!why.empty()) {
+  if (why) {
     other = sender->id;
-    refuse(other, why);
+    refuse(other, *why);
     if (auto link = links_.find(other); link != links_.end() && link->second.other && link->second.other == from)
-      link_down(other, why);
-    return {hello_.refusing(why), handles{}};
+      link_down(other, *why);
+    return {hello_.refusing(*why), handles{}};
   }
   auto promise = make_response_promise<message<schema::Hello>, handles>();
   store_identities(hello_.directories_in(*hello), [this, other, promise, hello, roles, from]() mutable {
@@ -370,7 +372,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
   }
   link.other = std::move(actor);
   link.retry_backoff.reset();
-  link.problem.clear();
+  link.problem.reset();
   link.absence_logged = false;
   auto* known = options_.members.all().latest().find(other);
   if (link.connector && known && !connects_to(*known)) // Reconnecting is the peer's job.
@@ -392,7 +394,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
 void node::link_down(node_id other, const std::string& why) {
   auto& link = links_.at(other);
   options_.log->info("lost connection to node {}: {}", link.name, why);
-  events_.changed("disconnected from a peer", why.c_str(), {{"peer", node_ref{other}}});
+  events_.changed("disconnected from a peer", why, {{"peer", node_ref{other}}});
   performed_.erase(other);
   demonitor(link.other->address());
   link.other = nullptr;
@@ -427,9 +429,9 @@ void node::on_tick() {
   if (std::exchange(retry_store_, false))
     store_members();
   for (auto& [other, link] : links_) {
-    if (!link.problem.empty() && clock().now() - link.refused >= refusal_lifetime)
-      link.problem.clear();
-    if (link.other || link.absence_logged || !link.problem.empty() || clock().now() - link.lost_at < absence_warning_delay)
+    if (link.problem && clock().now() - link.refused >= refusal_lifetime)
+      link.problem.reset();
+    if (link.other || link.absence_logged || link.problem || clock().now() - link.lost_at < absence_warning_delay)
       continue;
     link.absence_logged = true;
     if (!link.connector)
@@ -532,10 +534,10 @@ node::status_promise node::ask_roles(const std::function<bool(const local_role&)
   return promise;
 }
 
-/// Returns why the peer's hello or handshake was refused, or an empty string if no refusal is known.
-std::string node::problem_of(node_id other) const {
+/// Returns why the peer's hello or handshake was refused, or `nullopt` if no refusal is known.
+std::optional<std::string> node::problem_of(node_id other) const {
   auto& link = links_.at(other);
-  return link.problem.empty() && options_.refused ? options_.refused->why(name_of(other), clock().now()) : link.problem;
+  return !link.problem && options_.refused ? options_.refused->why(name_of(other), clock().now()) : link.problem;
 }
 
 message<schema::NodeStatus> node::write_status(const std::vector<message<schema::RoleStatus>>& roles) const {
@@ -553,8 +555,8 @@ message<schema::NodeStatus> node::write_status(const std::vector<message<schema:
   unsigned i = 0;
   for (auto& [other, link] : links_) {
     connections[i].setNode(name_of(other));
-    if (!link.other)
-      connections[i].setProblem(problem_of(other));
+    if (auto problem = link.other ? std::nullopt : problem_of(other))
+      connections[i].setProblem(*problem);
     connections[i++].setUp(link.other != nullptr);
   }
   return built.finish();

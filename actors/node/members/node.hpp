@@ -89,7 +89,7 @@ private:
     uint64_t start = 0;          // number of the peer's current start; from its hello
     caf::strong_actor_ptr other; // the peer's node actor; null while disconnected
     std::vector<std::string> roles;
-    std::string problem;                    // why the peer was refused
+    std::optional<std::string> problem;     // why the peer was refused
     caf::actor_clock::time_point refused{}; // time of the latest refusal
     caf::actor_clock::time_point lost_at{}; // time of the latest disconnection
     bool absence_logged = false;            // the peer's absence has been logged
@@ -113,11 +113,11 @@ private:
   void refuse(node_id other, const std::string& why);
   void connect(node_id other);
   const endpoint& next_address(node_id other);
-  std::string problem_of(node_id other) const;
+  std::optional<std::string> problem_of(node_id other) const;
   void connect_instead(node_id other);
   void connect_later(node_id other);
   void abandon_attempt(node_id other);
-  std::string refusal_of(node_id other, const schema::Hello::Reader& answer) const;
+  std::optional<std::string> check_reply(node_id other, const schema::Hello::Reader& answer) const;
   void send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
                   std::function<void(const message<schema::Hello>&, const handles&)> then);
   void start_hello(node_id other, const node_actor& to);
@@ -166,12 +166,12 @@ private:
   void propose(pending_change& pending);
   void await_decision(pending_change& pending);
   void move_leader(pending_change& pending);
-  std::string lagging_replica(const configuration& next) const;
-  std::string quorum_problem(const configuration& next, const node_set& reachable) const;
-  std::string exposed_address(const configuration& next) const;
+  std::optional<std::string> lagging_replica(const configuration& next) const;
+  std::optional<std::string> quorum_problem(const configuration& next, const node_set& reachable) const;
+  std::optional<std::string> exposed_address(const configuration& next) const;
   std::optional<configuration> as_decided(schema::Change::Reader requested, uint64_t number) const;
   uint64_t window() const { return static_cast<uint64_t>(config_->options_of("replica").number("window")); }
-  std::string cannot_propose_now(const configuration& next) const;
+  std::optional<std::string> cannot_propose_now(const configuration& next) const;
   node_set reachable(caf::actor_clock::time_point active_since = {}) const;
   caf::actor role(const std::string& name) const;
 

@@ -52,11 +52,11 @@ void node::advance(pending_change& pending) {
   else
     propose(pending);
   if (pending.outcome == schema::ChangeState::Outcome::REFUSED)
-    events_.refused("change", pending.text.c_str());
+    events_.refused("change", pending.text);
   else if (pending.outcome == schema::ChangeState::Outcome::WAITS)
-    events_.delayed("change", pending.text.c_str());
+    events_.delayed("change", pending.text);
   else
-    events_.changed("done with an operator's request", pending.text.c_str());
+    events_.changed("done with an operator's request", pending.text);
 }
 
 caf::actor node::role(const std::string& name) const {
@@ -96,45 +96,48 @@ void node::propose(pending_change& pending) {
         return &*link.guest;
     return nullptr;
   });
-  if (!made.refusal.empty())
-    return made.is_temporary ? wait_or_refuse(made.refusal) : refuse(made.refusal);
-  if (auto why = exposed_address(made.next); !why.empty())
-    return refuse(why);
-  if (auto why = quorum_problem(made.next, reachable()); !why.empty())
-    return refuse(why);
+  if (made.refusal)
+    return made.is_temporary ? wait_or_refuse(*made.refusal) : refuse(*made.refusal);
+  if (auto why = exposed_address(made.next))
+    return refuse(*why);
+  if (auto why = quorum_problem(made.next, reachable()))
+    return refuse(*why);
   // A connected node may be frozen, so count only nodes that have sent something since the request arrived.
-  if (auto why = quorum_problem(made.next, reachable(pending.started_at)); !why.empty()) {
+  if (auto why = quorum_problem(made.next, reachable(pending.started_at))) {
     if (clock().now() - pending.started_at >= change_grace_period)
-      return refuse(why);
+      return refuse(*why);
     pending.text = "checking that the members respond";
     return;
   }
-  if (pending.text = lagging_replica(made.next); !pending.text.empty())
+  if (auto why = lagging_replica(made.next)) {
+    pending.text = *why;
     return;
+  }
   pending.proposed = std::move(made.next);
   pending.text = fmt::format("configuration {} is proposed", pending.proposed->number());
   options_.log->info("proposing configuration {} at the request of synod-ctl", pending.proposed->number());
   await_decision(pending);
 }
 
-/// Returns why the current or the next configuration could not decide anything, or an empty string if both can.
-std::string node::quorum_problem(const configuration& next, const node_set& reachable) const {
-  if (auto why = missing_quorum(options_.members.all().latest(), reachable); !why.empty())
-    return "the current members cannot decide the change: " + why;
-  auto why = missing_quorum(next, reachable);
-  return why.empty() ? why : "no majority would be left: " + why;
+/// Returns why the current or the next configuration could not decide anything, or `nullopt` if both can.
+std::optional<std::string> node::quorum_problem(const configuration& next, const node_set& reachable) const {
+  if (auto why = missing_quorum(options_.members.all().latest(), reachable))
+    return "the current members cannot decide the change: " + *why;
+  if (auto why = missing_quorum(next, reachable))
+    return "no majority would be left: " + *why;
+  return std::nullopt;
 }
 
-/// A cluster without a secret may use only loopback addresses. Returns why a new address is refused, or an empty string.
-std::string node::exposed_address(const configuration& next) const {
+/// A cluster without a secret may use only loopback addresses. Returns why a new address is refused, or `nullopt`.
+std::optional<std::string> node::exposed_address(const configuration& next) const {
   if (!config_->secrets.empty())
-    return {};
+    return std::nullopt;
   for (auto& each : next.nodes())
     if (auto* before = options_.members.all().latest().find(each.id);
         !is_loopback(each.host) && (!before || before->host != each.host))
       return fmt::format("others can reach {}:{}, and the cluster has no secret: expected a loopback address, or a secret-file",
                          each.host, each.port);
-  return {};
+  return std::nullopt;
 }
 
 /// Returns configuration `number` if it is the result of this change, or `nullopt` if it is unknown or another change won.
@@ -144,11 +147,11 @@ std::optional<configuration> node::as_decided(schema::Change::Reader requested, 
   if (!decided || !before)
     return std::nullopt;
   auto made = change(*before, requested, [decided](const std::string& name) { return decided->find(name); });
-  return made.refusal.empty() && made.next == *decided ? std::optional{*decided} : std::nullopt;
+  return !made.refusal && made.next == *decided ? std::optional{*decided} : std::nullopt;
 }
 
-/// Returns a text that names a new replica that lags by more than WINDOW slots, or an empty string.
-std::string node::lagging_replica(const configuration& next) const {
+/// Returns a text that names a new replica that lags by more than WINDOW slots, or `nullopt`.
+std::optional<std::string> node::lagging_replica(const configuration& next) const {
   auto own = performed_.at(options_.self);
   for (auto each : next.replicas()) {
     auto found = performed_.find(each);
@@ -156,13 +159,13 @@ std::string node::lagging_replica(const configuration& next) const {
     if (!options_.members.is_member(each) && (found == performed_.end() || below + window() < own))
       return fmt::format("node {} is catching up: it has performed slots below {} of {}", next.find(each)->name, below, own);
   }
-  return {};
+  return std::nullopt;
 }
 
-/// Returns why the change must not be proposed again now, or an empty string.
-std::string node::cannot_propose_now(const configuration& next) const {
+/// Returns why the change must not be proposed again now, or `nullopt`.
+std::optional<std::string> node::cannot_propose_now(const configuration& next) const {
   auto why = quorum_problem(next, reachable(clock().now() - change_grace_period));
-  return why.empty() ? lagging_replica(next) : why;
+  return why ? why : lagging_replica(next);
 }
 
 /// Repeats the proposal until a configuration of its number is decided, then waits until that configuration applies.
@@ -173,8 +176,8 @@ void node::await_decision(pending_change& pending) {
     if (clock().now() < pending.retry_at)
       return;
     pending.retry_at = clock().now() + change_retry_interval;
-    if (auto why = cannot_propose_now(*pending.proposed); !why.empty()) {
-      pending.text = std::move(why); // Keep waiting: the node may return, and synod-ctl decides when to give up.
+    if (auto why = cannot_propose_now(*pending.proposed)) {
+      pending.text = *why; // Keep waiting: the node may return, and synod-ctl decides when to give up.
       return;
     }
     builder<schema::Request> request{4096};

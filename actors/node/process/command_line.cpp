@@ -1,6 +1,10 @@
 #include "synod/actors/node/process/command_line.hpp"
 
+#include "synod/actors/role/internal/error_text.hpp"
+
 #include <CLI/CLI.hpp>
+#include <caf/exit_reason.hpp>
+#include <caf/sec.hpp>
 
 #include <iostream>
 #include <string>
@@ -9,24 +13,31 @@
 
 namespace synod {
 
-std::optional<int> parse_command_line(CLI::App& app, int argc, char** argv) {
+caf::error parse_command_line(CLI::App& app, int argc, char** argv) {
   // For "--name=" the library would take the next argument as the value.
   for (int i = 1; i < argc; ++i)
     if (std::string_view each{argv[i]}; each.starts_with("--") && each.ends_with('=') && each.find('=') == each.size() - 1)
-      return bad_arguments(std::string{each.substr(0, each.size() - 1)} + " has an empty value\nSee " + app.get_name()
+      return invalid_input(std::string{each.substr(0, each.size() - 1)} + " has an empty value\nSee " + app.get_name()
                            + " --help.");
   try {
     app.parse(argc, argv);
-    return std::nullopt;
-  } catch (const CLI::Success& asked) {
-    return app.exit(asked);
+    return caf::none;
+  } catch (const CLI::Success& request) {
+    app.exit(request);
+    return caf::exit_reason::user_shutdown;
   } catch (const CLI::ParseError& problem) {
     // For an unknown command, CLI11 only reports that a command is missing.
     auto unknown = app.get_subcommands().empty() ? app.remaining() : std::vector<std::string>{};
     auto is_command = app.get_require_subcommand_min() > 0 && !unknown.empty() && !unknown.front().starts_with('-');
     auto why = is_command ? "There is no command '" + unknown.front() + "'" : std::string{problem.what()};
-    return bad_arguments(why + "\nSee " + app.get_name() + " --help.");
+    return invalid_input(why + "\nSee " + app.get_name() + " --help.");
   }
+}
+
+int report_error(const caf::error& problem) {
+  if (problem == caf::exit_reason::user_shutdown)
+    return exit_status::clean;
+  return problem == caf::sec::invalid_argument ? bad_arguments(text_of(problem)) : failure(text_of(problem));
 }
 
 int bad_arguments(const std::string& why) {

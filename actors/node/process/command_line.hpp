@@ -1,7 +1,8 @@
 // Option parsing and exit statuses, shared by all executables.
 #pragma once
 
-#include <optional>
+#include <caf/error.hpp>
+
 #include <string>
 
 namespace CLI {
@@ -17,9 +18,13 @@ constexpr int failed = 1;        ///< runtime or machine failure; retrying may h
 constexpr int bad_arguments = 2; ///< bad configuration, options or data directory; retrying does not help
 } // namespace exit_status
 
-/// Parses the options. Returns the exit status after --help, --version or a bad option, or `nullopt` if the program should run.
-std::optional<int> parse_command_line(CLI::App& app, int argc, char** argv);
+/// Parses the options. Returns an error if the program should not run: `invalid_argument` for a bad option, and `user_shutdown`
+/// after printing --help or --version.
+caf::error parse_command_line(CLI::App& app, int argc, char** argv);
 
+/// Prints the error to standard error, and returns `bad_arguments` for `invalid_argument` and `failed` for other errors. For
+/// `user_shutdown`, prints nothing and returns `clean`.
+int report_error(const caf::error& problem);
 /// Prints the error to standard error and returns `exit_status::bad_arguments`.
 int bad_arguments(const std::string& why);
 /// Prints the error to standard error and returns `exit_status::failed`.

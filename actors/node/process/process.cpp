@@ -21,7 +21,6 @@
 #include <cerrno>
 #include <chrono>
 #include <fstream>
-#include <iostream>
 #include <system_error>
 
 namespace synod {
@@ -38,18 +37,21 @@ endpoint peer_address_of(const node_description& node) {
   return {plain_host(node.address.host), node.address.port};
 }
 
-std::string cannot_listen_for_nodes(const node_description& node, const std::string& why) {
-  return fmt::format("node {}: cannot listen at {} for other nodes: {}; check that the port is free and the address is local",
-                     node.name, to_string(node.address), why);
+caf::error cannot_listen_for_nodes(const node_description& node, const caf::error& cause) {
+  return runtime_failure(
+    fmt::format("node {}: cannot listen at {} for other nodes: {}; check that the port is free and the address is local",
+                node.name, to_string(node.address), text_of(cause)));
 }
 
-/// Returns why the node cannot listen at its ports, or an empty string. Skips port 0, which selects any free port.
-std::string cannot_listen(const node_description& node) {
-  if (auto why = node.address.port == 0 ? "" : listening_problem(peer_address_of(node)); !why.empty())
-    return cannot_listen_for_nodes(node, why);
-  if (auto why = node.has("gateway") && node.resp->port != 0 ? listening_problem(*node.resp) : ""; !why.empty())
-    return fmt::format("node {}: cannot listen at {} for clients: {}", node.name, to_string(*node.resp), why);
-  return {};
+/// Returns an error if the node cannot listen at its ports. Skips port 0, which selects any free port.
+caf::error check_ports(const node_description& node) {
+  if (node.address.port != 0)
+    if (auto problem = try_bind(peer_address_of(node)))
+      return cannot_listen_for_nodes(node, problem);
+  if (node.has("gateway") && node.resp->port != 0)
+    if (auto problem = try_bind(*node.resp))
+      return with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(*node.resp)), problem);
+  return caf::none;
 }
 
 /// Returns the resident memory of this process, or 0 if it is unknown.
@@ -67,33 +69,30 @@ public:
   local_environment(process& in, const node_description& self)
     : process_{in}, log_{make_logger(self.name, in.options_.log_level, in.options_.log_json)} {}
 
-  std::optional<data_directory::failure> open(const std::filesystem::path& path, const node_description& self,
-                                              const membership& members) {
+  caf::error open(const std::filesystem::path& path, const node_description& self, const membership& members) {
     data_directory::owner whose{process_.config_->name, self.name, self.id, shared_settings_of(*process_.config_),
                                 members.overrides_file()};
-    if (auto wrong = synod::data_directory{}.check(files_, path, whose))
-      return wrong;
-    if (auto locked = lock_.acquire(path))
-      return locked;
+    if (auto problem = synod::data_directory{}.check(files_, path, whose))
+      return problem;
+    if (auto problem = lock_.acquire(path))
+      return problem;
     // Check the ports before changing the directory, because another process may still be running as this node.
-    if (auto problem = cannot_listen(self); !problem.empty())
-      return synod::data_directory::failure{synod::data_directory::fault::unusable, problem};
-    if (auto wrong = directory_.open(files_, path, whose, random()))
-      return wrong;
+    if (auto problem = check_ports(self))
+      return problem;
+    if (auto problem = directory_.open(files_, path, whose, random()))
+      return problem;
     if (auto problem = known->open(files_, path))
-      return synod::data_directory::failure_of(problem);
-    if (auto problem = members.needs_storing() ? members.remember(files_, path)() : caf::error{})
-      return synod::data_directory::failure_of(problem);
-    return std::nullopt;
+      return problem;
+    return members.needs_storing() ? members.remember(files_, path)() : caf::error{};
   }
   /// Call it after all roles have started.
-  std::optional<data_directory::failure> seal(const std::vector<std::string>& roles, uint64_t record) {
-    if (auto wrong = directory_.seal(files_, roles))
-      return wrong;
-    if (auto wrong = directory_.add_start(files_, random(), record))
-      return wrong;
+  caf::error seal(const std::vector<std::string>& roles, uint64_t record) {
+    if (auto problem = directory_.seal(files_, roles))
+      return problem;
+    if (auto problem = directory_.add_start(files_, random(), record))
+      return problem;
     known->own = directory_.history();
-    return std::nullopt;
+    return caf::none;
   }
   uint32_t incarnation() const { return directory_.incarnation(); }
   uint64_t token() const { return directory_.token(); }
@@ -118,8 +117,8 @@ public:
 
   caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override {
     auto clients = socket_server::make(process_.system_, log_, [&from = *process_.credentials_] { return from.client_tls(); });
-    if (auto problem = clients->listen(where.host, where.port); !problem.empty())
-      return caf::make_error(caf::sec::cannot_open_port, "gateway: " + problem);
+    if (auto problem = clients->listen(where.host, where.port))
+      return with_context("gateway", problem);
     clients_at = {where.host, clients->port()};
     return std::shared_ptr<sockets>{std::move(clients)};
   }
@@ -168,8 +167,8 @@ uint64_t process::random() {
   return random_();
 }
 
-std::optional<int> process::start(const node_description& self, const std::filesystem::path& directory, bool connects,
-                                  const membership& known_members, const std::shared_ptr<const cluster>& file) {
+caf::error process::start(const node_description& self, const std::filesystem::path& directory, bool connects,
+                          const membership& known_members, const std::shared_ptr<const cluster>& file) {
   auto members = known_members;
   if (members.empty())
     members.begin(*config_);
@@ -184,36 +183,28 @@ std::optional<int> process::start(const node_description& self, const std::files
     credentials_.emplace(config_, started.environment->shared_log());
     auto has_gateway = connects ? self.has("gateway") : !config_->nodes_with("gateway").empty();
     if (auto problem = credentials_->load(has_gateway))
-      return bad_arguments(text_of(problem));
+      return invalid_input(text_of(problem));
     credentials_->start_polling();
   }
-  auto refuse = [](const data_directory::failure& wrong) {
-    std::cerr << "error: " << wrong.text << std::endl;
-    return wrong.kind == data_directory::fault::wrong_directory ? exit_status::bad_arguments : exit_status::failed;
-  };
-  if (auto wrong = started.environment->open(directory, self, members))
-    return refuse(*wrong);
+  if (auto problem = started.environment->open(directory, self, members))
+    return problem;
   identity who{config_, self.id, started.environment->incarnation()};
   started.roles.push_back({actor_directory_name, spawn_actor_directory(known_, started.environment, self.id)});
   remote_actors actors{started.roles.back().handle, self.id};
-  for (auto& name : self.roles) {
-    auto problem = start_role(started, name, who, actors);
-    if (!problem)
-      continue;
-    std::cerr << "error: node " << self.name << ": role " << name << " failed to start: " << text_of(problem) << std::endl;
-    return problem == caf::sec::invalid_argument ? exit_status::bad_arguments : exit_status::failed;
-  }
-  if (auto wrong = started.environment->seal(self.roles, started.record))
-    return refuse(*wrong);
+  for (auto& name : self.roles)
+    if (auto problem = start_role(started, name, who, actors))
+      return with_context(fmt::format("node {}: role {} failed to start", self.name, name), problem);
+  if (auto problem = started.environment->seal(self.roles, started.record))
+    return problem;
   started.environment->log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}",
                                   release_version, self.name, self.id, config_->name, started.environment->incarnation(),
                                   fmt::join(self.roles, ","), directory.string());
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
-    if (auto& why = loop.ring().problem(); !why.empty())
-      log->info("io_uring cannot be used here, so a thread writes the acceptor's log: {}", why);
+    if (auto& why = loop.ring().problem())
+      log->info("io_uring cannot be used here, so a thread writes the acceptor's log: {}", *why);
   }});
-  if (auto differs = members.contradiction(file ? *file : *config_); !differs.empty())
-    started.environment->log().warn("{}; using the decided configuration instead of the cluster file", differs);
+  if (auto differs = members.contradiction(file ? *file : *config_))
+    started.environment->log().warn("{}; using the decided configuration instead of the cluster file", *differs);
   for (auto& each : members.address_mismatches(file ? *file : *config_, self.id))
     started.environment->log().warn("{}", each);
   node::options options;
@@ -239,7 +230,7 @@ std::optional<int> process::start(const node_description& self, const std::files
     environment->exit_now(why, exit_status::bad_arguments);
   };
   started.actor = caf::actor_cast<caf::actor>(system_.spawn<node>(options));
-  return std::nullopt;
+  return caf::none;
 }
 
 /// Waits until the role answers a status request, because a node must not run with a role missing.
@@ -271,7 +262,7 @@ caf::error process::start_role(hosted_node& of, const std::string& name, const i
   return problem;
 }
 
-std::optional<int> process::publish() {
+caf::error process::publish() {
   for (auto& each : nodes_) {
     auto& where = each.self->address;
     if (where.port == 0) // synod-dev without a cluster file has no peer ports.
@@ -282,16 +273,13 @@ std::optional<int> process::publish() {
     each.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
       credentials_->keys(), each.self->name, to_string(system_.node()), each.refused, each.environment->shared_log(),
       std::move(on_accepted), peer_listener::max_pending_for(max_open_files() / nodes_.size())});
-    auto problem = each.peer_listener->open(peer_address_of(*each.self));
-    if (problem.empty())
-      continue;
-    std::cerr << "error: " << cannot_listen_for_nodes(*each.self, problem) << std::endl;
-    return exit_status::failed;
+    if (auto problem = each.peer_listener->open(peer_address_of(*each.self)))
+      return cannot_listen_for_nodes(*each.self, problem);
   }
-  return std::nullopt;
+  return caf::none;
 }
 
-std::optional<int> process::introduce() {
+caf::error process::introduce() {
   for (auto& to : nodes_)
     for (auto& of : nodes_)
       if (&to != &of)
@@ -303,26 +291,22 @@ std::optional<int> process::introduce() {
         for (auto& role : of.roles)
           for (auto& receiver : to.roles)
             caf::anon_send(receiver.handle, peer{of.self->id, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
-  return std::nullopt;
+  return caf::none;
 }
 
 /// Checks and stores the identity of `other`, as the hello does between processes.
-std::optional<int> process::check_identity(hosted_node& one, const hosted_node& other) {
+caf::error process::check_identity(hosted_node& one, const hosted_node& other) {
   auto& known = *one.environment->known;
   if (!is_remembered(*other.self))
-    return std::nullopt;
+    return caf::none;
   auto& history = other.environment->known->own;
   peer_identities::tokens reported{{other.self->name, {other.environment->token(), history.starts.back().number}}};
   auto differs = known.differs(reported);
-  if (differs || known.is_older_copy(other.self->name, history)) {
-    std::cerr << "error: " << (differs ? replaced_directory_error(*differs) : older_copy_error(other.self->name)) << std::endl;
-    return exit_status::bad_arguments;
-  }
-  if (auto problem = known.remember_now(one.environment->files(), reported)) {
-    std::cerr << "error: " << text_of(problem) << std::endl;
-    return exit_status::failed;
-  }
-  return std::nullopt;
+  if (differs || known.is_older_copy(other.self->name, history))
+    return invalid_input(differs ? replaced_directory_error(*differs) : older_copy_error(other.self->name));
+  if (auto problem = known.remember_now(one.environment->files(), reported))
+    return runtime_failure(text_of(problem));
+  return caf::none;
 }
 
 std::optional<endpoint> process::clients_at(const node_description& node) const {

@@ -19,8 +19,8 @@ namespace synod {
 
 /// Owns the actor system, starts nodes with a real environment, and shuts them down. A program has one instance.
 ///
-/// Call `start` for each node, `introduce` if there are several, then `publish`. Each returns `nullopt` on success, or prints an
-/// error and returns the exit status.
+/// Call `start` for each node, `introduce` if there are several, then `publish`. `report_error` turns their errors into the
+/// exit status.
 class process {
 public:
   struct options {
@@ -36,12 +36,12 @@ public:
 
   /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. `members` holds
   /// the known configurations and `file` the unmodified cluster file; both default to the constructor's `config`.
-  std::optional<int> start(const node_description& self, const std::filesystem::path& directory, bool connects,
-                           const membership& members = {}, const std::shared_ptr<const cluster>& file = nullptr);
+  caf::error start(const node_description& self, const std::filesystem::path& directory, bool connects,
+                   const membership& members = {}, const std::shared_ptr<const cluster>& file = nullptr);
   /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
-  std::optional<int> publish();
+  caf::error publish();
   /// Gives the nodes of this process each other's role handles. Fails if a data directory was wiped or is an older copy.
-  std::optional<int> introduce();
+  caf::error introduce();
   /// Returns the address of the node's gateway with the port actually bound, or `nullopt` if the node has no gateway.
   std::optional<endpoint> clients_at(const node_description& node) const;
   /// Stops all roles, gateways first, and waits for them and their disk jobs.
@@ -62,7 +62,7 @@ private:
 
   caf::error start_role(hosted_node& of, const std::string& name, const identity& own_identity, const remote_actors& actors);
   void stop_gateways();
-  static std::optional<int> check_identity(hosted_node& one, const hosted_node& other);
+  static caf::error check_identity(hosted_node& one, const hosted_node& other);
   uint64_t random();
 
   const registry& known_;

@@ -22,7 +22,7 @@ void add_common(CLI::App& app, common_program_options& options) {
 
 } // namespace
 
-std::optional<int> parse_options(node_program_options& options, const std::string& footer, int argc, char** argv) {
+caf::error parse_options(node_program_options& options, const std::string& footer, int argc, char** argv) {
   CLI::App app{"Runs one node of a Synod cluster until SIGTERM, SIGINT or SIGHUP.", "synod-node"};
   app.add_option("--config-file", options.config_file, "The cluster file")->required();
   app.add_option("--node", options.node, "This node's name in the cluster file")->required();
@@ -37,7 +37,7 @@ std::optional<int> parse_options(node_program_options& options, const std::strin
   return parse_command_line(app, argc, argv);
 }
 
-std::optional<int> parse_options(dev_program_options& options, int argc, char** argv) {
+caf::error parse_options(dev_program_options& options, int argc, char** argv) {
   CLI::App app{"Runs a whole Synod cluster in one process, for development and experiments.", "synod-dev"};
   app.add_option("--nodes", options.nodes, "Number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
   app.add_option("--data-dir", options.data_directory,

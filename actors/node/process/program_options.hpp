@@ -1,9 +1,10 @@
 // The command lines of synod-node and synod-dev. The help texts in program_options.cpp describe each field.
 #pragma once
 
+#include <caf/error.hpp>
+
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 namespace synod {
@@ -26,9 +27,9 @@ struct dev_program_options : common_program_options {
   uint16_t first_port = 7101;
 };
 
-/// Reads the command line into `options`. Returns the exit status after --help, --version or a bad option, or `nullopt` if the
-/// program should run. --help prints `footer` after the options.
-std::optional<int> parse_options(node_program_options& options, const std::string& footer, int argc, char** argv);
-std::optional<int> parse_options(dev_program_options& options, int argc, char** argv);
+/// Reads the command line into `options`. Returns errors as `parse_command_line` does.
+/// --help prints `footer` after the options.
+caf::error parse_options(node_program_options& options, const std::string& footer, int argc, char** argv);
+caf::error parse_options(dev_program_options& options, int argc, char** argv);
 
 } // namespace synod

@@ -223,8 +223,8 @@ bool has_run(const fs::path& directory) {
   });
 }
 
-/// Sets `config.origin` from the nodes' data directories. Returns an error text if their origins differ, or an empty string.
-std::string find_origin(cluster& config, const fs::path& all) {
+/// Sets `config.origin` from the nodes' data directories. Returns an error text if their origins differ, or `nullopt`.
+std::optional<std::string> find_origin(cluster& config, const fs::path& all) {
   local_disk files;
   const node_description* first = nullptr;
   for (auto& each : config.nodes) {
@@ -236,7 +236,7 @@ std::string find_origin(cluster& config, const fs::path& all) {
     first = &each;
     config.origin = origin;
   }
-  return {};
+  return std::nullopt;
 }
 
 /// Returns the configurations with which the node starts: the stored ones, else a member's (--join), else the cluster file's.
@@ -251,8 +251,8 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
     return caf::make_error(caf::sec::invalid_argument, directory.string() + ": node '" + name
                                                          + "' was removed from the cluster and has left. To add this host again, "
                                                            "start it with a new node name, an empty data directory and --join");
-  if (auto differs = members.role_mismatch(file, file.find(name)->id); !differs.empty())
-    return caf::make_error(caf::sec::invalid_argument, differs);
+  if (auto differs = members.role_mismatch(file, file.find(name)->id))
+    return caf::make_error(caf::sec::invalid_argument, *differs);
   if (!members.empty())
     return members;
   if (!joins) {
@@ -277,8 +277,8 @@ int run_node(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
   report_uncaught_exceptions();
   node_program_options options;
-  if (auto status = parse_options(options, describe_options(known), argc, argv))
-    return *status;
+  if (auto problem = parse_options(options, describe_options(known), argc, argv))
+    return report_error(problem);
   auto& name = options.node;
 
   auto config = read_cluster(options.config_file, known, options.secret_file);
@@ -309,7 +309,7 @@ int run_node(const registry& known, int argc, char** argv) {
   if (!failure)
     failure = running.publish();
   if (failure)
-    flush_and_exit(*failure); // Skip the shutdown: a role that failed to start may have left actors that never stop.
+    flush_and_exit(report_error(failure)); // Skip the shutdown: a role that failed to start may have left actors that never stop.
   signal.mark_started();
   auto& self = *shared->find(name);
   std::cout << "ready node=" << self.name;
@@ -327,8 +327,8 @@ int run_dev(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
   report_uncaught_exceptions();
   dev_program_options options;
-  if (auto status = parse_options(options, argc, argv))
-    return *status;
+  if (auto problem = parse_options(options, argc, argv))
+    return report_error(problem);
 
   auto config = options.config_file.empty() ? local_cluster(options.nodes, options.first_port, known)
                                             : read_cluster(options.config_file, known);
@@ -346,11 +346,11 @@ int run_dev(const registry& known, int argc, char** argv) {
     options.data_directory = temporary_directory = pattern;
   }
   auto& signal = *new stop_signal{waited_for}; // Never freed, like `running` below.
-  if (auto wrong = find_origin(*config, options.data_directory); !wrong.empty())
-    return bad_arguments(wrong);
+  if (auto wrong = find_origin(*config, options.data_directory))
+    return bad_arguments(*wrong);
   auto shared = std::make_shared<const cluster>(std::move(*config));
   auto& running = *new process{known, shared, {options.log_level, options.log_json, remove_temporary_directory}};
-  std::optional<int> failure;
+  caf::error failure;
   for (uint32_t i = 0; i < shared->nodes.size() && !failure; ++i)
     failure = running.start(shared->nodes[i], fs::path{options.data_directory} / shared->nodes[i].name, false);
   if (!failure)
@@ -358,7 +358,7 @@ int run_dev(const registry& known, int argc, char** argv) {
   if (!failure)
     failure = running.publish();
   if (failure)
-    flush_and_exit(*failure); // Skip the shutdown, as in `run_node`.
+    flush_and_exit(report_error(failure)); // Skip the shutdown, as in `run_node`.
   signal.mark_started();
   print_dev_banner(running, *shared, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"));
   signal.wait();

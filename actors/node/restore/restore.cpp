@@ -56,11 +56,8 @@ caf::error restore_data_directory(const registry& known, disk& files, const fs::
   members.begin(config);
   if (auto failure = members.needs_storing() ? members.remember(files, directory)() : caf::error{})
     return failure;
-  data_directory made;
-  if (auto wrong =
-        made.make(files, directory, {config.name, self.name, self.id, shared_settings_of(config)}, random(), self.roles))
-    return caf::make_error(caf::sec::runtime_error, wrong->text);
-  return caf::none;
+  return data_directory{}.make(files, directory, {config.name, self.name, self.id, shared_settings_of(config)}, random(),
+                               self.roles);
 }
 
 } // namespace synod

@@ -24,10 +24,8 @@ namespace fs = std::filesystem;
 
 namespace {
 
-using fault = data_directory::fault;
-
-data_directory::failure unusable(const fs::path& path, const std::string& what) {
-  return {fault::unusable, path.string() + ": " + what};
+caf::error unusable(const fs::path& path, const std::string& what) {
+  return runtime_failure(path.string() + ": " + what);
 }
 
 bool has(const std::vector<std::string>& names, const std::string& name) {
@@ -58,49 +56,44 @@ caf::expected<bool> contains_data(disk& files, const fs::path& directory) {
 
 } // namespace
 
-data_directory::failure data_directory::failure_of(const caf::error& problem) {
-  return {problem == caf::sec::invalid_argument ? fault::wrong_directory : fault::unusable, text_of(problem)};
+caf::error data_directory::wrong_directory(const std::string& problem) const {
+  return invalid_input(path_.string() + ": " + problem);
 }
 
-data_directory::failure data_directory::wrong_directory(const std::string& problem) const {
-  return {fault::wrong_directory, path_.string() + ": " + problem};
-}
-
-std::optional<data_directory::failure> data_directory::check(disk& files, const fs::path& path, const owner& expected_owner) {
+caf::error data_directory::check(disk& files, const fs::path& path, const owner& expected_owner) {
   path_ = path;
   owner_ = expected_owner;
   if (auto problem = files.make_directory(path_))
-    return failure_of(problem);
+    return problem;
   auto names = files.list(path_);
   if (!names)
-    return failure_of(names.error());
-  if (auto wrong = check_identity(files, *names))
-    return wrong;
+    return names.error();
+  if (auto problem = check_identity(files, *names))
+    return problem;
   return check_complete(files, *names);
 }
 
-std::optional<data_directory::failure> data_directory::open(disk& files, const fs::path& path, const owner& expected_owner,
-                                                            uint64_t fresh_token) {
-  if (auto wrong = check(files, path, expected_owner))
-    return wrong;
+caf::error data_directory::open(disk& files, const fs::path& path, const owner& expected_owner, uint64_t fresh_token) {
+  if (auto problem = check(files, path, expected_owner))
+    return problem;
   auto names = files.list(path_);
   if (!names)
-    return failure_of(names.error());
+    return names.error();
   if (!has(*names, identity_file)) {
     token_ = fresh_token | 1; // Never 0.
-    if (auto wrong = write_identity(files))
-      return wrong;
+    if (auto problem = write_identity(files))
+      return problem;
   }
   return increment_incarnation(files, *names);
 }
 
-std::optional<data_directory::failure> data_directory::make(disk& files, const fs::path& path, const owner& expected_owner,
-                                                            uint64_t fresh_token, const std::vector<std::string>& roles) {
+caf::error data_directory::make(disk& files, const fs::path& path, const owner& expected_owner, uint64_t fresh_token,
+                                const std::vector<std::string>& roles) {
   path_ = path;
   owner_ = expected_owner;
   token_ = fresh_token | 1;
-  if (auto wrong = write_incarnation(files))
-    return wrong;
+  if (auto problem = write_incarnation(files))
+    return problem;
   return seal(files, roles);
 }
 
@@ -117,16 +110,16 @@ std::string data_directory::origin_of(disk& files, const fs::path& path) {
   return found ? origin_in((*found)->getAgreement().cStr()) : std::string{}; // `check` reports the error.
 }
 
-std::optional<data_directory::failure> data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
+caf::error data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
   if (!has(names, identity_file)) {
     auto other = std::find_if(names.begin(), names.end(), is_foreign);
     if (other == names.end())
-      return std::nullopt;
+      return caf::none;
     return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other + "')");
   }
   auto found = read_message<schema::Identity>(files, path_ / identity_file);
   if (!found)
-    return failure_of(found.error());
+    return found.error();
   auto& known = **found;
   if (auto reason = check_format(known))
     return wrong_directory(*reason);
@@ -151,29 +144,29 @@ std::optional<data_directory::failure> data_directory::check_identity(disk& file
   token_ = known.getToken();
   for (auto each : known.getHolds())
     required_entries_.emplace(each.cStr());
-  return std::nullopt;
+  return caf::none;
 }
 
-std::optional<data_directory::failure> data_directory::check_complete(disk& files, const std::vector<std::string>& names) const {
+caf::error data_directory::check_complete(disk& files, const std::vector<std::string>& names) const {
   std::vector<std::string> missing;
   for (auto& each : required_entries_) {
     caf::expected<bool> there{has(names, each)};
     if (*there && !is_file(each))
       there = contains_data(files, path_ / each);
     if (!there)
-      return failure_of(there.error());
+      return there.error();
     if (!*there)
       missing.push_back(each);
   }
   if (missing.empty())
-    return std::nullopt;
+    return caf::none;
   return wrong_directory(fmt::format("is incomplete: missing {} (present at the last start). Without its promises and votes, "
                                      "the node could lose acknowledged writes: bring back the missing files, or replace the "
                                      "node (synod-ctl replace-node)",
                                      fmt::join(missing, ", ")));
 }
 
-std::optional<data_directory::failure> data_directory::write_identity(disk& files) const {
+caf::error data_directory::write_identity(disk& files) const {
   builder<schema::Identity> identity;
   identity->setFormatVersion(format_version);
   identity->setCluster(owner_.cluster);
@@ -185,29 +178,26 @@ std::optional<data_directory::failure> data_directory::write_identity(disk& file
   unsigned i = 0;
   for (auto& each : required_entries_)
     list.set(i++, each);
-  if (auto problem = write_in_place(files, path_ / identity_file, identity.finish().content()))
-    return failure_of(problem);
-  return std::nullopt;
+  return write_in_place(files, path_ / identity_file, identity.finish().content());
 }
 
-std::optional<data_directory::failure> data_directory::increment_incarnation(disk& files, const std::vector<std::string>& names) {
+caf::error data_directory::increment_incarnation(disk& files, const std::vector<std::string>& names) {
   auto file = path_ / incarnation_file;
   if (has(names, incarnation_file)) {
     auto found = read_message<schema::Incarnation>(files, file);
     if (!found)
-      return failure_of(found.error());
+      return found.error();
     incarnation_ = (*found)->getNumber();
     history_ = history_of((*found)->getStarts(), 0);
   } else if (auto other = std::find_if(names.begin(), names.end(), is_foreign); other != names.end()) {
     // The file is written before any role stores data. Counting from 1 again would reuse ballots (C1).
-    return failure{fault::wrong_directory,
-                   file.string() + ": is missing, although '" + *other + "' exists: the data directory is damaged"};
+    return invalid_input(file.string() + ": is missing, although '" + *other + "' exists: the data directory is damaged");
   }
   ++incarnation_;
   return write_incarnation(files);
 }
 
-std::optional<data_directory::failure> data_directory::add_start(disk& files, uint64_t number, uint64_t record) {
+caf::error data_directory::add_start(disk& files, uint64_t number, uint64_t record) {
   auto& starts = history_.starts;
   if (starts.size() == directory_history::max_starts)
     starts.erase(starts.begin());
@@ -216,32 +206,30 @@ std::optional<data_directory::failure> data_directory::add_start(disk& files, ui
   return write_incarnation(files);
 }
 
-std::optional<data_directory::failure> data_directory::write_incarnation(disk& files) const {
+caf::error data_directory::write_incarnation(disk& files) const {
   builder<schema::Incarnation> known;
   known->setNumber(incarnation_);
   write(history_, known->initStarts(directory_history::max_starts)); // A constant size lets a node start on a full disk.
-  if (auto problem = write_in_place(files, path_ / incarnation_file, known.finish().content()))
-    return failure_of(problem);
-  return std::nullopt;
+  return write_in_place(files, path_ / incarnation_file, known.finish().content());
 }
 
-std::optional<data_directory::failure> data_directory::seal(disk& files, const std::vector<std::string>& roles) {
+caf::error data_directory::seal(disk& files, const std::vector<std::string>& roles) {
   auto before = required_entries_.size(); // Entries of roles that the node no longer has stay, because a role may return.
   required_entries_.insert({incarnation_file, peer_identities::file_name});
   auto names = files.list(path_);
   if (!names)
-    return failure_of(names.error());
+    return names.error();
   if (has(*names, membership::file_name))
     required_entries_.insert(membership::file_name);
   for (auto& each : roles)
     if (has(*names, each)) {
       auto stored = contains_data(files, path_ / each);
       if (!stored)
-        return failure_of(stored.error());
+        return stored.error();
       if (*stored)
         required_entries_.insert(each);
     }
-  return required_entries_.size() == before && is_identity_current_ ? std::nullopt : write_identity(files);
+  return required_entries_.size() == before && is_identity_current_ ? caf::error{} : write_identity(files);
 }
 
 // -- lock ---------------------------------------------------------------------
@@ -263,7 +251,7 @@ directory_lock::~directory_lock() {
     ::close(directory_);
 }
 
-std::optional<data_directory::failure> directory_lock::acquire(const fs::path& directory) {
+caf::error directory_lock::acquire(const fs::path& directory) {
   directory_ = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0)
     return unusable(directory, std::string{"cannot open: "} + std::strerror(errno));
@@ -272,7 +260,7 @@ std::optional<data_directory::failure> directory_lock::acquire(const fs::path& d
                                                     : std::string{"cannot lock: "} + std::strerror(errno));
   if (!is_at(directory_, directory))
     return unusable(directory, "was replaced by another directory while it was being locked");
-  return std::nullopt;
+  return caf::none;
 }
 
 } // namespace synod

@@ -25,20 +25,10 @@ namespace synod {
 /// `identity` contains a random token, by which peers detect a wiped directory. It also lists the entries that existed at the
 /// last start, so that a missing entry is detected instead of being created again.
 ///
-/// A start calls `open`, starts the roles, then calls `seal` and `add_start`. Functions that can fail return `nullopt` on
-/// success.
+/// A start calls `open`, starts the roles, then calls `seal` and `add_start`. The error for a foreign, damaged or
+/// incomplete directory is `invalid_argument`. Other errors mean that the directory is unreadable, unwritable or in use.
 class data_directory {
 public:
-  enum class fault {
-    wrong_directory, ///< foreign, damaged or incomplete; retrying does not help
-    unusable,        ///< unreadable, unwritable or in use; retrying may help
-  };
-
-  struct failure {
-    fault kind;
-    std::string text;
-  };
-
   struct owner {
     std::string cluster;
     std::string node;
@@ -51,26 +41,23 @@ public:
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
 
-  /// Maps `invalid_argument` (damaged or missing data) to `wrong_directory`, and other errors to `unusable`.
-  static failure failure_of(const caf::error& problem);
-
   /// Checks owner and completeness. Creates a missing directory but writes no file, so the caller needs no lock. Blocks.
-  std::optional<failure> check(disk& files, const std::filesystem::path& path, const owner& expected_owner);
+  caf::error check(disk& files, const std::filesystem::path& path, const owner& expected_owner);
   /// Checks the directory, initializes an empty one with `fresh_token`, and increments the incarnation. Blocks.
-  std::optional<failure> open(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token);
+  caf::error open(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token);
   /// Turns a directory into which `roles` have restored their state into a data directory. Writes `identity` last, so that an
   /// interrupted restore leaves no valid data directory. Blocks.
-  std::optional<failure> make(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token,
-                              const std::vector<std::string>& roles);
+  caf::error make(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token,
+                  const std::vector<std::string>& roles);
   /// Returns why this program cannot use the format of a directory, or `nullopt` if it can.
   static std::optional<std::string> check_format(schema::Identity::Reader identity);
   /// Returns the stored `cluster::origin`, or an empty string if there is none or `identity` is unreadable. Blocks.
   static std::string origin_of(disk& files, const std::filesystem::path& path);
   /// Records the existing entries as required for later starts. Call it after the roles have started and before they talk to
   /// other nodes. Blocks.
-  std::optional<failure> seal(disk& files, const std::vector<std::string>& roles);
+  caf::error seal(disk& files, const std::vector<std::string>& roles);
   /// Records this start, after `seal`. `number` is random, `record` the last record of the acceptor's log. Blocks.
-  std::optional<failure> add_start(disk& files, uint64_t number, uint64_t record);
+  caf::error add_start(disk& files, uint64_t number, uint64_t record);
   const directory_history& history() const { return history_; }
 
   /// Returns whether `seal` has ever found data of this role.
@@ -81,12 +68,12 @@ public:
   uint32_t incarnation() const { return incarnation_; }
 
 private:
-  std::optional<failure> check_identity(disk& files, const std::vector<std::string>& names);
-  std::optional<failure> check_complete(disk& files, const std::vector<std::string>& names) const;
-  std::optional<failure> increment_incarnation(disk& files, const std::vector<std::string>& names);
-  std::optional<failure> write_incarnation(disk& files) const;
-  std::optional<failure> write_identity(disk& files) const;
-  failure wrong_directory(const std::string& problem) const;
+  caf::error check_identity(disk& files, const std::vector<std::string>& names);
+  caf::error check_complete(disk& files, const std::vector<std::string>& names) const;
+  caf::error increment_incarnation(disk& files, const std::vector<std::string>& names);
+  caf::error write_incarnation(disk& files) const;
+  caf::error write_identity(disk& files) const;
+  caf::error wrong_directory(const std::string& problem) const;
 
   std::filesystem::path path_;
   owner owner_;
@@ -106,8 +93,8 @@ public:
   directory_lock(const directory_lock&) = delete;
   directory_lock& operator=(const directory_lock&) = delete;
 
-  /// Returns `nullopt` on success. Fails at once if the directory is already locked.
-  std::optional<data_directory::failure> acquire(const std::filesystem::path& directory);
+  /// Fails at once if the directory is already locked.
+  caf::error acquire(const std::filesystem::path& directory);
 
 private:
   int directory_ = -1;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -29,8 +30,8 @@ public:
   disk_ring& operator=(const disk_ring&) = delete;
   ~disk_ring();
 
-  /// Returns why io_uring is unavailable, or an empty string if it is available.
-  const std::string& problem() const { return problem_; }
+  /// Returns why io_uring is unavailable, or `nullopt` if it is available.
+  const std::optional<std::string>& problem() const { return problem_; }
   /// Returns a descriptor that becomes readable when a write completes, or -1 if io_uring is unavailable.
   int descriptor() const { return ring_.ring_fd; }
   /// Writes and syncs whole blocks of a file opened with O_DIRECT. `file` and `blocks` must stay valid and unchanged until `then`
@@ -56,7 +57,7 @@ private:
   void on_completed(request& pending, int result);
 
   io_uring ring_{};
-  std::string problem_;
+  std::optional<std::string> problem_;
   bool is_usable_ = false;
   size_t in_flight_ = 0;
 };

@@ -182,7 +182,7 @@ bool local_disk::write_in_ring(const records& appended, const completion& done) 
   auto written = [this, appended, done](int failure) { on_written(failure, appended, done); };
   if (laid && loop_->ring().write(laid->descriptor, laid->offset, laid->content, std::move(written)))
     return true;
-  if (laid && std::exchange(has_ring_, false) && loop_->ring().problem().empty())
+  if (laid && std::exchange(has_ring_, false) && !loop_->ring().problem())
     loop_->warn("io_uring rejected a write: from now on a thread writes the acceptor's log");
   lane.resume();
   return false;

@@ -25,7 +25,7 @@ bool verify_identity(disk& files, const fs::path& directory, const message<schem
   auto wrong = checked.check(files, directory,
                              {found->getCluster().cStr(), found->getNode().cStr(), found->getId(), found->getAgreement().cStr()});
   if (wrong) {
-    on_finding({"identity", wrong->text, true});
+    on_finding({"identity", text_of(wrong), true});
     return !data_directory::check_format(*found);
   }
   auto origin = origin_in(found->getAgreement().cStr());
@@ -72,7 +72,7 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
   }
   directory_lock lock;
   if (auto wrong = lock.acquire(directory)) {
-    record_finding({"identity", wrong->text + "; nothing was verified", true});
+    record_finding({"identity", text_of(wrong) + "; nothing was verified", true});
     return good;
   }
   auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);

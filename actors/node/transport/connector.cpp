@@ -3,6 +3,7 @@
 #include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -37,7 +38,7 @@ void run_handshake(int socket, link_handshake& handshake) {
   for (auto until = clock::now() + handshake_limit;;) {
     auto bytes = handshake.take_output();
     auto sent = ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
-    if (!sent || handshake.is_complete() || !handshake.refusal().empty())
+    if (!sent || handshake.is_complete() || handshake.refusal())
       return;
     auto size = is_readable(socket, until) ? ::recv(socket, buffer.data(), buffer.size(), 0) : 0;
     if (size <= 0)
@@ -75,8 +76,8 @@ private:
     run_handshake(socket, handshake);
     if (!handshake.is_complete()) {
       ::close(socket);
-      return handshake.refusal().empty() ? caf::make_error(caf::sec::cannot_connect_to_node, no_handshake_text)
-                                         : caf::make_error(caf::sec::invalid_argument, handshake.refusal());
+      return handshake.refusal() ? invalid_input(*handshake.refusal())
+                                 : caf::make_error(caf::sec::cannot_connect_to_node, no_handshake_text);
     }
     auto published = std::make_shared<std::promise<caf::strong_actor_ptr>>();
     auto node_actor_future = published->get_future();

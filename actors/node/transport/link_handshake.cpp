@@ -155,7 +155,7 @@ void link_handshake::start() {
 }
 
 void link_handshake::receive(std::string_view bytes) {
-  if (!refusal_.empty() || bytes.empty())
+  if (refusal_ || bytes.empty())
     return;
   if (received_bytes_ == 0 && bytes.starts_with("synod"))
     return refuse("it runs a version of Synod without TLS; stop all nodes and upgrade them together");
@@ -172,7 +172,7 @@ void link_handshake::receive(std::string_view bytes) {
 
 void link_handshake::advance() {
   if (!tls_->shake_hands()) {
-    if (!tls_->failure().empty())
+    if (tls_->failure())
       refuse(meaning_of_alert(tls_->alert()));
     return;
   }
@@ -209,7 +209,7 @@ void link_handshake::read_introduction() {
 }
 
 void link_handshake::refuse(std::string why) {
-  if (refusal_.empty())
+  if (!refusal_)
     refusal_ = std::move(why);
   complete_ = false;
 }

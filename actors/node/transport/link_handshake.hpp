@@ -48,8 +48,8 @@ public:
   std::string take_output();
 
   bool is_complete() const { return complete_; }
-  /// Returns why the handshake has failed, as a sentence about the other side, or an empty string if it has not failed.
-  const std::string& refusal() const { return refusal_; }
+  /// Returns why the handshake has failed, as a sentence about the other side, or `nullopt` if it has not failed.
+  const std::optional<std::string>& refusal() const { return refusal_; }
   /// Returns the name of the other node, or an empty string for a tool. It is only a claim until the handshake is complete.
   const std::string& other_node() const { return other_node_; }
   /// Hands over the connection after a complete handshake. This object must not be used afterwards.
@@ -70,7 +70,7 @@ private:
   std::string identity_;     // sent by the connecting side
   std::string introduction_; // received from the accepting side
   std::string other_node_;
-  std::string refusal_;
+  std::optional<std::string> refusal_;
   size_t received_bytes_ = 0;
   bool complete_ = false;
 };

@@ -116,7 +116,7 @@ void link_socket::flush() {
   has_written_ = true;
   if (connection_.tls) {
     if (!connection_.tls->write({out_.data(), out_.size()}))
-      return end("TLS has failed: " + connection_.tls->failure());
+      return end("TLS has failed: " + *connection_.tls->failure());
     release_if_large(out_);
   }
   auto& bytes = connection_.tls ? connection_.tls->output() : out_;
@@ -227,8 +227,8 @@ void link_socket::decrypt() {
     reserve_input();
     auto size = connection_.tls->read(in_.get() + in_end_, in_size_ - in_end_);
     if (!size)
-      return end(connection_.tls->failure().empty() ? "the peer closed the connection"
-                                                    : "TLS has failed: " + connection_.tls->failure());
+      return end(connection_.tls->failure() ? "TLS has failed: " + *connection_.tls->failure()
+                                            : "the peer closed the connection");
     if (*size == 0)
       return;
     in_end_ += *size;

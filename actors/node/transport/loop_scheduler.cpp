@@ -78,7 +78,7 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
 /// Must run in the loop's thread, because closing an io_uring interrupts a blocking call of the thread that created it.
 void loop_scheduler::make_ring() {
   ring_ = std::make_unique<disk_ring>();
-  if (ring_->problem().empty())
+  if (!ring_->problem())
     poll_readable(ring_poll_, ring_->descriptor(),
                   [](uv_poll_t* x, int, int) { static_cast<loop_scheduler*>(x->data)->ring_->reap_completions(); });
 }
@@ -150,7 +150,7 @@ void loop_scheduler::run() {
 void loop_scheduler::end() {
   uv_unref(reinterpret_cast<uv_handle_t*>(&arrival_));
   uv_unref(reinterpret_cast<uv_handle_t*>(&alarm_));
-  if (ring_->problem().empty())
+  if (!ring_->problem())
     uv_unref(reinterpret_cast<uv_handle_t*>(&ring_poll_));
   do { // Waits until the handles of all handlers are closed. New handlers may still be added here.
     for (auto& each : std::vector{handlers_})
@@ -159,7 +159,7 @@ void loop_scheduler::end() {
   } while (uv_loop_alive(&loop_) != 0);
   uv_poll_stop(&arrival_); // From here on no handler can be added.
   ring_->finish();         // The disks wait for their writes in flight.
-  if (ring_->problem().empty()) {
+  if (!ring_->problem()) {
     uv_close(reinterpret_cast<uv_handle_t*>(&ring_poll_), nullptr);
     uv_run(&loop_, UV_RUN_DEFAULT); // Completes the close.
   }

@@ -1,6 +1,7 @@
 #include "synod/actors/node/transport/peer_listener.hpp"
 
 #include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -29,17 +30,17 @@ peer_listener::~peer_listener() {
   close();
 }
 
-std::string peer_listener::open(const endpoint& where) {
+caf::error peer_listener::open(const endpoint& where) {
   auto listening = listen_at(where, peer_backlog);
-  if (!listening.problem.empty())
-    return listening.problem;
-  listener_ = listening.socket;
-  port_ = listening.port;
+  if (!listening)
+    return listening.error();
+  listener_ = listening->socket;
+  port_ = listening->port;
   wake_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   if (wake_ < 0)
-    return std::string{"cannot create an eventfd: "} + std::strerror(errno);
+    return runtime_failure(std::string{"cannot create an eventfd: "} + std::strerror(errno));
   thread_ = std::thread{[this] { run(); }};
-  return {};
+  return caf::none;
 }
 
 void peer_listener::close() {
@@ -137,8 +138,8 @@ bool peer_listener::continue_handshake(pending_handshake& pending) {
   }
   pending.handshake->receive({buffer.data(), static_cast<size_t>(size)});
   auto sent = send(pending);
-  if (!pending.handshake->refusal().empty() || !sent) {
-    reject(pending, pending.handshake->refusal().empty() ? "the handshake cannot be sent to it" : pending.handshake->refusal());
+  if (pending.handshake->refusal() || !sent) {
+    reject(pending, pending.handshake->refusal().value_or("the handshake cannot be sent to it"));
     return false;
   }
   if (!pending.handshake->is_complete())

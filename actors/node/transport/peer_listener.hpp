@@ -47,8 +47,8 @@ public:
   peer_listener(const peer_listener&) = delete;
   peer_listener& operator=(const peer_listener&) = delete;
 
-  /// Starts to accept connections. Returns an error, or an empty string.
-  std::string open(const endpoint& where);
+  /// Starts to accept connections.
+  caf::error open(const endpoint& where);
   /// Returns the bound port.
   uint16_t port() const { return port_; }
   /// Stops listening, and closes incomplete handshakes.

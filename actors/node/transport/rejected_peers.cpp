@@ -19,10 +19,10 @@ void rejected_peers::forget(const std::string& name) {
   nodes_.erase(name);
 }
 
-std::string rejected_peers::why(const std::string& name, time_point now) const {
+std::optional<std::string> rejected_peers::why(const std::string& name, time_point now) const {
   std::lock_guard guard{mutex_};
   auto found = nodes_.find(name);
-  return found == nodes_.end() || now - found->second.when > remembered_for ? std::string{} : found->second.text;
+  return found == nodes_.end() || now - found->second.when > remembered_for ? std::nullopt : std::optional{found->second.text};
 }
 
 } // namespace synod

@@ -30,8 +30,8 @@ public:
   std::optional<std::string> refused(const std::string& from, const std::string& name, const std::string& why, time_point now);
   /// Forgets the refusal of a node after its successful handshake.
   void forget(const std::string& name);
-  /// Returns the last refusal of the node within `remembered_for`, or an empty string if there is none.
-  std::string why(const std::string& name, time_point now) const;
+  /// Returns the last refusal of the node within `remembered_for`, or `nullopt` if there is none.
+  std::optional<std::string> why(const std::string& name, time_point now) const;
 
 private:
   struct refusal {

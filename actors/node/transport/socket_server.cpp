@@ -1,6 +1,7 @@
 #include "synod/actors/node/transport/socket_server.hpp"
 
 #include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -99,11 +100,13 @@ void socket_server::end_turn() {
 
 // -- the listening socket -------------------------------------------------------
 
-std::string socket_server::listen(const std::string& host, uint16_t port) {
+caf::error socket_server::listen(const std::string& host, uint16_t port) {
   auto found = listen_at({host, port}, client_backlog);
-  listener_fd_ = found.socket;
-  port_ = found.port;
-  return found.problem.empty() ? "" : "cannot listen at " + to_string(endpoint{host, port}) + ": " + found.problem;
+  if (!found)
+    return with_context("cannot listen at " + to_string(endpoint{host, port}), found.error());
+  listener_fd_ = found->socket;
+  port_ = found->port;
+  return caf::none;
 }
 
 void socket_server::stop() {
@@ -239,8 +242,8 @@ void socket_server::decrypt(accepted_socket& connection, std::string_view bytes)
     events_->on_bytes(connection.id, {buffer_.data(), *size});
   if (connection.closing)
     return;
-  if (!connection.tls->failure().empty()) {
-    auto text = fmt::format("gateway: TLS with a client has failed: {}; client={}", connection.tls->failure(),
+  if (connection.tls->failure()) {
+    auto text = fmt::format("gateway: TLS with a client has failed: {}; client={}", *connection.tls->failure(),
                             socket_address(connection.socket, uv_tcp_getpeername));
     if (auto line = tls_failures_.line(std::move(text), std::chrono::steady_clock::now()))
       log_->warn("{}", *line);

@@ -48,8 +48,8 @@ public:
   }
   ~socket_server() override;
 
-  /// Binds and listens. Returns an error text, or an empty string. Call it once, before `start`.
-  std::string listen(const std::string& host, uint16_t port);
+  /// Binds and listens. Call it once, before `start`.
+  caf::error listen(const std::string& host, uint16_t port);
   uint16_t port() const override { return port_; }
   void events(socket_events* events) override { events_ = events; }
   void start() override;

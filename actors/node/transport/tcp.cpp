@@ -1,5 +1,7 @@
 #include "synod/actors/node/transport/tcp.hpp"
 
+#include "synod/actors/role/internal/error_text.hpp"
+
 #include <arpa/inet.h>
 #include <linux/tcp.h>
 #include <netdb.h>
@@ -19,14 +21,15 @@ namespace {
 
 using address_list = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
 
-/// Resolves `where`. Returns its TCP addresses, or null and an error text.
-std::pair<address_list, std::string> addresses_of(const endpoint& where, int flags) {
+/// Returns the TCP addresses of `where`.
+caf::expected<address_list> addresses_of(const endpoint& where, int flags) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = flags;
   addrinfo* found = nullptr;
-  auto failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &found);
-  return {address_list{failure == 0 ? found : nullptr, ::freeaddrinfo}, failure == 0 ? "" : ::gai_strerror(failure)};
+  if (auto failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &found); failure != 0)
+    return runtime_failure(::gai_strerror(failure));
+  return address_list{found, ::freeaddrinfo};
 }
 
 int new_socket(const addrinfo& address) {
@@ -51,9 +54,12 @@ bool connects(int socket, const addrinfo& address, std::chrono::milliseconds lim
 }
 
 /// Returns a bound socket that is not listening, or the error.
-listening_socket bind_to(const endpoint& where) {
-  auto [all, problem] = addresses_of(where, AI_PASSIVE);
-  for (auto* each = all.get(); each; each = each->ai_next) {
+caf::expected<listening_socket> bind_to(const endpoint& where) {
+  auto all = addresses_of(where, AI_PASSIVE);
+  if (!all)
+    return all.error();
+  auto failure = EADDRNOTAVAIL;
+  for (auto* each = all->get(); each; each = each->ai_next) {
     auto socket = new_socket(*each);
     int on = 1;
     if (socket >= 0 && ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0
@@ -61,13 +67,13 @@ listening_socket bind_to(const endpoint& where) {
       sockaddr_storage own{};
       socklen_t size = sizeof own;
       ::getsockname(socket, reinterpret_cast<sockaddr*>(&own), &size);
-      return {socket, endpoint_of(own).port, {}};
+      return listening_socket{socket, endpoint_of(own).port};
     }
-    problem = std::strerror(errno);
+    failure = errno;
     if (socket >= 0)
       ::close(socket);
   }
-  return {-1, 0, problem};
+  return runtime_failure(std::strerror(failure));
 }
 
 } // namespace
@@ -104,20 +110,21 @@ bool is_any_address(const std::string& host) {
   return plain == "0.0.0.0" || plain == "::";
 }
 
-listening_socket listen_at(const endpoint& where, int backlog) {
+caf::expected<listening_socket> listen_at(const endpoint& where, int backlog) {
   auto bound = bind_to(where);
-  if (bound.socket >= 0 && ::listen(bound.socket, backlog) != 0) {
-    bound.problem = std::strerror(errno);
-    ::close(std::exchange(bound.socket, -1));
-  }
-  return bound;
+  if (!bound || ::listen(bound->socket, backlog) == 0)
+    return bound;
+  auto failure = runtime_failure(std::strerror(errno));
+  ::close(bound->socket);
+  return failure;
 }
 
-std::string listening_problem(const endpoint& where) {
+caf::error try_bind(const endpoint& where) {
   auto bound = bind_to(where); // Fails if another socket listens there, despite SO_REUSEADDR.
-  if (bound.socket >= 0)
-    ::close(bound.socket);
-  return bound.problem;
+  if (!bound)
+    return bound.error();
+  ::close(bound->socket);
+  return caf::none;
 }
 
 accepted_connection accept_at(int listener) {
@@ -152,8 +159,8 @@ void acknowledge_now(int socket) {
 }
 
 int connect_to(const endpoint& where, std::chrono::milliseconds limit) {
-  auto all = addresses_of(where, 0).first;
-  for (auto* each = all.get(); each; each = each->ai_next) {
+  auto all = addresses_of(where, 0);
+  for (auto* each = all ? all->get() : nullptr; each; each = each->ai_next) {
     auto socket = new_socket(*each);
     if (socket < 0)
       continue;

@@ -3,6 +3,8 @@
 
 #include "synod/actors/role/cluster.hpp"
 
+#include <caf/expected.hpp>
+
 #include <sys/socket.h>
 
 #include <chrono>
@@ -21,15 +23,14 @@ std::string plain_host(const std::string& host);
 bool is_any_address(const std::string& host);
 
 struct listening_socket {
-  int socket = -1;
-  uint16_t port = 0;   ///< the bound port
-  std::string problem; ///< the error if `socket` is -1
+  int socket;
+  uint16_t port; ///< the bound port
 };
 
-listening_socket listen_at(const endpoint& where, int backlog);
+caf::expected<listening_socket> listen_at(const endpoint& where, int backlog);
 
-/// Returns why `where` cannot be bound now, or an empty string. Does not reserve the address, so `listen_at` may still fail.
-std::string listening_problem(const endpoint& where);
+/// Returns an error if `where` cannot be bound now. Does not reserve the address, so `listen_at` may still fail.
+caf::error try_bind(const endpoint& where);
 
 struct accepted_connection {
   int socket = -1; ///< -1 if no connection was accepted

@@ -165,11 +165,11 @@ bool tls_stream::check_hello_size() {
   else if (number(3, 2) < SSL3_HM_HEADER_LENGTH || input_[5] != SSL3_MT_CLIENT_HELLO || number(6, 3) > max_hello_bytes)
     failure_ = "its ClientHello is malformed or too long";
   awaits_hello_ = false;
-  return failure_.empty();
+  return !failure_;
 }
 
 bool tls_stream::shake_hands() {
-  if (established_ || !failure_.empty() || (awaits_hello_ && !check_hello_size()))
+  if (established_ || failure_ || (awaits_hello_ && !check_hello_size()))
     return established_;
   ::ERR_clear_error();
   auto result = ::SSL_do_handshake(tls_);
@@ -181,7 +181,7 @@ bool tls_stream::shake_hands() {
 
 std::optional<size_t> tls_stream::read(char* to, size_t size) {
   shake_hands();
-  if (!failure_.empty())
+  if (failure_)
     return std::nullopt;
   if (!established_)
     return 0;
@@ -198,13 +198,13 @@ bool tls_stream::write(std::string_view bytes) {
       && ::SSL_key_update(tls_, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
     records_ = 0;
   size_t count = 0;
-  if (failure_.empty() && !bytes.empty() && ::SSL_write_ex(tls_, bytes.data(), bytes.size(), &count) != 1)
+  if (!failure_ && !bytes.empty() && ::SSL_write_ex(tls_, bytes.data(), bytes.size(), &count) != 1)
     failure_ = openssl_reason();
-  return failure_.empty();
+  return !failure_;
 }
 
 void tls_stream::close() {
-  if (established_ && failure_.empty())
+  if (established_ && !failure_)
     ::SSL_shutdown(tls_);
 }
 

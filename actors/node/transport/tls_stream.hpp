@@ -66,8 +66,8 @@ public:
   /// Writes the notification that nothing more follows.
   void close();
 
-  /// Returns why the connection has failed, or an empty string if it has not.
-  const std::string& failure() const { return failure_; }
+  /// Returns why the connection has failed, or `nullopt` if it has not.
+  const std::optional<std::string>& failure() const { return failure_; }
   /// Returns the number of the alert with which the other side has reported the failure, or 0.
   int alert() const { return alert_; }
   ssl_st* native() { return tls_; }
@@ -85,7 +85,7 @@ private:
   size_t records_ = 0; // sent with the present key
   bool awaits_hello_;
   bool established_ = false;
-  std::string failure_;
+  std::optional<std::string> failure_;
   int alert_ = 0;
 };
 

@@ -72,8 +72,8 @@ void copy(machine& m, arguments args, reply answer) {
     if (equals_ignoring_case(args[i], "replace")) {
       replace = true;
     } else if (equals_ignoring_case(args[i], "db") && i + 1 < args.size()) {
-      if (auto problem = check_database_index(args[++i]); !problem.empty())
-        return answer.error(problem);
+      if (auto problem = check_database_index(args[++i]))
+        return answer.error(*problem);
     } else {
       return answer.error(errors::syntax);
     }

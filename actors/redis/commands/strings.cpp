@@ -106,22 +106,19 @@ std::optional<value_options> parse_options(arguments words, bool (*take)(value_o
   return options;
 }
 
-/// Returns the deadline in log time, or 0 if the options have none. Sets `problem` to the error text if the number is invalid.
-int64_t deadline(const machine& m, const value_options& options, std::string_view command, std::string& problem) {
+/// Returns the deadline in log time, or 0 if the options have none. Returns `nullopt` after writing an error.
+std::optional<int64_t> deadline(const machine& m, const value_options& options, std::string_view command, reply answer) {
   if (options.expiry_word.empty())
     return 0;
-  return parse_expiry(options.expiry_word, options.expiry_number, m.data().now(), command, problem);
+  return parse_expiry(options.expiry_word, options.expiry_number, m.data().now(), command, answer);
 }
 
 void set(machine& m, arguments args, reply answer) {
   auto options = parse_options(args.subspan(3), take_set_option);
   if (!options)
     return answer.error(errors::syntax);
-  std::string problem;
-  auto expires = deadline(m, *options, args[0], problem);
-  if (!problem.empty())
-    return answer.error(problem);
-  if (too_long(m, args[2].size(), answer))
+  auto expires = deadline(m, *options, args[0], answer);
+  if (!expires || too_long(m, args[2].size(), answer))
     return;
   auto* old = m.data().find(args[1]);
   if (options->get)
@@ -131,7 +128,7 @@ void set(machine& m, arguments args, reply answer) {
       answer.nil();
     return;
   }
-  m.data().put(args[1], args[2], options->keep_expiry && old ? old->expires() : expires);
+  m.data().put(args[1], args[2], options->keep_expiry && old ? old->expires() : *expires);
   if (!options->get)
     answer.status("OK");
 }
@@ -146,13 +143,10 @@ void setnx(machine& m, arguments args, reply answer) {
 }
 
 void set_with_expiry(machine& m, arguments args, std::string_view unit, reply answer) {
-  std::string problem;
-  auto expires = parse_expiry(unit, args[2], m.data().now(), args[0], problem);
-  if (!problem.empty())
-    return answer.error(problem);
-  if (too_long(m, args[3].size(), answer))
+  auto expires = parse_expiry(unit, args[2], m.data().now(), args[0], answer);
+  if (!expires || too_long(m, args[3].size(), answer))
     return;
-  m.data().put(args[1], args[3], expires);
+  m.data().put(args[1], args[3], *expires);
   answer.status("OK");
 }
 
@@ -185,15 +179,14 @@ void getex(machine& m, arguments args, reply answer) {
   auto* x = m.data().find(args[1]);
   if (!x)
     return answer.nil();
-  std::string problem;
-  auto expires = deadline(m, *options, args[0], problem);
-  if (!problem.empty())
-    return answer.error(problem);
+  auto expires = deadline(m, *options, args[0], answer);
+  if (!expires)
+    return;
   answer.bulk(x->value());
-  if (expires != 0 && expires <= m.data().now())
+  if (*expires != 0 && *expires <= m.data().now())
     m.data().erase(args[1]);
-  else if (expires != 0 || (options->persist && x->expires() != 0)) // A no-op must keep the version, for WATCH.
-    m.data().set_expiry(args[1], expires);
+  else if (*expires != 0 || (options->persist && x->expires() != 0)) // A no-op must keep the version, for WATCH.
+    m.data().set_expiry(args[1], *expires);
 }
 
 // -- several keys -------------------------------------------------------------

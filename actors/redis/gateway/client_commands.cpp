@@ -25,8 +25,8 @@ void client_getname(local_context& caller, arguments, resp::writer out) {
 }
 
 void client_setname(local_context& caller, arguments args, resp::writer out) {
-  if (auto problem = problem_with_client_text("Client names", args[2]); !problem.empty())
-    return out.error(problem);
+  if (auto problem = check_client_text("Client names", args[2]))
+    return out.error(*problem);
   caller.client.name = args[2];
   out.status("OK");
 }
@@ -35,8 +35,8 @@ void client_setinfo(local_context& caller, arguments args, resp::writer out) {
   auto is_name = equals_ignoring_case(args[2], "lib-name");
   if (!is_name && !equals_ignoring_case(args[2], "lib-ver"))
     return out.error("ERR Unrecognized option '" + std::string{args[2]} + "'");
-  if (auto problem = problem_with_client_text(lower_case(args[2]), args[3]); !problem.empty())
-    return out.error(problem);
+  if (auto problem = check_client_text(lower_case(args[2]), args[3]))
+    return out.error(*problem);
   (is_name ? caller.client.library_name : caller.client.library_version) = args[3];
   out.status("OK");
 }
@@ -88,11 +88,13 @@ struct kill_filter {
   bool skips_caller = true;
 };
 
-/// Adds an option to `filter`. Returns the error for an unsupported or invalid option, or an empty string.
-std::string read_option(kill_filter& filter, std::string_view option, std::string_view value) {
+/// Adds an option to `filter`. Returns the error for an unsupported or invalid option, or `nullopt`.
+std::optional<std::string> read_option(kill_filter& filter, std::string_view option, std::string_view value) {
   if (equals_ignoring_case(option, "id")) {
     filter.id = redis::parse_integer(value);
-    return filter.id > 0 ? "" : "ERR client-id should be greater than 0";
+    if (filter.id > 0)
+      return std::nullopt;
+    return "ERR client-id should be greater than 0";
   }
   auto yes = equals_ignoring_case(value, "yes");
   if (equals_ignoring_case(option, "addr"))
@@ -101,7 +103,7 @@ std::string read_option(kill_filter& filter, std::string_view option, std::strin
     filter.skips_caller = yes;
   else if (!(equals_ignoring_case(option, "type") && equals_ignoring_case(value, "normal"))) // All clients have this type.
     return errors::syntax;
-  return {};
+  return std::nullopt;
 }
 
 /// Disconnects the matching clients of this node, and returns their number.
@@ -128,8 +130,8 @@ void client_kill(local_context& caller, arguments args, resp::writer out) {
   kill_filter filter;
   for (size_t i = 2; i < args.size(); i += 2) {
     auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1]) : errors::syntax;
-    if (!problem.empty())
-      return out.error(problem);
+    if (problem)
+      return out.error(*problem);
   }
   out.integer(kill(caller, filter));
 }

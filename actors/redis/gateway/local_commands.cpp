@@ -55,8 +55,8 @@ bool apply_hello_options(local_context& caller, arguments options, resp::writer 
         return refuse(wrong_password);
       i += 3;
     } else if (equals_ignoring_case(options[i], "setname") && words_left >= 1) {
-      if (auto problem = problem_with_client_text("Client names", options[i + 1]); !problem.empty())
-        return refuse(problem);
+      if (auto problem = check_client_text("Client names", options[i + 1]))
+        return refuse(*problem);
       caller.client.name = options[i + 1];
       i += 2;
     } else {
@@ -128,7 +128,7 @@ std::span<const gateway_command> acl_subcommands() {
 
 void select(local_context&, arguments args, resp::writer out) {
   auto problem = redis::check_database_index(args[1]);
-  problem.empty() ? out.status("OK") : out.error(problem);
+  problem ? out.error(*problem) : out.status("OK");
 }
 
 void quit(local_context& caller, arguments, resp::writer out) {
@@ -300,11 +300,12 @@ void subcommand_help(local_context& caller, arguments args, resp::writer out) {
   }
 }
 
-std::string problem_with_client_text(const std::string& subject, std::string_view text) {
+std::optional<std::string> check_client_text(const std::string& subject, std::string_view text) {
   if (text.size() > client_text_limit_bytes)
     return "ERR " + subject + " cannot be longer than " + std::to_string(client_text_limit_bytes) + " bytes.";
-  auto prints = std::all_of(text.begin(), text.end(), [](char x) { return x >= '!' && x <= '~'; });
-  return prints ? "" : "ERR " + subject + " cannot contain spaces, newlines or special characters.";
+  if (!std::all_of(text.begin(), text.end(), [](char x) { return x >= '!' && x <= '~'; }))
+    return "ERR " + subject + " cannot contain spaces, newlines or special characters.";
+  return std::nullopt;
 }
 
 } // namespace synod

@@ -25,7 +25,7 @@ void subcommand_help(local_context& caller, arguments args, resp::writer out);
 
 /// Limits a client's name, library name and library version, because CLIENT LIST returns them for all clients.
 constexpr size_t client_text_limit_bytes = 1024;
-/// Returns an error about `subject` if `text` is too long or has spaces or unprintable characters. Otherwise returns "".
-std::string problem_with_client_text(const std::string& subject, std::string_view text);
+/// Returns an error about `subject` if `text` is too long or has spaces or unprintable characters. Otherwise `nullopt`.
+std::optional<std::string> check_client_text(const std::string& subject, std::string_view text);
 
 } // namespace synod

@@ -33,8 +33,8 @@ inline bool matches(std::string_view pattern, std::string_view text) {
   return matches(pattern, text, any);
 }
 
-/// Returns Redis's error for an invalid database index, or an empty string for 0, the only database.
-std::string check_database_index(std::string_view number);
+/// Returns Redis's error for an invalid database index, or `nullopt` for 0, the only database.
+std::optional<std::string> check_database_index(std::string_view number);
 
 /// Returns whether INFO with the arguments `sections` includes `section`, which must be in lower case.
 bool wants_section(std::span<const std::string_view> sections, std::string_view section);

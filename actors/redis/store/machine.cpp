@@ -87,19 +87,21 @@ bool is_expiry(std::string_view word) {
          || equals_ignoring_case(word, "pxat");
 }
 
-int64_t parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
-                     std::string& problem) {
+std::optional<int64_t> parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
+                                    reply answer) {
   auto seconds = equals_ignoring_case(word, "ex") || equals_ignoring_case(word, "exat");
   auto absolute = equals_ignoring_case(word, "exat") || equals_ignoring_case(word, "pxat");
   auto value = parse_integer(number);
   if (!value) {
-    problem = errors::not_an_integer;
-    return 0;
+    answer.error(errors::not_an_integer);
+    return std::nullopt;
   }
   int64_t result = *value;
   if (*value <= 0 || (seconds && __builtin_mul_overflow(result, int64_t{1000}, &result))
-      || (!absolute && __builtin_add_overflow(result, now, &result)))
-    problem = errors::invalid_expire(command);
+      || (!absolute && __builtin_add_overflow(result, now, &result))) {
+    answer.error(errors::invalid_expire(command));
+    return std::nullopt;
+  }
   return result;
 }
 

@@ -60,7 +60,9 @@ std::span<const command> information_commands();
 
 /// Returns whether `word` is EX, PX, EXAT or PXAT.
 bool is_expiry(std::string_view word);
-/// Returns the deadline in log time for an option such as `EX 10`. Sets `problem` to the error text if the number is invalid.
-int64_t parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command, std::string& problem);
+/// Returns the deadline in log time for an option such as `EX 10`. Returns `nullopt` after writing an error if the
+/// number is invalid.
+std::optional<int64_t> parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
+                                    reply answer);
 
 } // namespace synod::key_value

@@ -88,24 +88,24 @@ disk_work snapshots::finish() {
   return {disk::lane::bulk, [to = file_] { return to->finish(); }};
 }
 
-std::string snapshots::done(const caf::error& failure, time_point now) {
+caf::error snapshots::done(const caf::error& failure, time_point now) {
   auto what = std::exchange(in_flight_, work::none);
   if (what == work::remove)
-    return failure ? "cannot remove an old snapshot: " + text_of(failure) : std::string{};
+    return failure ? with_context("cannot remove an old snapshot", failure) : caf::error{};
   if (what == work::abandoned)
-    return {};
+    return caf::none;
   if (failure) {
     give_up(now);
-    return "cannot write a snapshot: " + text_of(failure) + "; retrying later";
+    return runtime_failure("cannot write a snapshot: " + text_of(failure) + "; retrying later");
   }
   if (what != work::finish)
-    return {};
+    return caf::none;
   source_.reset();
   file_.reset();
   retry_.reset();
   ++count_;
   add(in_progress_);
-  return {};
+  return caf::none;
 }
 
 void snapshots::give_up(time_point now) {

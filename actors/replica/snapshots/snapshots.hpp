@@ -66,8 +66,8 @@ public:
 
   /// Returns the next disk job, or `nullopt` if there is none or if one is in flight.
   std::optional<disk_work> next_work();
-  /// Call when the disk job has finished or failed. Returns an error text for the log, or an empty string.
-  std::string done(const caf::error& failure, time_point now);
+  /// Call when the disk job has finished or failed. Returns an error for the log if the job has failed.
+  caf::error done(const caf::error& failure, time_point now);
 
   /// Registers a complete snapshot file, such as one fetched from another replica.
   void add(const snapshot_info& info);

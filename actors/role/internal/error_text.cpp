@@ -24,6 +24,18 @@ std::string name_of(const caf::error& problem) {
 
 } // namespace
 
+caf::error invalid_input(std::string text) {
+  return caf::make_error(caf::sec::invalid_argument, std::move(text));
+}
+
+caf::error runtime_failure(std::string text) {
+  return caf::make_error(caf::sec::runtime_error, std::move(text));
+}
+
+caf::error with_context(const std::string& context, const caf::error& cause) {
+  return {cause.code(), cause.category(), caf::make_message(context + ": " + text_of(cause))};
+}
+
 std::string text_of(const caf::error& problem) {
   if (!problem)
     return "no error";

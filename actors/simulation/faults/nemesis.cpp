@@ -458,7 +458,7 @@ void nemesis::change_members(random_stream& random) {
     return;
   if (has(fault::clock) && made.acceptors().size() < 3)
     return; // A majority of the acceptors' clocks must be correct.
-  if (made.nodes() == now.nodes() || !refusal_of(made, now).empty() || !missing_quorum(made, reached).empty())
+  if (made.nodes() == now.nodes() || check_successor(made, now) || missing_quorum(made, reached))
     return;
   context_.tracer.record(context_.time.now(), "{} PROPOSES configuration {}", origin->name(), made.number());
   origin->propose(made);

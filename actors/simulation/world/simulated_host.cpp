@@ -155,17 +155,17 @@ void simulated_host::start_roles() {
   directory_ = {};
   known_ = std::make_shared<peer_identities>();
   hello_.reset();
-  if (auto problem = load_members(); stops_on(problem))
+  if (stops_on(load_members()))
     return;
   auto failure =
     directory_.open(files, environment_->data_directory(), {config_->name, name(), description_.id, {}}, random_.next());
-  if (stops_on(failure ? failure->text : std::string{}))
+  if (stops_on(failure))
     return;
   auto problem = known_->open(files, environment_->data_directory());
-  if (stops_on(problem ? text_of(problem) : std::string{}))
+  if (stops_on(problem))
     return;
   problem = members_.needs_storing() ? members_.remember(files, environment_->data_directory())() : caf::error{};
-  if (stops_on(problem ? text_of(problem) : std::string{}))
+  if (stops_on(problem))
     return;
   hello_.emplace(config_, description_.id, directory_.token(), known_);
   spawn_node_stub();
@@ -187,14 +187,14 @@ void simulated_host::start_roles() {
       return;
   }
   failure = directory_.seal(files, description_.roles);
-  has_started_ |= !stops_on(failure ? failure->text : std::string{});
+  has_started_ |= !stops_on(failure);
 }
 
-/// Loads the configurations from the disk, the initial cluster file or a member. Returns an error message, or an empty string.
-std::string simulated_host::load_members() {
+/// Loads the configurations from the disk, the initial cluster file or a member.
+caf::error simulated_host::load_members() {
   members_ = {};
   if (auto problem = members_.read(environment_->files(), environment_->data_directory()))
-    return text_of(problem);
+    return problem;
   auto joins = context_.drawn.joins(index_);
   auto file = joins ? context_.drawn.config : context_.drawn.initial_config;
   if (members_.empty() && !joins)
@@ -202,11 +202,11 @@ std::string simulated_host::load_members() {
   if (members_.empty()) {
     auto received = context_.ask_member(index_);
     if (!received)
-      return "cannot join: no member is running (simulated)";
+      return runtime_failure("cannot join: no member is running (simulated)");
     members_.join(*received);
   }
   config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
-  return {};
+  return caf::none;
 }
 
 /// Replaces the node actor (actors/node/members/node_members.cpp): handles progress reports of the local replica and other nodes.
@@ -297,10 +297,10 @@ void simulated_host::propose(const configuration& next) {
       context_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(each.handle), request.finish()); });
 }
 
-/// Stops the process if `problem` is not empty. Returns whether the process has stopped or lost power.
-bool simulated_host::stops_on(const std::string& problem) {
-  if (disk_.plugged() && !problem.empty())
-    die(problem);
+/// Stops the process if `problem` is an error. Returns whether the process has stopped or lost power.
+bool simulated_host::stops_on(const caf::error& problem) {
+  if (disk_.plugged() && problem)
+    die(text_of(problem));
   return !disk_.plugged() || !alive_;
 }
 
@@ -310,8 +310,8 @@ bool simulated_host::admits(participant& other) {
   if (!node)
     return true; // A client.
   auto peer_hello = node->hello_->opening();
-  if (auto why = hello_->refusal_of(*peer_hello); !why.empty()) {
-    context_.tracer.record(context_.time.now(), "{} rejects {}: {}", name(), node->name(), why);
+  if (auto why = hello_->check(*peer_hello)) {
+    context_.tracer.record(context_.time.now(), "{} rejects {}: {}", name(), node->name(), *why);
     return false;
   }
   learn(configurations_of(peer_hello->getConfigurations()));
@@ -319,7 +319,7 @@ bool simulated_host::admits(participant& other) {
   if (known_->has(identities))
     return true;
   auto failure = known_->remember_now(environment_->files(), identities);
-  return !stops_on(failure ? text_of(failure) : std::string{});
+  return !stops_on(failure);
 }
 
 void simulated_host::lose_disk() {

@@ -124,13 +124,13 @@ private:
   };
 
   void start_roles();
-  std::string load_members();
+  caf::error load_members();
   void spawn_node_stub();
   void spawn_directory();
   void learn(const configurations& received);
   void on_durable(const message<schema::Durable>& report, const std::map<node_id, caf::strong_actor_ptr>& others);
   void leave();
-  bool stops_on(const std::string& problem);
+  bool stops_on(const caf::error& problem);
   caf::expected<caf::actor> spawn(const std::string& role);
   void die(const std::string& why);
   void submit(disk::lane where, lane::job x);

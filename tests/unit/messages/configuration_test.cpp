@@ -109,12 +109,12 @@ TEST_CASE("configurations are decoded only if their numbers are consecutive and 
 TEST_CASE("an invalid next configuration is refused with the reason") {
   std::vector<member> nodes{{1, "a", "h", 7, {"acceptor", "leader", "replica"}, 0}};
   configuration now{3, nodes};
-  CHECK(refusal_of({4, nodes}, now).empty());
-  CHECK(refusal_of({3, nodes}, now).find("followed by number 4, not 3") != std::string::npos);
+  CHECK_FALSE(check_successor({4, nodes}, now));
+  CHECK(check_successor({3, nodes}, now).value().find("followed by number 4, not 3") != std::string::npos);
   auto with = [&](member x) {
     auto all = nodes;
     all.push_back(std::move(x));
-    return refusal_of({4, all}, now);
+    return check_successor({4, all}, now).value_or("");
   };
   CHECK(with({2, "b", "h", 8, {"gateway"}, 4}).empty());
   CHECK(with({2, "a", "h", 8, {"gateway"}, 4}).find("named twice") != std::string::npos);
@@ -122,7 +122,7 @@ TEST_CASE("an invalid next configuration is refused with the reason") {
   CHECK(with({2, "", "h", 8, {"gateway"}, 4}).find("no name") != std::string::npos);
   CHECK(with({2, "b", "h", 0, {"gateway"}, 4}).find("no name") != std::string::npos);
   nodes[0].roles = {"leader", "replica"};
-  CHECK(refusal_of({4, nodes}, now).find("must be left") != std::string::npos);
+  CHECK(check_successor({4, nodes}, now).value().find("must be left") != std::string::npos);
 }
 
 TEST_CASE("a set of acceptors intersects every quorum if the other acceptors are too few") {

@@ -22,15 +22,15 @@ struct fixture {
   member guest{9, "new", "host", 7309, {"acceptor", "leader", "replica"}, 0};
 };
 
-bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+bool has(const std::optional<std::string>& text, const std::string& part) {
+  return text && text->find(part) != std::string::npos;
 }
 
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "a joined node is added with the address from its hello") {
   auto made = ask([](schema::Change::Builder x) { x.setAddNode("new"); });
-  REQUIRE(made.refusal == "");
+  REQUIRE_FALSE(made.refusal);
   CHECK(made.next.number() == 5);
   CHECK(made.next.nodes().size() == 4);
   REQUIRE(made.next.find(9));
@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(fixture, "a node replaces another node in one configuration") 
     x.initReplaceNode().setNode("node-1");
     x.getReplaceNode().setBy("new");
   });
-  REQUIRE(made.refusal == "");
+  REQUIRE_FALSE(made.refusal);
   CHECK(made.next.acceptors() == node_set{0, 2, 9});
   CHECK(made.next.removed() == node_set{1});
   now = made.next;
@@ -72,7 +72,7 @@ TEST_CASE_FIXTURE(fixture, "a node's address can change to a valid, unused addre
     moved.setPort(7);
   };
   auto made = ask(to);
-  REQUIRE(made.refusal == "");
+  REQUIRE_FALSE(made.refusal);
   CHECK(made.next.find(1)->host == "elsewhere");
   now = made.next;
   CHECK(has(ask(to).refusal, "is already at elsewhere:7"));
@@ -103,7 +103,7 @@ TEST_CASE("the last acceptor cannot be removed") {
 
 TEST_CASE("missing_quorum names the role of which too few are reachable") {
   auto next = nodes_of({1, 2, 3});
-  CHECK(missing_quorum(next, {1, 3, 7}) == "");
+  CHECK_FALSE(missing_quorum(next, {1, 3, 7}));
   CHECK(has(missing_quorum(next, {1, 7}), "1 of 3 acceptors are reachable, but 2 are needed"));
   configuration apart{0, {{1, "a", "h", 1, {"acceptor"}, 0}, {2, "b", "h", 2, {"leader"}, 0}, {3, "c", "h", 3, {"replica"}, 0}}};
   CHECK(has(missing_quorum(apart, {1, 3}), "no leader is reachable"));

@@ -34,7 +34,7 @@ struct side {
 
   void met(const peer_identities::tokens& reported) { REQUIRE(!known->remember_now(*files_, reported)); }
   /// Returns why this node refuses `other`, or an empty string.
-  std::string refusal_for(const side& other) const { return subject->refusal_of(*other.subject->opening()); }
+  std::optional<std::string> refusal_for(const side& other) const { return subject->check(*other.subject->opening()); }
 
   std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
   std::unique_ptr<hello_exchange> subject;
@@ -45,16 +45,16 @@ private:
   std::unique_ptr<disk> files_;
 };
 
-bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+bool has(const std::optional<std::string>& text, const std::string& part) {
+  return text && text->find(part) != std::string::npos;
 }
 
 } // namespace
 
 TEST_CASE("new nodes accept each other and report the data directories that they know") {
   side a{"a", 5}, b{"b", 7};
-  CHECK(a.refusal_for(b).empty());
-  CHECK(b.refusal_for(a).empty());
+  CHECK_FALSE(a.refusal_for(b));
+  CHECK_FALSE(b.refusal_for(a));
   b.met({{"c", 9}});
   CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}, {"c", 9}});
 }
@@ -87,8 +87,8 @@ TEST_CASE("nodes that disagree on a third node's directory refuse each other") {
 TEST_CASE("a node without acceptor and leader may start with a new directory") {
   side a{"a", 5}, g{"g", 1}, again{"g", 2};
   CHECK(a.subject->directories_in(*g.subject->opening()).empty());
-  CHECK(a.refusal_for(g).empty());
-  CHECK(a.refusal_for(again).empty());
+  CHECK_FALSE(a.refusal_for(g));
+  CHECK_FALSE(a.refusal_for(again));
 }
 
 TEST_CASE("a node with another cluster name, other members or an unlisted name is refused") {
@@ -107,7 +107,7 @@ TEST_CASE("a node with another cluster name, other members or an unlisted name i
 
 TEST_CASE("a refused node reports the peer's reason") {
   side a{"a", 5}, b{"b", 7};
-  CHECK(a.subject->refusal_of(*b.subject->refusing("no")) == "refused by the peer: no");
+  CHECK(a.subject->check(*b.subject->refusing("no")) == "refused by the peer: no");
 }
 
 TEST_CASE("directories of unknown nodes, gateways and the receiver are not remembered from a hello") {
@@ -129,10 +129,10 @@ TEST_CASE("nodes with later configurations, joining nodes and removed nodes are 
   description.id = 78;
   later->nodes.push_back(description);
   side a{"a", 5, initial}, b{"b", 7, later}, c{"c", 9, initial}, d{"d", 11, later};
-  CHECK(a.refusal_for(b).empty());
-  CHECK(b.refusal_for(a).empty());
-  CHECK(a.refusal_for(d).empty()); // d knows a configuration that contains d.
-  CHECK(b.refusal_for(c).empty()); // c has not learned of its removal.
+  CHECK_FALSE(a.refusal_for(b));
+  CHECK_FALSE(b.refusal_for(a));
+  CHECK_FALSE(a.refusal_for(d)); // d knows a configuration that contains d.
+  CHECK_FALSE(b.refusal_for(c)); // c has not learned of its removal.
   b.met({{"c", 10}});
   CHECK(has(b.refusal_for(c), "data directory of node 'c' was wiped or replaced"));
   auto joining = std::make_shared<cluster>(*initial);
@@ -142,8 +142,8 @@ TEST_CASE("nodes with later configurations, joining nodes and removed nodes are 
   joining->nodes.push_back(description);
   side e{"e", 13, joining};
   CHECK(e.subject->opening()->getJoins());
-  CHECK(a.refusal_for(e).empty());
-  CHECK(e.refusal_for(a).empty());
+  CHECK_FALSE(a.refusal_for(e));
+  CHECK_FALSE(e.refusal_for(a));
   auto named = std::make_shared<cluster>(*initial);
   named->nodes.push_back(description);
   side stranger{"e", 13, named};

@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(fixture, "nothing needs storing until a change is decided") {
   CHECK(read().empty());
   CHECK_FALSE(subject.needs_storing());
   CHECK(subject.now(file, id("a")).members() == file.members());
-  CHECK(subject.contradiction(file).empty());
+  CHECK_FALSE(subject.contradiction(file));
 }
 
 TEST_CASE_FIXTURE(fixture, "the decided and the initial configuration are stored") {
@@ -96,9 +96,9 @@ TEST_CASE_FIXTURE(fixture, "peers come from the decided configuration, the local
 
 TEST_CASE_FIXTURE(fixture, "differences between the cluster file and the decided configuration are reported") {
   subject.learn(later());
-  CHECK(subject.contradiction(file).find("names node 'c', which is not in configuration 1") != std::string::npos);
+  CHECK(subject.contradiction(file).value().find("names node 'c', which is not in configuration 1") != std::string::npos);
   std::erase_if(file.nodes, [](auto& x) { return x.name == "c"; });
-  CHECK(subject.contradiction(file).find("has node 'd', which the cluster file does not name") != std::string::npos);
+  CHECK(subject.contradiction(file).value().find("has node 'd', which the cluster file does not name") != std::string::npos);
   file.nodes[0].address.port = 1;
   auto moved = subject.address_mismatches(file, 0);
   REQUIRE(moved.size() == 1);
@@ -144,10 +144,10 @@ TEST_CASE_FIXTURE(fixture, "configurations of another cluster with the same name
 
 TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles is an error") {
   subject.learn(later());
-  CHECK(subject.role_mismatch(file, id("a")).empty());
+  CHECK_FALSE(subject.role_mismatch(file, id("a")));
   for (auto& each : file.nodes)
     each.roles = {"replica", "leader", "gateway"};
-  CHECK(subject.role_mismatch(file, id("a")).find("has no role acceptor in the cluster file") != std::string::npos);
+  CHECK(subject.role_mismatch(file, id("a")).value().find("has no role acceptor in the cluster file") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a node stays removed after its last configuration has been dropped") {

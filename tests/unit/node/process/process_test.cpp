@@ -4,6 +4,7 @@
 
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/process/command_line.hpp"
 
 #include <doctest/doctest.h>
 
@@ -18,7 +19,7 @@ namespace {
 
 /// A process whose node has an additional role that fails to start.
 struct fixture {
-  std::optional<int> start(std::function<caf::expected<caf::actor>(const role_context&)> spawn) {
+  int start(std::function<caf::expected<caf::actor>(const role_context&)> spawn) {
     known.add(role_definition{"broken", "does not start", {}, std::move(spawn)});
     auto config = parse_cluster(R"(cluster = "test"
 [[node]]
@@ -32,7 +33,7 @@ roles = ["replica", "leader", "acceptor", "broken"]
     auto shared = std::make_shared<const cluster>(*config);
     process subject{known, shared, {"off", false}};
     auto* before = std::cerr.rdbuf(errors.rdbuf());
-    auto status = subject.start(*shared->find("a"), directory.path() / "a", false);
+    auto status = report_error(subject.start(*shared->find("a"), directory.path() / "a", false));
     std::cerr.rdbuf(before);
     subject.stop();
     return status;

@@ -27,7 +27,7 @@ constexpr unsigned timeout_seconds = 30;
 struct fixture {
   fixture() {
     REQUIRE(::pipe(ready_pipe.data()) == 0);
-    auto free = listen_at({"127.0.0.1", 0}, 1);
+    auto free = listen_at({"127.0.0.1", 0}, 1).value();
     ::close(free.socket);
     std::ofstream{scratch.path() / "cluster.conf"} << "cluster = \"test\"\n[[node]]\nname = \"a\"\n"
                                                    << "address = \"127.0.0.1:" << free.port << "\"\n"

@@ -109,7 +109,7 @@ TEST_CASE_FIXTURE(fixture, "a restored node starts with the backup's slot and st
   CHECK(is_whole());
   data_directory directory;
   auto wrong = directory.open(*files, "/data", owner(), 1);
-  REQUIRE_MESSAGE(!wrong, wrong->text);
+  REQUIRE_MESSAGE(!wrong, text_of(wrong));
   CHECK(directory.incarnation() == 1);
   CHECK(directory.has_stored("acceptor"));
   CHECK(directory.has_stored("replica"));
@@ -140,7 +140,7 @@ TEST_CASE_FIXTURE(fixture, "nodes with different origins have different shared s
   CHECK(disagreement(shared_settings_of(config), shared_settings_of(other)));
   auto wrong = data_directory{}.check(*files, "/data", {"new", owner().node, owner().id, shared_settings_of(other)});
   REQUIRE(wrong);
-  CHECK(wrong->kind == data_directory::fault::wrong_directory);
+  CHECK(wrong == caf::sec::invalid_argument);
 }
 
 TEST_CASE_FIXTURE(fixture, "restore refuses a non-empty directory and a backup of another state machine") {
@@ -168,7 +168,7 @@ TEST_CASE_FIXTURE(fixture, "a crash during restore leaves a complete data direct
       CHECK(!data_directory{}.check(*files, "/data", owner()));
     } else if (auto wrong = data_directory{}.check(*files, "/data", owner())) {
       ++partial;
-      CHECK(wrong->text.find("is not empty and not a data directory") != std::string::npos);
+      CHECK(text_of(wrong).find("is not empty and not a data directory") != std::string::npos);
     }
     whole += finished;
     on.erase();

@@ -2,6 +2,7 @@
 #include "temporary_directory.hpp"
 
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "synod/messages/log.capnp.h"
 
@@ -16,7 +17,7 @@ using namespace synod::test;
 namespace {
 
 struct fixture {
-  std::optional<data_directory::failure> open(const char* cluster = "test", const char* node = "a", node_id id = 1) {
+  caf::error open(const char* cluster = "test", const char* node = "a", node_id id = 1) {
     files = on.plug();
     subject = {};
     return subject.open(*files, "/data", {cluster, node, id, shared_settings}, token);
@@ -36,8 +37,6 @@ struct fixture {
   uint64_t token = 5;
   std::string shared_settings = "one thing\nanother thing\n";
 };
-
-using fault = data_directory::fault;
 
 } // namespace
 
@@ -59,7 +58,7 @@ TEST_CASE_FIXTURE(fixture, "a power failure never causes the incarnation of a su
       on.unplug_after(random.below(8));
     auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
     if (on.plugged()) {
-      REQUIRE_MESSAGE(!wrong, wrong->text);
+      REQUIRE_MESSAGE(!wrong, text_of(wrong));
       CHECK(subject.incarnation() > last);
       last = subject.incarnation();
     } else {
@@ -110,8 +109,8 @@ TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start 
   }
   auto wrong = open();
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("missing " + gone + " (present") != std::string::npos);
+  CHECK(wrong == caf::sec::invalid_argument);
+  CHECK(text_of(wrong).find("missing " + gone + " (present") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "has_stored reports whether a role had data at an earlier start") {
@@ -136,16 +135,16 @@ TEST_CASE_FIXTURE(fixture, "changed shared settings are refused") {
   shared_settings = "another thing\none thing more\n";
   auto wrong = open();
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("was created with \"one thing\", but the cluster file says \"one thing more\"") != std::string::npos);
+  CHECK(wrong == caf::sec::invalid_argument);
+  CHECK(text_of(wrong).find("was created with \"one thing\", but the cluster file says \"one thing more\"") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a node whose id has changed is refused") {
   REQUIRE(!open());
   auto wrong = open("test", "a", 2);
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("belongs to the node with id 1, and 'a' has id 2") != std::string::npos);
+  CHECK(wrong == caf::sec::invalid_argument);
+  CHECK(text_of(wrong).find("belongs to the node with id 1, and 'a' has id 2") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory of another node or cluster is refused") {
@@ -153,8 +152,8 @@ TEST_CASE_FIXTURE(fixture, "a directory of another node or cluster is refused") 
   for (auto [cluster, node] : {std::pair{"test", "b"}, std::pair{"other", "a"}}) {
     auto wrong = open(cluster, node);
     REQUIRE(wrong);
-    CHECK(wrong->kind == fault::wrong_directory);
-    CHECK(wrong->text.find("belongs to node 'a' of cluster 'test'") != std::string::npos);
+    CHECK(wrong == caf::sec::invalid_argument);
+    CHECK(text_of(wrong).find("belongs to node 'a' of cluster 'test'") != std::string::npos);
   }
 }
 
@@ -170,8 +169,8 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   REQUIRE(!write_atomically(*files, "/data/identity", std::as_bytes(std::span{words})));
   auto wrong = open();
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("has format version 5, but this program supports only version 6") != std::string::npos);
+  CHECK(wrong == caf::sec::invalid_argument);
+  CHECK(text_of(wrong).find("has format version 5, but this program supports only version 6") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {
@@ -180,8 +179,8 @@ TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {
   REQUIRE(files->create("/data/photo.jpg"));
   auto wrong = open();
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find("photo.jpg") != std::string::npos);
+  CHECK(wrong == caf::sec::invalid_argument);
+  CHECK(text_of(wrong).find("photo.jpg") != std::string::npos);
   REQUIRE(!files->remove("/data/photo.jpg"));
   CHECK(!open());
 }
@@ -199,8 +198,8 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
     damage(file.c_str(), copy + 20);
   auto wrong = open();
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::wrong_directory);
-  CHECK(wrong->text.find(file + ": is damaged") != std::string::npos);
+  CHECK(wrong == caf::sec::invalid_argument);
+  CHECK(text_of(wrong).find(file + ": is damaged") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a missing incarnation file is refused once a role has stored data") {
@@ -211,7 +210,7 @@ TEST_CASE_FIXTURE(fixture, "a missing incarnation file is refused once a role ha
   REQUIRE(files->create("/data/acceptor"));
   auto wrong = open();
   REQUIRE(wrong);
-  CHECK(wrong->text.find("/data/incarnation: is missing") != std::string::npos);
+  CHECK(text_of(wrong).find("/data/incarnation: is missing") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "checking a directory writes no file") {
@@ -221,18 +220,18 @@ TEST_CASE_FIXTURE(fixture, "checking a directory writes no file") {
   REQUIRE(!open());
   auto wrong = data_directory{}.check(*files, "/data", {"test", "b", 1, shared_settings});
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::wrong_directory);
+  CHECK(wrong == caf::sec::invalid_argument);
   CHECK(!data_directory{}.check(*files, "/data", {"test", "a", 1, shared_settings}));
   CHECK(files->list("/data")->size() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a disk error is reported as fault::unusable, not as fault::wrong_directory") {
+TEST_CASE_FIXTURE(fixture, "a disk error is reported as a failure of the host, not as a wrong directory") {
   REQUIRE(!open());
   files = on.plug();
   on.behaviour().error_per_million = 1'000'000;
   auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
   REQUIRE(wrong);
-  CHECK(wrong->kind == fault::unusable);
+  CHECK(wrong != caf::sec::invalid_argument);
 }
 
 TEST_CASE("one process at a time uses a directory") {
@@ -241,7 +240,7 @@ TEST_CASE("one process at a time uses a directory") {
   CHECK(!first.acquire(directory.path()));
   auto wrong = second.acquire(directory.path());
   REQUIRE(wrong);
-  CHECK(wrong->text.find("another process uses this data directory") != std::string::npos);
+  CHECK(text_of(wrong).find("another process uses this data directory") != std::string::npos);
 }
 
 TEST_CASE("the lock applies to the directory itself and needs no file") {
@@ -249,7 +248,7 @@ TEST_CASE("the lock applies to the directory itself and needs no file") {
   directory_lock first, second, third;
   CHECK(!first.acquire(directory.path()));
   std::filesystem::remove_all(directory.path());
-  CHECK(second.acquire(directory.path())->text.find("cannot open") != std::string::npos);
+  CHECK(text_of(second.acquire(directory.path())).find("cannot open") != std::string::npos);
   std::filesystem::create_directory(directory.path());
   CHECK(!third.acquire(directory.path())); // A new directory with the same name.
   CHECK(std::filesystem::is_empty(directory.path()));

@@ -59,7 +59,7 @@ struct fixture {
     CHECK(found == expected);
   }
 
-  bool has_ring() const { return loop.ring().problem().empty(); }
+  bool has_ring() const { return !loop.ring().problem(); }
 
   system_config settings;
   caf::actor_system system{settings};
@@ -156,7 +156,7 @@ TEST_CASE("a ring reports the error number of a failed write") {
   // Use a separate thread: closing a ring later interrupts the thread that created it, which could disturb other tests.
   std::thread{[&] {
     disk_ring subject;
-    if (!subject.problem().empty())
+    if (subject.problem())
       return;
     alignas(4096) static std::array<std::byte, 4096> block{};
     auto closed = ::dup(0);

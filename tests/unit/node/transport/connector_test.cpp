@@ -36,7 +36,7 @@ struct local_process {
 /// A process with a peer listener. Its published actor replies with `number`.
 struct host : local_process {
   explicit host(uint64_t number) {
-    REQUIRE(listener.open({"127.0.0.1", 0}).empty());
+    REQUIRE_FALSE(listener.open({"127.0.0.1", 0}));
     published =
       system.spawn([number](caf::event_based_actor*) -> caf::behavior { return {[number](caf::get_atom) { return number; }}; });
   }

@@ -36,7 +36,7 @@ struct fixture {
 
   void check_both_refuse(const std::string& why) {
     CHECK(!run());
-    CHECK_MESSAGE(accepting->refusal().starts_with(why), accepting->refusal());
+    CHECK_MESSAGE(accepting->refusal().value().starts_with(why), *accepting->refusal());
     CHECK(connecting->refusal() == accepting->refusal());
   }
 
@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(fixture, "foreign, endless and replayed handshakes are refused
     link_handshake subject{tls_side::accepts, of_accepting};
     subject.receive(bytes);
     CHECK(!subject.is_complete());
-    return subject.refusal();
+    return subject.refusal().value_or("");
   };
   CHECK(refusal_of("GET / HTTP/1.1\r\n\r\n") == "it is not a process of Synod");
   CHECK(refusal_of("synod\3").starts_with("it runs a version of Synod without TLS"));

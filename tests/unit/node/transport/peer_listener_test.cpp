@@ -1,6 +1,7 @@
 #include "synod/actors/node/transport/peer_listener.hpp"
 
 #include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/sinks/null_sink.h>
 #include <spdlog/spdlog.h>
@@ -48,7 +49,7 @@ public:
   bool is_disconnected() { return read(1).empty(); }
   bool is_accepted(std::shared_ptr<const cluster_keys> keys) {
     link_handshake handshake{tls_side::connects, {std::move(keys), "b", "test"}};
-    while (!handshake.is_complete() && handshake.refusal().empty()) {
+    while (!handshake.is_complete() && !handshake.refusal()) {
       if (auto bytes = handshake.take_output(); !bytes.empty())
         write(bytes);
       auto next = read(1);
@@ -76,7 +77,7 @@ struct fixture {
       changed.notify_all();
     };
     subject = std::make_unique<peer_listener>(std::move(options));
-    REQUIRE(subject->open({"127.0.0.1", 0}) == "");
+    REQUIRE_FALSE(subject->open({"127.0.0.1", 0}));
   }
   ~fixture() {
     subject = nullptr;
@@ -141,7 +142,7 @@ TEST_CASE_FIXTURE(fixture, "a connection beyond the limit evicts the oldest pend
 TEST_CASE_FIXTURE(fixture, "a silent peer is disconnected after the handshake timeout") {
   peer_listener impatient{
     {keys, "b", "listener", refused, log, nullptr, peer_listener::max_pending_for(0), std::chrono::milliseconds{20}}};
-  REQUIRE(impatient.open({"127.0.0.1", 0}) == "");
+  REQUIRE_FALSE(impatient.open({"127.0.0.1", 0}));
   test_peer silent{impatient.port()};
   CHECK(silent.is_disconnected());
 }
@@ -155,7 +156,7 @@ TEST_CASE_FIXTURE(fixture, "closing the listener closes pending handshakes") {
 
 TEST_CASE_FIXTURE(fixture, "opening a port that is in use returns an error") {
   peer_listener second{{keys, "b", "listener", refused, log, nullptr}};
-  CHECK(second.open({"127.0.0.1", subject->port()}) == "Address already in use");
+  CHECK(text_of(second.open({"127.0.0.1", subject->port()})) == "Address already in use");
 }
 
 } // namespace synod::peer_listener_test

@@ -24,12 +24,12 @@ TEST_CASE_FIXTURE(fixture, "a refusal is reported with the node name that the pe
   CHECK(subject->refused("10.0.0.5:99", "b", "no", now)
         == "a connection from 10.0.0.5:99 that claims to be node b is refused: no");
   CHECK(subject->why("b", now) == "a connection from 10.0.0.5:99 that claims to be node b is refused: no");
-  CHECK(subject->why("a", now).empty());
+  CHECK_FALSE(subject->why("a", now));
 }
 
 TEST_CASE_FIXTURE(fixture, "an unknown node name is neither logged nor stored") {
   CHECK(subject->refused("10.0.0.5:99", "your bank", "no", now) == "a connection from 10.0.0.5:99 is refused: no");
-  CHECK(subject->why("your bank", now).empty());
+  CHECK_FALSE(subject->why("your bank", now));
 }
 
 TEST_CASE_FIXTURE(fixture, "refusals are throttled, and the next line counts the suppressed ones") {
@@ -46,9 +46,9 @@ TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when its node is accepted, or
   subject->refused("x", "a", "no", now);
   subject->refused("x", "b", "no", now);
   subject->forget("a");
-  CHECK(subject->why("a", now).empty());
-  CHECK(!subject->why("b", now + rejected_peers::remembered_for).empty());
-  CHECK(subject->why("b", now + rejected_peers::remembered_for + std::chrono::milliseconds{1}).empty());
+  CHECK_FALSE(subject->why("a", now));
+  CHECK(subject->why("b", now + rejected_peers::remembered_for));
+  CHECK_FALSE(subject->why("b", now + rejected_peers::remembered_for + std::chrono::milliseconds{1}));
 }
 
 } // namespace synod::rejected_peers_test

@@ -3,6 +3,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <doctest/doctest.h>
 #include <spdlog/spdlog.h>
@@ -75,7 +76,7 @@ TEST_CASE("end_turn_soon ends the turn after all ready actors have run") {
   system_config settings;
   caf::actor_system system{settings};
   auto subject = socket_server::make(system, spdlog::default_logger());
-  REQUIRE(subject->listen("127.0.0.1", 0) == "");
+  REQUIRE_FALSE(subject->listen("127.0.0.1", 0));
   subject->events(&seen);
   subject->start();
   auto last = system.spawn([&](caf::event_based_actor*) -> caf::behavior { return {[&](int) { seen.on_actor(2, *subject); }}; });
@@ -100,8 +101,8 @@ TEST_CASE("listen returns an error if the process has no free descriptor") {
     few_descriptors here{count};
     auto subject = socket_server::make(in.system, spdlog::default_logger());
     auto problem = subject->listen("127.0.0.1", 0);
-    listened = problem.empty();
-    CHECK(problem == (listened ? "" : "cannot listen at 127.0.0.1:0: Too many open files"));
+    listened = !problem;
+    CHECK(text_of(problem) == (listened ? "no error" : "cannot listen at 127.0.0.1:0: Too many open files"));
     CHECK((listened || count < 10));
   }
   CHECK(listened);

@@ -1,5 +1,7 @@
 #include "synod/actors/node/transport/tcp.hpp"
 
+#include "synod/actors/role/internal/error_text.hpp"
+
 #include <doctest/doctest.h>
 
 #include <poll.h>
@@ -20,7 +22,7 @@ void wait_for(int socket, short event) {
 } // namespace
 
 TEST_CASE("only bytes that reached the peer's kernel count as acknowledged") {
-  auto listening = listen_at({"127.0.0.1", 0}, 5);
+  auto listening = listen_at({"127.0.0.1", 0}, 5).value();
   REQUIRE(listening.socket >= 0);
   auto connected = connect_to({"127.0.0.1", listening.port}, std::chrono::seconds{10});
   REQUIRE(connected >= 0);
@@ -42,14 +44,14 @@ TEST_CASE("only bytes that reached the peer's kernel count as acknowledged") {
     ::close(each);
 }
 
-TEST_CASE("listening_problem detects an address that is in use or not local") {
-  auto listening = listen_at({"127.0.0.1", 0}, 5);
+TEST_CASE("try_bind detects an address that is in use or not local") {
+  auto listening = listen_at({"127.0.0.1", 0}, 5).value();
   REQUIRE(listening.socket >= 0);
   endpoint where{"127.0.0.1", listening.port};
-  CHECK(listening_problem(where) == "Address already in use");
+  CHECK(text_of(try_bind(where)) == "Address already in use");
   ::close(listening.socket);
-  CHECK(listening_problem(where) == "");
-  CHECK(listening_problem({"192.0.2.1", 0}) == "Cannot assign requested address");
+  CHECK_FALSE(try_bind(where));
+  CHECK(text_of(try_bind({"192.0.2.1", 0})) == "Cannot assign requested address");
 }
 
 TEST_CASE("all spellings of an address have the same canonical form") {

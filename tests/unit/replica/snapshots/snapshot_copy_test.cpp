@@ -28,7 +28,7 @@ struct fixture : actor_world {
     available.performed(1 << 20);
     available.begin(std::make_unique<state_snapshot>(state, origin, slot_out + 1));
     while (auto work = available.next_work())
-      REQUIRE(available.done(work->run(), now).empty());
+      REQUIRE_FALSE(available.done(work->run(), now));
   }
 
   std::optional<snapshot_copy::chunk_request> to_ask(node_set connected = {1, 2}, std::optional<node_id> leading = std::nullopt) {
@@ -269,7 +269,7 @@ TEST_CASE_FIXTURE(fixture, "a download and a local snapshot of the same slot do 
   own.performed(1 << 20);
   own.begin(std::make_unique<state_snapshot>(state, origin, 5));
   while (auto work = own.next_work())
-    REQUIRE(own.done(work->run(), now).empty());
+    REQUIRE_FALSE(own.done(work->run(), now));
   CHECK(fetch() == snapshot_copy::outcome::complete);
   CHECK(restore() == snapshot_copy::outcome::restored);
   CHECK(subject.take().info.token == 101);

@@ -2,6 +2,7 @@
 #include "replica/fresh_state.hpp"
 
 #include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
@@ -49,7 +50,7 @@ struct fixture {
     auto next = subject->next_work();
     if (!next)
       return false;
-    error_text = subject->done(next->run(), now);
+    failure = subject->done(next->run(), now);
     return true;
   }
 
@@ -57,7 +58,7 @@ struct fixture {
     begin_at(slot_out);
     while (work()) {
     }
-    CHECK(error_text.empty());
+    CHECK_FALSE(failure);
     CHECK_FALSE(subject->taking());
   }
 
@@ -79,7 +80,7 @@ struct fixture {
   std::unique_ptr<replicated_state> state;
   std::unique_ptr<snapshots> subject;
   std::vector<std::string> problems;
-  std::string error_text;
+  caf::error failure;
   snapshots::time_point now{std::chrono::hours{1}};
 };
 
@@ -188,7 +189,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that cannot be written is aborted, report
   begin_at(9);
   on.behaviour().error_per_million = 1'000'000;
   CHECK(work());
-  CHECK(error_text.find("cannot write a snapshot: ") != std::string::npos);
+  CHECK(text_of(failure).find("cannot write a snapshot: ") != std::string::npos);
   CHECK_FALSE(subject->taking());
   CHECK_FALSE(subject->due(1, now));
   on.behaviour().error_per_million = 0;
@@ -206,7 +207,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that is aborted during a write leaves no 
   begin_at(9);
   auto first = subject->next_work();
   subject->give_up(now);
-  CHECK(subject->done(first->run(), now).empty());
+  CHECK_FALSE(subject->done(first->run(), now));
   while (work()) {
   }
   CHECK(names().empty());
@@ -223,7 +224,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that is aborted during its final rename l
     subject->done({}, now);
   }
   subject->give_up(now);
-  CHECK(subject->done({}, now).empty());
+  CHECK_FALSE(subject->done({}, now));
   while (work()) {
   }
   CHECK(names().empty());
