@@ -1,7 +1,13 @@
 synod_sources(synod
   accepted.cpp
   acceptor.cpp
+  acceptor_disk.cpp
+  acceptor_lease.cpp
+  acceptor_obstacles.cpp
+  acceptor_replicas.cpp
+  acceptor_replies.cpp
   acceptor_role.cpp
+  acceptor_status.cpp
   pending_replies.cpp
 )
 add_subdirectory(log)

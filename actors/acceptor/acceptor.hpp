@@ -13,6 +13,7 @@
 #include "synod/actors/role/environment.hpp"
 #include "synod/messages/roles.hpp"
 
+#include <limits>
 #include <map>
 #include <memory>
 #include <vector>
@@ -75,7 +76,13 @@ public:
   bool full() const { return disk_space_.full(); }
 
 private:
-  // -- the paper's handlers (figure 2)
+  static constexpr slot_number no_end = std::numeric_limits<slot_number>::max();
+  static constexpr size_t page_header_bytes = 256;  // of a P1b or Learned, excluding its items
+  static constexpr size_t small_record_bytes = 256; // upper bound for a Promise or Collected
+  static constexpr std::chrono::seconds disk_check_interval{1};
+  static constexpr std::chrono::seconds max_segment_pause{10};
+
+  // -- the paper's handlers (figure 2; acceptor.cpp)
 
   /// The parts of a p2a that its reply needs.
   struct vote_request {
@@ -98,7 +105,7 @@ private:
   void accept(const vote_request& p2a, const message<schema::Pvalue>& pvalue);
   void refuse(const vote_request& p2a, const char* reason);
 
-  // -- retransmissions and obstacles
+  // -- retransmissions and obstacles (acceptor_obstacles.cpp)
 
   /// Returns the log record of an earlier vote for this ballot and slot, or `nullopt` if the vote is new.
   std::optional<record_number> earlier_vote(const vote_request& p2a) const;
@@ -108,7 +115,7 @@ private:
   void withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason);
   void withhold_vote(const vote_request& p2a, obstacle reason);
 
-  // -- leases
+  // -- leases (acceptor_lease.cpp)
 
   /// A ballot that waits for another leader's lease to end.
   struct blocked_ballot {
@@ -126,12 +133,12 @@ private:
   bool wait_for_lease(blocked_ballot candidate);
   void retry_blocked_ballot();
 
-  // -- reads and catch-up
+  // -- reads and catch-up (acceptor_replicas.cpp)
 
   void on_ask_highest(const message<schema::AskHighest>& request);
   void on_learn(const message<schema::Learn>& request);
 
-  // -- log truncation
+  // -- log truncation (acceptor_replicas.cpp)
 
   void on_durable(const message<schema::Durable>& report);
   void reconfigure(schema::Configurations::Reader report);
@@ -142,9 +149,8 @@ private:
   record_number truncated_vote_record() const;
   void release_segments();
 
-  // -- stable storage
+  // -- stable storage (acceptor_disk.cpp)
 
-  void reply_when_durable(pending_replies::page_reply outgoing, record_number record);
   void sync_soon();
   void on_sync();
   disk::completion when_done(std::function<void()> then, std::function<void()> when_full = {});
@@ -153,22 +159,23 @@ private:
   void submit_log_work();
   void fail(const caf::error& why);
 
-  // -- disk space
+  // -- disk space (acceptor_disk.cpp)
 
   bool has_space_for_promise() const;
   void measure_disk_space();
   void update_disk_state();
   void report_disk_state();
-
-  // -- peers and timer
-
   void on_tick();
+
+  // -- replies (acceptor_replies.cpp)
+
+  void reply_when_durable(pending_replies::page_reply outgoing, record_number record);
   void send_due_replies();
   void send_p2b(const pending_replies::vote& outgoing);
   void send_p1b(pending_replies::page_reply& outgoing);
   void send_learned(pending_replies::page_reply& outgoing);
 
-  // -- status
+  // -- status (acceptor_status.cpp)
 
   using explanation = caf::typed_response_promise<message<schema::RoleStatus>>;
   explanation on_explain(slot_number slot);

@@ -1,0 +1,142 @@
+// Stable storage and disk space.
+#include "synod/actors/acceptor/acceptor.hpp"
+
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+// -- stable storage -----------------------------------------------------------
+
+/// Schedules a write through the mailbox, so that the messages already in it share the sync (group commit). If a write is in
+/// flight, its completion starts the next one.
+void acceptor::sync_soon() {
+  if (sync_pending_ || (log_->writing() && !replies_.has_due_votes()))
+    return;
+  sync_pending_ = true;
+  send(this, sync_atom_v);
+}
+
+void acceptor::on_sync() {
+  sync_pending_ = false;
+  if (replies_.has_due_votes())
+    send_due_replies();
+  submit_log_work();
+}
+
+/// A disk error stops the process, unless the disk is full and `when_full` is set.
+disk::completion acceptor::when_done(std::function<void()> then, std::function<void()> when_full) {
+  return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
+            auto is_full = when_full && is_disk_full(failure);
+            if (failure && !is_full)
+              return fail(failure);
+            is_full ? when_full() : then();
+            on_disk_progress();
+          }};
+}
+
+void acceptor::submit(disk_work work, std::function<void()> then, std::function<void()> when_full) {
+  environment_->files().submit(work.lane, std::move(work.run), when_done(std::move(then), std::move(when_full)));
+}
+
+void acceptor::on_disk_progress() {
+  update_disk_state();
+  // Update the highest slot before sending votes. Otherwise a read could miss a slot that is already decided.
+  accepted_.durable(log_->durable());
+  release_segments();
+  send_due_replies();
+  submit_log_work();
+}
+
+void acceptor::submit_log_work() {
+  if (auto write = log_->next_write()) {
+    replies_.on_write_started();
+    ++syncs_;
+    writes_since_ = clock().now();
+    environment_->files().append(std::move(*write), when_done([this] {
+                                   log_->written();
+                                   writes_since_.reset();
+                                 }));
+  }
+  if (auto release = log_->next_release())
+    submit(std::move(*release), [this] { log_->released(); });
+  if (auto segment = log_->next_segment()) {
+    segment_backoff_.tried(clock().now());
+    submit(
+      std::move(*segment), [this] { log_->segment_prepared(); }, [this] { log_->segment_failed(); });
+    measure_disk_space();
+  }
+}
+
+void acceptor::fail(const caf::error& why) {
+  environment_->fatal("acceptor: " + text_of(why));
+  quit(why);
+}
+
+// -- disk space ---------------------------------------------------------------
+
+bool acceptor::has_space_for_promise() const {
+  return log_->has_space(record_kind::promise, small_record_bytes, disk_space_.full());
+}
+
+void acceptor::measure_disk_space() {
+  if (std::exchange(measuring_disk_space_, true))
+    return;
+  auto free_bytes = std::make_shared<uint64_t>(0);
+  auto measure = [&files = environment_->files(), directory = log_->directory(), free_bytes]() -> caf::error {
+    auto measured = files.free_bytes(directory);
+    if (!measured)
+      return measured.error();
+    *free_bytes = *measured;
+    return caf::none;
+  };
+  submit({disk::lane::background, std::move(measure)}, [this, free_bytes] {
+    measuring_disk_space_ = false;
+    disk_space_.set_free_bytes(*free_bytes);
+  });
+}
+
+/// Logs and reports each change between full and not full.
+void acceptor::update_disk_state() {
+  disk_space_.lacks_segment(log_->lacks_segment());
+  if (!log_->lacks_segment())
+    segment_backoff_.reset();
+  auto full = disk_space_.take_change();
+  if (!full)
+    return;
+  log_->set_disk_full(*full);
+  auto left_bytes = disk_space_.free_bytes().value_or(0);
+  if (*full) {
+    events_.changed("out of disk space",
+                    log_->lacks_segment() ? "cannot create a log segment" : "free space is below the reserve",
+                    {{"free_bytes", left_bytes}});
+    environment_->log().warn(
+      "acceptor: the disk is full: free_bytes={} disk-reserve={}; this acceptor gets no new slots until you free space in {}",
+      left_bytes, options_.reserve_bytes, environment_->data_directory().string());
+  } else {
+    events_.changed("ready for new slots", "the disk has enough free space", {{"free_bytes", left_bytes}});
+    environment_->log().info("acceptor: disk space is available again: free_bytes={}", left_bytes);
+  }
+  report_disk_state();
+}
+
+/// A lost report is harmless, because a full disk is reported on every tick, and reports expire at the leader.
+void acceptor::report_disk_state() {
+  if (leader_)
+    send_p2b({leader_, replies_.durable_ballot(), {}, 0});
+}
+
+void acceptor::on_tick() {
+  delayed_send(this, disk_check_interval, tick_atom_v);
+  report_lease_expiry();
+  measure_disk_space();
+  if (log_->lacks_segment() && segment_backoff_.due(clock().now())) {
+    log_->try_segment_again();
+    submit_log_work();
+  }
+  if (disk_space_.full())
+    report_disk_state();
+}
+
+} // namespace synod

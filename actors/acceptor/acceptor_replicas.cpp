@@ -1,0 +1,94 @@
+// The requests of replicas: reads, catching up and log truncation.
+#include "synod/actors/acceptor/acceptor.hpp"
+
+namespace synod {
+
+// -- reads and catch-up -------------------------------------------------------
+
+// Replies with the highest slot that this acceptor may have helped to decide. Only durable pvalues count: others got no vote.
+void acceptor::on_ask_highest(const message<schema::AskHighest>& request) {
+  builder<schema::Highest> answer;
+  answer->setAcceptor(options_.node);
+  answer->setRound(request->getRound());
+  answer->setSlot(accepted_.highest_durable());
+  send(caf::actor_cast<replica_actor>(current_sender()), answer.finish());
+}
+
+// Sends accepted pvalues to a lagging replica, which compares the replies of a quorum to find the decided ones.
+void acceptor::on_learn(const message<schema::Learn>& request) {
+  pending_replies::page_reply outgoing;
+  outgoing.to = current_sender();
+  outgoing.key = {true, 0, request->getFirstSlot(), 0, request->getWithValues()};
+  learners_.on_request(caf::actor_cast<caf::actor_addr>(outgoing.to), request->getAckOffset());
+  if (replies_.is_pending(outgoing.to, outgoing.key))
+    return events_.ignored("learn", "the reply to the same request is waiting for the disk",
+                           {{"first_slot", outgoing.key.first}});
+  outgoing.content = accepted_.durable_page_of(outgoing.key.first, no_end, outgoing.key.with_values, options_.piece_bytes);
+  if (outgoing.content.next == no_end) // The page must not cover slots that may be accepted later.
+    outgoing.content.next = std::max(outgoing.key.first, accepted_.highest() + 1);
+  if (!learners_.admit(page_header_bytes + outgoing.content.bytes, clock().now(), outgoing.ack_offset))
+    return events_.ignored("learn", "the replica has too many unacknowledged bytes", {{"first_slot", outgoing.key.first}});
+  auto record = outgoing.content.waits_for;
+  reply_when_durable(std::move(outgoing), record);
+}
+
+// -- log truncation -----------------------------------------------------------
+
+// A replica reports its durable snapshot. Slots that f+1 snapshots cover are truncated (section 4.2).
+void acceptor::on_durable(const message<schema::Durable>& report) {
+  reconfigure(report->getConfigurations());
+  if (!truncation_.on_report(report->getNode(), report->getBelow(), report->getKeepFrom(), clock().now()))
+    events_.ignored("snapshot report", "the replica is not a member", {{"replica", node_ref{report->getNode()}}});
+  auto first_kept = first_to_keep();
+  if (first_kept <= accepted_.first_kept())
+    return; // The report is recorded, but allows no further truncation.
+  if (!log_->has_space(record_kind::collected, small_record_bytes, disk_space_.full())) // The next report tries again.
+    return events_.delayed("log truncation", "the disk is full", {{"first_kept", first_kept}});
+  events_.changed("truncating its log", "enough replicas hold a snapshot", {{"first_kept", first_kept}});
+  accepted_.truncate(first_kept);
+  log_->carry({ballot_, first_kept});
+  builder<schema::Collected> truncated;
+  truncated->setFirstKept(first_kept);
+  truncation_record_ = log_->append(record_kind::collected, truncated.finish().content()).number;
+  sync_soon();
+}
+
+/// Each report carries the configurations known to its sender. Adopts the latest one if it is new.
+void acceptor::reconfigure(schema::Configurations::Reader report) {
+  auto list = report.getList();
+  if (list.size() == 0 || list[list.size() - 1].getConfiguration().getNumber() <= truncation_.members().number())
+    return;
+  auto known = configurations_of(report);
+  if (known.empty())
+    return events_.ignored("configurations", "the list in a snapshot report is invalid");
+  truncation_.reconfigure(known.latest());
+  events_.changed("in a new configuration", "a replica reported it", {{"configuration", known.latest().number()}});
+}
+
+/// Honours the reservations of replicas that fetch a snapshot, unless they cost more than `spare_limit_bytes` of extra log.
+slot_number acceptor::first_to_keep() const {
+  auto now = clock().now();
+  auto spared = truncation_.first_kept(true, now), needed = truncation_.first_kept(false, now);
+  auto segment_of = [this](slot_number slot) { return accepted_.first_segment(slot).value_or(log_->last_segment()); };
+  auto bytes = (segment_of(needed) - segment_of(spared)) * log_->segment_bytes();
+  return bytes <= options_.spare_limit_bytes ? spared : needed;
+}
+
+bool acceptor::is_truncated(slot_number slot) const {
+  return slot > 0 && slot < accepted_.first_kept();
+}
+
+/// A vote for a truncated slot must wait until both the ballot and the truncation are durable.
+record_number acceptor::truncated_vote_record() const {
+  return std::max(replies_.ballot_waits_for(), truncation_record_);
+}
+
+/// Waits until the truncation is durable. Otherwise, after a crash, the missing slots would look as if they were never accepted.
+void acceptor::release_segments() {
+  if (truncation_record_ == 0 || truncation_record_ > log_->durable())
+    return;
+  truncation_record_ = 0;
+  log_->release_before(accepted_.first_segment());
+}
+
+} // namespace synod
