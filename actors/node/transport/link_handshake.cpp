@@ -157,8 +157,6 @@ void link_handshake::start() {
 void link_handshake::receive(std::string_view bytes) {
   if (refusal_ || bytes.empty())
     return;
-  if (received_bytes_ == 0 && bytes.starts_with("synod"))
-    return refuse("it runs a version of Synod without TLS; stop all nodes and upgrade them together");
   if (!tls_ && bytes.front() != SSL3_RT_HANDSHAKE)
     return refuse(not_synod);
   if ((received_bytes_ += bytes.size()) > max_bytes)

@@ -137,7 +137,6 @@ TEST_CASE_FIXTURE(fixture, "foreign, endless and replayed handshakes are refused
     return subject.refusal().value_or("");
   };
   CHECK(refusal_of("GET / HTTP/1.1\r\n\r\n") == "it is not a process of Synod");
-  CHECK(refusal_of("synod\3").starts_with("it runs a version of Synod without TLS"));
   CHECK(refusal_of(std::string(link_handshake::max_bytes + 1, '\x16')) == "its handshake is too long");
   CHECK(refusal_of({"\x16\3\1\0\4\1\1\xff\xff", 9}) != ""); // Announces 128 KiB.
   CHECK(refusal_of(recorded) == "it did not prove that it knows the cluster's secret");
