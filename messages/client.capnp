@@ -44,7 +44,7 @@ struct Request {
 
 struct Query {
   # Client or gateway to replica: read-only operations, which take no slot.
-  number @0 :UInt64;         # chosen by the client; repeated in Answers
+  number @0 :UInt64;         # chosen by the client; repeated in QueryReplies
   operations @1 :Operations; # commands and versions
 }
 
@@ -71,31 +71,31 @@ struct Opened {
   number @0 :UInt64;         # from the Open
   union {
     session @1 :UInt64;      # the session's id
-    refused @2 :Void;        # see `why`
+    refused @2 :Void;        # see `reason`
     tooMany @3 :Void;        # the session limit is reached
-    behind @5 :Void;         # the replica is lagging and fetches a snapshot; try another replica
+    lagging @5 :Void;        # the replica is lagging and fetches a snapshot; try another replica
   }
-  why @4 :Text;              # reason for the refusal; empty if the replica's queue is full
+  reason @4 :Text;           # reason for the refusal; empty if the replica's queue is full
 }
 
-struct Responses {
+struct CommandReplies {
   # Replica to client: replies to commands <session, firstCid + i>, in order.
   session @0 :UInt64;
   firstCid @1 :UInt64;
   replies @2 :List(Reply);
-  answered @3 :UInt32;       # number of valid entries at the front of `replies`; the rest follows in another message
+  replyCount @3 :UInt32;     # number of valid entries at the front of `replies`; the rest follows in another message
   sessionEnded @4 :Bool;     # the session is unknown or closed, so no further commands of it will be performed
-  refused @5 :Bool;          # the replica did not accept the commands; see `why`
+  refused @5 :Bool;          # the replica did not accept the commands; see `reason`
   ackOffset @6 :UInt64;      # flow control; the client returns it in Received
-  why @7 :Text;              # reason for the refusal; empty if the replica's queue is full
+  reason @7 :Text;           # reason for the refusal; empty if the replica's queue is full
 }
 
-struct Answers {
+struct QueryReplies {
   # Replica to client: replies to the operations of a query, starting at index `first`.
   number @0 :UInt64;         # from the Query
   first @1 :UInt32;
   replies @2 :List(Reply);
-  answered @3 :UInt32;       # number of valid entries at the front of `replies`; the rest follows in another message
+  replyCount @3 :UInt32;     # number of valid entries at the front of `replies`; the rest follows in another message
   refused @4 :Bool;          # nothing was read, because too many reads wait at the replica
   ackOffset @5 :UInt64;      # flow control; the client returns it in Received
 }

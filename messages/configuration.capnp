@@ -22,8 +22,8 @@ struct Configuration {
 
 struct Configurations {
   # The latest configurations, in ascending order.
-  list @0 :List(Ruling);
-  struct Ruling {
+  list @0 :List(Entry);
+  struct Entry {
     firstSlot @0 :UInt64;    # the configuration applies from this slot
     configuration @1 :Configuration;
   }

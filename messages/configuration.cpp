@@ -16,19 +16,19 @@ configuration::configuration(uint64_t number, std::vector<member> nodes, node_se
 
 node_set configuration::with(std::string_view role) const {
   node_set found;
-  for (auto& each : nodes_)
-    if (each.has(role))
-      found.insert(each.id);
+  for (auto& node : nodes_)
+    if (node.has(role))
+      found.insert(node.id);
   return found;
 }
 
 const member* configuration::find(node_id id) const {
-  auto found = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.id == id; });
+  auto found = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& node) { return node.id == id; });
   return found == nodes_.end() ? nullptr : &*found;
 }
 
 const member* configuration::find(const std::string& name) const {
-  auto found = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.name == name; });
+  auto found = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& node) { return node.name == name; });
   return found == nodes_.end() ? nullptr : &*found;
 }
 
@@ -42,13 +42,13 @@ std::optional<std::string> check_successor(const configuration& next, const conf
     return "at most " + std::to_string(configuration::max_removed) + " nodes can be removed in the lifetime of a cluster";
   std::set<node_id> ids;
   std::set<std::string> names;
-  for (auto& each : next.nodes()) {
-    if (each.name.empty() || each.host.empty() || each.port == 0 || each.roles.empty())
-      return "node '" + each.name + "' has no name, address or role";
-    if (!ids.insert(each.id).second || !names.insert(each.name).second)
-      return "node '" + each.name + "' is named twice, or has the id of another one";
-    if (next.removed().contains(each.id))
-      return "node '" + each.name + "' has id " + std::to_string(each.id) + " of a node that was removed; ids cannot be reused";
+  for (auto& node : next.nodes()) {
+    if (node.name.empty() || node.host.empty() || node.port == 0 || node.roles.empty())
+      return "node '" + node.name + "' has no name, address or role";
+    if (!ids.insert(node.id).second || !names.insert(node.name).second)
+      return "node '" + node.name + "' is named twice, or has the id of another one";
+    if (next.removed().contains(node.id))
+      return "node '" + node.name + "' has id " + std::to_string(node.id) + " of a node that was removed; ids cannot be reused";
   }
   for (auto* members : {&next.replicas(), &next.leaders(), &next.acceptors()})
     if (members->empty())
@@ -58,15 +58,16 @@ std::optional<std::string> check_successor(const configuration& next, const conf
 
 configuration configuration_of(schema::Configuration::Reader source) {
   std::vector<member> nodes;
-  for (auto each : source.getNodes()) {
-    member node{each.getId(), each.getName().cStr(), each.getHost().cStr(), each.getPort(), {}, each.getSince(), each.getToken()};
-    for (auto role : each.getRoles())
+  for (auto source_node : source.getNodes()) {
+    member node{source_node.getId(),    source_node.getName().cStr(), source_node.getHost().cStr(), source_node.getPort(), {},
+                source_node.getSince(), source_node.getToken()};
+    for (auto role : source_node.getRoles())
       node.roles.emplace_back(role.cStr());
     nodes.push_back(std::move(node));
   }
   node_set removed;
-  for (auto each : source.getRemoved())
-    removed.insert(each);
+  for (auto id : source.getRemoved())
+    removed.insert(id);
   return {source.getNumber(), std::move(nodes), std::move(removed)};
 }
 
@@ -87,33 +88,35 @@ void write(const configuration& source, schema::Configuration::Builder to) {
   }
   auto removed = to.initRemoved(static_cast<unsigned>(source.removed().size()));
   unsigned i = 0;
-  for (auto each : source.removed())
-    removed.set(i++, each);
+  for (auto id : source.removed())
+    removed.set(i++, id);
 }
 
 const configuration& configurations::for_slot(slot_number slot) const {
-  auto later = std::find_if(all_.rbegin(), all_.rend(), [slot](auto& x) { return x.from <= slot; });
+  auto later = std::find_if(all_.rbegin(), all_.rend(), [slot](auto& entry) { return entry.from <= slot; });
   return later == all_.rend() ? all_.front().config : later->config;
 }
 
 const configuration* configurations::find(uint64_t number) const {
-  auto found = std::find_if(all_.begin(), all_.end(), [number](auto& x) { return x.config.number() == number; });
+  auto found = std::find_if(all_.begin(), all_.end(), [number](auto& entry) { return entry.config.number() == number; });
   return found == all_.end() ? nullptr : &found->config;
 }
 
 bool configurations::promised(slot_number first, slot_number end, const node_set& answered) const {
-  return first >= first_slot() && !any(first, end, [&](auto& x) { return !x.quorum(phase::promise).satisfied_by(answered); });
+  return first >= first_slot()
+         && !any(first, end, [&](auto& config) { return !config.quorum(phase::promise).satisfied_by(answered); });
 }
 
 bool configurations::promises_need_one_of(const node_set& subset, slot_number first) const {
-  return first >= first_slot() && !any(first, no_end, [&](auto& x) { return !x.quorum(phase::promise).needs_one_of(subset); });
+  return first >= first_slot()
+         && !any(first, no_end, [&](auto& config) { return !config.quorum(phase::promise).needs_one_of(subset); });
 }
 
 node_set configurations::acceptors(slot_number first, slot_number end) const {
   node_set found;
-  any(first, end, [&](auto& x) {
-    for (auto each : x.acceptors())
-      found.insert(each);
+  any(first, end, [&](auto& config) {
+    for (auto acceptor : config.acceptors())
+      found.insert(acceptor);
     return false;
   });
   return found;
@@ -127,15 +130,16 @@ void configurations::add(configuration next, slot_number from) {
 
 configurations configurations_of(schema::Configurations::Reader source) {
   configurations found;
-  for (auto each : source.getList()) {
-    auto encoded = each.getConfiguration();
+  for (auto entry : source.getList()) {
+    auto encoded = entry.getConfiguration();
     if (encoded.getNodes().size() > configuration::max_nodes || encoded.getRemoved().size() > configuration::max_removed)
       return {};
     auto config = configuration_of(encoded);
-    auto follows = found.empty() || (config.number() == found.latest().number() + 1 && each.getFirstSlot() > found.latest_from());
+    auto follows =
+      found.empty() || (config.number() == found.latest().number() + 1 && entry.getFirstSlot() > found.latest_from());
     if (!follows)
       return {};
-    found.add(std::move(config), each.getFirstSlot());
+    found.add(std::move(config), entry.getFirstSlot());
   }
   return found;
 }

@@ -20,8 +20,8 @@ class node_set {
 public:
   node_set() = default;
   node_set(std::initializer_list<node_id> nodes) {
-    for (auto each : nodes)
-      insert(each);
+    for (auto node : nodes)
+      insert(node);
   }
 
   /// Returns false if the node was already in the set.
@@ -58,13 +58,14 @@ public:
 
   /// Returns whether `answered` contains a quorum. Nodes that are not acceptors do not count.
   bool satisfied_by(const node_set& answered) const {
-    auto members = std::count_if(answered.begin(), answered.end(), [this](auto each) { return acceptors_->contains(each); });
+    auto members = std::count_if(answered.begin(), answered.end(), [this](auto node) { return acceptors_->contains(node); });
     return static_cast<size_t>(members) >= needed_;
   }
 
   /// Returns whether every quorum contains a node of `subset`.
   bool needs_one_of(const node_set& subset) const {
-    auto others = std::count_if(acceptors_->begin(), acceptors_->end(), [&](auto each) { return !subset.contains(each); });
+    auto others =
+      std::count_if(acceptors_->begin(), acceptors_->end(), [&](auto acceptor) { return !subset.contains(acceptor); });
     return static_cast<size_t>(others) < needed_;
   }
 
@@ -110,10 +111,10 @@ public:
 
   /// Returns a copy with other quorum sizes. Their sum must exceed the number of acceptors.
   configuration with_quorums(size_t promises_needed, size_t accepts_needed) const {
-    auto x = *this;
-    x.promises_needed_ = promises_needed;
-    x.accepts_needed_ = accepts_needed;
-    return x;
+    auto copy = *this;
+    copy.promises_needed_ = promises_needed;
+    copy.accepts_needed_ = accepts_needed;
+    return copy;
   }
 
   uint64_t number() const { return number_; }
@@ -183,7 +184,7 @@ public:
   const configuration* find(uint64_t number) const;
   /// Returns whether any configuration in the list contains the node.
   bool knows(node_id node) const {
-    return any(1, no_end, [node](auto& x) { return x.find(node) != nullptr; });
+    return any(1, no_end, [node](auto& config) { return config.find(node) != nullptr; });
   }
   /// Returns the first slot to which the latest configuration applies.
   slot_number latest_from() const { return all_.back().from; }

@@ -16,19 +16,19 @@ struct Ping {
   # Leader to leader, every ping interval. The receiver answers with a Pong.
   node @0 :UInt32;
   wallClock @1 :Int64;       # milliseconds since 1970
-  asksToLead @2 :Bool;       # asks the receiver to start an election
+  requestsElection @2 :Bool; # asks the receiver to start an election
   ballot @3 :Paxos.Ballot;   # the sender's ballot if it is active, otherwise the ballot that it watches
   clusterTime @4 :ClusterTime; # set only by the active leader
-  wasAsked @5 :Bool;         # the sender became active in a planned election, which does not count as a conflict
+  wasPlanned @5 :Bool;       # the sender became active in a planned election, which does not count as a conflict
 }
 
 struct Pong {
-  # Leader to leader: the answer to a Ping. A Pong of the active leader restarts the receiver's timeout.
+  # Leader to leader: the reply to a Ping. A Pong of the active leader restarts the receiver's timeout.
   node @0 :UInt32;
   ballot @1 :Paxos.Ballot;   # the highest ballot that the sender knows
   active @2 :Bool;           # the sender is active and not stalled
   wallClock @3 :Int64;
-  hears @4 :Bool;            # the sender is not active, but has contact with the leader that it watches
+  hasLeaderContact @4 :Bool; # the sender is not active, but has contact with the leader that it watches
   decidedBelow @5 :UInt64;   # all lower slots are decided
   clusterTime @6 :ClusterTime;
   performedBelow @7 :UInt64; # slot_out of the sender's local replica; 0 if unknown

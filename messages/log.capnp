@@ -11,7 +11,7 @@ struct Promise {
   ballot @0 :Paxos.Ballot;
 }
 
-struct Collected {
+struct Truncation {
   # Log truncation: the acceptor has dropped all slots below `firstKept`.
   firstKept @0 :UInt64;
 }
@@ -42,8 +42,8 @@ struct Identity {
   node @2 :Text;
   id @3 :UInt32;             # the node id, as used in votes, ballots and messages
   token @4 :UInt64;          # random id of this data directory; never 0
-  holds @5 :List(Text);      # the directory's entries at the last start; the directory is incomplete if one is missing
-  agreement @6 :Text;        # the shared settings, one per line; only the members may change
+  requiredEntries @5 :List(Text); # the directory's entries at the last start; the directory is incomplete if one is missing
+  sharedSettings @6 :Text;   # the shared settings, one per line; only the members may change
 }
 
 struct KnownNodes {
@@ -59,7 +59,7 @@ struct KnownNodes {
 
 struct KnownConfigurations {
   # The decided configurations that a node knows.
-  beginning @0 :Configurations; # the initial configuration; empty if this node joined later
+  initial @0 :Configurations; # the initial configuration; empty if this node joined later
   last @1 :Configurations;   # the latest configurations
   left @2 :Bool;             # the node was removed and has shut down
 }

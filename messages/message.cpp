@@ -61,7 +61,7 @@ void visit_field(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field 
   }
 }
 
-/// Rejects a union member of a later version, which readers would mistake for a known member.
+/// Refuses a union member of a later version, which readers would mistake for a known member.
 [[noreturn]] void refuse_kind() {
   KJ_FAIL_REQUIRE("a member of a union that is not known");
 }

@@ -151,16 +151,16 @@ caf::error save_words(caf::serializer& sink, std::span<const uint64_t> words);
 caf::error load_words(caf::deserializer& source, const capnp::StructSchema& schema, block_ptr& content);
 
 template <class S>
-caf::error inspect(caf::serializer& sink, message<S>& x) {
-  return save_words(sink, x.words());
+caf::error inspect(caf::serializer& sink, message<S>& content) {
+  return save_words(sink, content.words());
 }
 
 template <class S>
-caf::error inspect(caf::deserializer& source, message<S>& x) {
+caf::error inspect(caf::deserializer& source, message<S>& payload) {
   block_ptr content;
   if (auto problem = load_words(source, capnp::Schema::from<S>(), content))
     return problem;
-  x = message<S>{std::move(content)};
+  payload = message<S>{std::move(content)};
   return caf::none;
 }
 

@@ -13,11 +13,11 @@ struct Hello {
   cluster @1 :Text;
   node @2 :Text;
   roles @3 :List(Text);      # role names, in the order of the handles
-  refusal @4 :Text;          # why the sender rejects the receiver; empty otherwise
+  refusal @4 :Text;          # why the sender refuses the receiver; empty otherwise
   token @5 :UInt64;          # of the sender's data directory
-  agreement @6 :Text;        # the settings that must be equal on all nodes, one per line
+  sharedSettings @6 :Text;   # the settings that must be equal on all nodes, one per line
   known @7 :Log.KnownNodes;  # the other nodes' data directories, as the sender knows them
-  takes @8 :Bool;            # the sender has checked the receiver's Hello and accepts it; the handles are attached
+  accepts @8 :Bool;          # the sender has checked the receiver's Hello and accepts it; the handles are attached
   id @9 :UInt32;             # of the sender
   host @10 :Text;            # the sender's address, from its cluster file
   port @11 :UInt16;
@@ -75,7 +75,7 @@ struct RoleStatus {
 }
 
 struct NodeStatus {
-  # Node to synod-ctl: the answer to status or explain.
+  # Node to synod-ctl: the reply to status or explain.
   node @0 :Text;
   version @1 :Text;
   roles @2 :List(RoleStatus);
@@ -83,7 +83,7 @@ struct NodeStatus {
   struct Connection {
     node @0 :Text;
     up @1 :Bool;
-    problem @2 :Text;        # why the connection was rejected
+    problem @2 :Text;        # why the connection was refused
   }
   residentBytes @4 :UInt64;  # memory of the node's process; 0: not known
   uptimeMs @5 :UInt64;

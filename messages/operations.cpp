@@ -13,37 +13,37 @@ public:
 
   std::span<const uint8_t> rest() const { return {at_, end_}; }
 
-  bool take(uint8_t& x) {
+  bool take(uint8_t& byte) {
     if (at_ == end_)
       return false;
-    x = *at_++;
+    byte = *at_++;
     return true;
   }
   /// Reads a varint of at most 28 bits, which suffices for any size in a message.
-  bool take_number(size_t& x) {
+  bool take_number(size_t& number) {
     uint8_t byte = 0x80;
-    x = 0;
+    number = 0;
     for (unsigned shift = 0; (byte & 0x80) != 0; shift += 7) {
       if (shift == 28 || !take(byte))
         return false;
-      x |= size_t{byte & 0x7fu} << shift;
+      number |= size_t{byte & 0x7fu} << shift;
     }
     return true;
   }
-  bool take_text(std::string_view& x) {
+  bool take_text(std::string_view& text) {
     size_t size = 0;
     if (!take_number(size) || size > static_cast<size_t>(end_ - at_))
       return false;
-    x = {reinterpret_cast<const char*>(at_), size};
+    text = {reinterpret_cast<const char*>(at_), size};
     at_ += size;
     return true;
   }
-  bool take_uint64(uint64_t& x) {
+  bool take_uint64(uint64_t& number) {
     if (end_ - at_ < 8)
       return false;
-    x = 0;
+    number = 0;
     for (int i = 0; i < 8; ++i)
-      x |= uint64_t{*at_++} << 8 * i;
+      number |= uint64_t{*at_++} << 8 * i;
     return true;
   }
 
@@ -144,7 +144,7 @@ void operation_reader::begin(schema::Operations::Reader all) {
 bool operation_reader::next(operation& into) {
   struct storing_listener {
     operation& into;
-    void on_text(std::string_view x) { into.texts_.push_back(x); }
+    void on_text(std::string_view text) { into.texts_.push_back(text); }
     void on_list() { into.ends_.push_back(into.texts_.size()); }
     void on_watched(std::string_view key, uint64_t version) { into.watched_.push_back({key, version}); }
   };

@@ -121,8 +121,8 @@ public:
       fixed_uint64(version);
     }
     count(static_cast<size_t>(std::ranges::distance(commands)));
-    for (auto&& each : commands)
-      list(each);
+    for (auto&& command : commands)
+      list(command);
   }
 
   /// Appends operations that are already packed.
@@ -176,8 +176,8 @@ private:
   template <class Texts>
   void list(const Texts& texts) {
     count(std::size(texts));
-    for (auto& each : texts)
-      text(each);
+    for (auto& word : texts)
+      text(word);
   }
 
   std::string bytes_;

@@ -18,7 +18,7 @@ struct Batch {
   requests @1 :List(Client.Request);
   rules @2 :UInt16;          # version of the rules for performing commands (versions.hpp); 0 in a leader's no-op
   lost @3 :Bool;             # no surviving log had a value for this slot (synod-ctl restore --past-gaps)
-  fails @4 :Bool;            # all commands count as failed (synod-ctl restore --fail-slot)
+  failed @4 :Bool;           # all commands count as failed (synod-ctl restore --fail-slot)
 }
 
 struct Pvalue {
@@ -40,12 +40,12 @@ struct P1a {
 }
 
 struct P1b {
-  # Acceptor to leader: the promised ballot, and one piece of the accepted pvalues of about 1 MiB at most.
+  # Acceptor to leader: the promised ballot, and one chunk of the accepted pvalues of about 1 MiB at most.
   acceptor @0 :UInt32;
   ballot @1 :Ballot;
   scout @2 :UInt64;
-  firstSlot @3 :UInt64;      # the piece covers slots from here ...
-  nextSlot @4 :UInt64;       # ... up to, not including, this one; 0: this piece is the last
+  firstSlot @3 :UInt64;      # the chunk covers slots from here ...
+  nextSlot @4 :UInt64;       # ... up to, not including, this one; 0: this chunk is the last
   decidedBelow @5 :UInt64;   # the acceptor knows that every slot below is decided
   pvalues @6 :List(Data);    # each an encoded Pvalue, one per slot, the one with the highest ballot
   wallClock @7 :Int64;       # of the acceptor's host, milliseconds since 1970
@@ -56,16 +56,16 @@ struct P1b {
 struct AskLease {
   # Active leader to acceptors, periodically: promise no ballot of another node for the duration of a lease.
   ballot @0 :Ballot;         # the active ballot
-  asked @1 :Int64;           # send time on the leader's boot clock, in nanoseconds; repeated in Lease
-  givesUp @2 :Bool;          # releases the lease of this ballot and of the sender's earlier ballots
+  requestedAt @1 :Int64;     # send time on the leader's boot clock, in nanoseconds; repeated in Lease
+  releases @2 :Bool;         # releases the lease of this ballot and of the sender's earlier ballots
 }
 
 struct Lease {
-  # Acceptor to leader: grants the lease for the duration in the cluster file, unless `waits` is set.
+  # Acceptor to leader: grants the lease for the duration in the cluster file, unless `waitingBallot` is set.
   acceptor @0 :UInt32;
   ballot @1 :Ballot;         # the leader's ballot, which the acceptor has durably promised
-  asked @2 :Int64;
-  waits @3 :Ballot;          # if not the bottom: this ballot waits for the lease to expire, so the lease is not renewed
+  requestedAt @2 :Int64;
+  waitingBallot @3 :Ballot;  # if not the bottom: this ballot waits for the lease to expire, so the lease is not renewed
 }
 
 struct P2b {

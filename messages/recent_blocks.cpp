@@ -16,12 +16,12 @@ void recent_blocks::add(uint64_t number, block_ptr content) {
 }
 
 std::optional<uint64_t> recent_blocks::number_of(const block& content) const {
-  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& each) { return each.second.get() == &content; });
+  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& entry) { return entry.second.get() == &content; });
   return found == blocks_.end() ? std::nullopt : std::optional{found->first};
 }
 
 block_ptr recent_blocks::at(uint64_t number) const {
-  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& each) { return each.first == number; });
+  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& block) { return block.first == number; });
   return found == blocks_.end() ? nullptr : found->second;
 }
 

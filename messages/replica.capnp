@@ -74,10 +74,10 @@ struct Accepted {
 }
 
 struct Learned {
-  # Acceptor to replica: the answer to Learn, as one piece of bounded size.
+  # Acceptor to replica: the reply to Learn, as one chunk of bounded size.
   acceptor @0 :UInt32;
   firstSlot @1 :UInt64;
-  nextSlot @2 :UInt64;       # the piece covers [firstSlot, nextSlot)
+  nextSlot @2 :UInt64;       # the chunk covers [firstSlot, nextSlot)
   decidedBelow @3 :UInt64;
   accepted @4 :List(Accepted);
   pvalues @5 :List(Data);    # each an encoded Pvalue, in the order of `accepted`, when values were asked for
@@ -103,7 +103,7 @@ struct AskSnapshot {
 }
 
 struct SnapshotChunk {
-  # The answer to AskSnapshot.
+  # The reply to AskSnapshot.
   node @0 :UInt32;           # the sender
   token @1 :UInt64;          # identifies the snapshot; 0 if none is available, so retry later or at another replica
   slotOut @2 :UInt64;        # the snapshot covers all lower slots

@@ -76,6 +76,12 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::decided)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::send_blocked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::io_completed)
 
+// CAF sends the names of types, as spelled below. These two spellings are part of version 9 of the protocol.
+namespace synod::schema {
+using Responses = CommandReplies;
+using Answers = QueryReplies;
+} // namespace synod::schema
+
 CAF_BEGIN_TYPE_ID_BLOCK(synod, first_custom_type_id)
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::P1a>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::P1b>) )
@@ -188,22 +194,22 @@ using replica_actor =
                      caf::reacts_to<tick_atom>>;
 
 /// An actor that sends requests and queries to replicas.
-using client_actor = caf::typed_actor<caf::reacts_to<message<schema::Opened>>, caf::reacts_to<message<schema::Responses>>,
-                                      caf::reacts_to<message<schema::Answers>>>;
+using client_actor = caf::typed_actor<caf::reacts_to<message<schema::Opened>>, caf::reacts_to<message<schema::CommandReplies>>,
+                                      caf::reacts_to<message<schema::QueryReplies>>>;
 
 /// A client for the other actors of its process (actors/client/client.hpp).
 using session_actor =
   role_actor::extend<caf::replies_to<perform_atom, message<schema::Operations>>::with<message<schema::Replies>>,
                      caf::replies_to<query_atom, message<schema::Operations>>::with<message<schema::Replies>>, // read-only
                      caf::reacts_to<message<schema::Opened>>,                                                  // from a replica
-                     caf::reacts_to<message<schema::Responses>>,                                               // from a replica
-                     caf::reacts_to<message<schema::Answers>>,                                                 // from a replica
+                     caf::reacts_to<message<schema::CommandReplies>>,                                          // from a replica
+                     caf::reacts_to<message<schema::QueryReplies>>,                                            // from a replica
                      caf::reacts_to<tick_atom>>;
 
 /// Lets clients of some protocol use the state machine.
-using gateway_actor = role_actor::extend<caf::reacts_to<message<schema::Opened>>,    // from its replica
-                                         caf::reacts_to<message<schema::Responses>>, // from its replica
-                                         caf::reacts_to<message<schema::Answers>>,   // from its replica
+using gateway_actor = role_actor::extend<caf::reacts_to<message<schema::Opened>>,         // from its replica
+                                         caf::reacts_to<message<schema::CommandReplies>>, // from its replica
+                                         caf::reacts_to<message<schema::QueryReplies>>,   // from its replica
                                          caf::reacts_to<tick_atom>>;
 
 /// Receives a replica's decisions in slot order after sending `follow_atom`. Must return the ack offsets in `Received`.

@@ -1,4 +1,4 @@
-# The records of a snapshot file, in this order: head, sessions, pieces of the state, end.
+# The records of a snapshot file, in this order: head, sessions, chunks of the state, end.
 @0xe3b1f0a97c5d2486;
 
 using Client = import "client.capnp";
@@ -36,10 +36,10 @@ struct SnapshotSessions {
   }
 }
 
-struct SnapshotPiece {
-  # A piece of the state machine's serialized state. A large piece spans several records.
+struct SnapshotState {
+  # A chunk of the state machine's serialized state. A large chunk spans several records.
   bytes @0 :Data;
-  continues @1 :Bool;        # the piece continues in the next record
+  continues @1 :Bool;        # the chunk continues in the next record
 }
 
 struct SnapshotEnd {

@@ -32,16 +32,16 @@ message<schema::RoleStatus> role_status(const char* role, const std::vector<stat
 }
 
 int64_t number_in(schema::RoleStatus::Reader status, const std::string& name) {
-  for (auto each : status.getEntries())
-    if (each.isNumber() && each.getName() == name.c_str())
-      return each.getNumber();
+  for (auto entry : status.getEntries())
+    if (entry.isNumber() && entry.getName() == name.c_str())
+      return entry.getNumber();
   return 0;
 }
 
 std::string text_in(schema::RoleStatus::Reader status, const std::string& name) {
-  for (auto each : status.getEntries())
-    if (each.isText() && each.getName() == name.c_str())
-      return each.getText().cStr();
+  for (auto entry : status.getEntries())
+    if (entry.isText() && entry.getName() == name.c_str())
+      return entry.getText().cStr();
   return {};
 }
 

@@ -29,8 +29,8 @@ public:
     message<schema::Pvalue> pvalue; ///< null if the value is only on disk
   };
 
-  /// The slots for one p1b or Learned message. A page is a copy, so later accepts do not change it.
-  struct page {
+  /// The slots for one p1b or Learned message. A chunk is a copy, so later accepts do not change it.
+  struct chunk {
     struct item {
       slot_number slot = 0;
       ballot under;
@@ -39,9 +39,9 @@ public:
     };
 
     slot_number first = 1;
-    slot_number next = 1; ///< the page covers [first, next)
+    slot_number next = 1; ///< the chunk covers [first, next)
     std::vector<item> items;
-    record_number waits_for = 0; ///< send the page only after this record is durable
+    record_number waits_for = 0; ///< send the chunk only after this record is durable
     size_t bytes = 0;            ///< size of the items in a message
   };
 
@@ -61,7 +61,7 @@ public:
   std::optional<uint64_t> first_segment() const { return first_segment(first_kept_); }
   /// Like `first_segment()`, for the slots from `first` on.
   std::optional<uint64_t> first_segment(slot_number first) const {
-    auto found = std::find_if(segments_.begin(), segments_.end(), [&](auto& x) { return x.second >= first; });
+    auto found = std::find_if(segments_.begin(), segments_.end(), [&](auto& entry) { return entry.second >= first; });
     return found == segments_.end() ? std::nullopt : std::optional{found->first};
   }
 
@@ -79,9 +79,9 @@ public:
   slot_number decided_below() const { return decided_below_; }
 
   /// Returns the pvalues in [first, end) up to `limit_bytes`, but at least one if there is any. Does not read the disk.
-  page page_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
-  /// Like `page_of`, but ends the page early so that its durable pvalues need not wait for a write.
-  page durable_page_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
+  chunk chunk_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
+  /// Like `chunk_of`, but ends the chunk early so that its durable pvalues need not wait for a write.
+  chunk durable_chunk_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
 
   /// Returns the size of all values in memory. This includes `not_durable_bytes`, which the cache limit does not cover.
   size_t cached_bytes() const { return cached_bytes_; }
@@ -94,7 +94,7 @@ private:
     slot_number slot;
   };
 
-  page gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes, bool all) const;
+  chunk gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes, bool all) const;
   void evict(entry& cached);
   void evict_oldest_values();
 

@@ -1,8 +1,8 @@
 // Timestamps of recent votes, for `synod-ctl explain`.
 #pragma once
 
-#include "synod/actors/role/internal/explained.hpp"
 #include "synod/actors/role/internal/recent_slots.hpp"
+#include "synod/actors/role/internal/slot_description.hpp"
 
 #include <vector>
 
@@ -14,25 +14,25 @@ class accepted_history {
 public:
   /// Records an accept, replacing the slot's earlier history.
   void accepted(slot_number slot, ballot under, int64_t now_ms) {
-    if (auto* x = slots_.at(slot))
-      *x = {under, now_ms, 0};
+    if (auto* times = slots_.at(slot))
+      *times = {under, now_ms, 0};
   }
   /// Records the first time that the durable vote for this ballot is sent.
   void durable(slot_number slot, ballot under, int64_t now_ms) {
-    auto* x = slots_.find(slot) ? slots_.at(slot) : nullptr;
-    if (x && x->under == under && x->durable_ms == 0)
-      x->durable_ms = now_ms;
+    auto* times = slots_.find(slot) ? slots_.at(slot) : nullptr;
+    if (times && times->under == under && times->durable_ms == 0)
+      times->durable_ms = now_ms;
   }
 
   std::vector<status_entry> entries(slot_number slot) const {
-    auto* x = slots_.find(slot);
-    if (!x)
+    auto* times = slots_.find(slot);
+    if (!times)
       return {};
     std::vector<status_entry> all;
-    add(all, "last ballot", to_string(x->under));
-    add(all, "accepted at ms", x->accepted_ms);
-    if (x->durable_ms != 0)
-      add(all, "durable at ms", x->durable_ms);
+    add(all, "last ballot", to_string(times->under));
+    add(all, "accepted at ms", times->accepted_ms);
+    if (times->durable_ms != 0)
+      add(all, "durable at ms", times->durable_ms);
     return all;
   }
 

@@ -13,7 +13,7 @@ acceptor::acceptor(caf::actor_config& config, memory recovered, options opts, en
     log_{std::move(recovered.log)},
     replies_{ballot_},
     lease_{opts.lease, ballot_, opts.lease.count() > 0 ? environment->boot_clock() : granted_lease::time{0}},
-    learners_{opts.peer_limit_bytes},
+    learn_flow_{opts.peer_limit_bytes},
     truncation_{opts.members},
     options_{std::move(opts)},
     environment_{std::move(environment)},
@@ -102,9 +102,9 @@ void acceptor::promise(ballot to) {
   replies_.raise(ballot_, log_->append(record_kind::promise, promise.finish().content()).number);
 }
 
-/// Replies with the ballot and, unless that ballot preempts the scout, with one page of pvalues.
+/// Replies with the ballot and, unless that ballot preempts the scout, with one chunk of pvalues.
 void acceptor::queue_p1b(ballot requested, const pending_replies::request_key& key, const caf::strong_actor_ptr& to) {
-  pending_replies::page_reply outgoing;
+  pending_replies::chunk_reply outgoing;
   outgoing.to = to;
   outgoing.key = key;
   // If the durable ballot is high enough to preempt the scout, the reply need not wait for the disk.
@@ -113,7 +113,7 @@ void acceptor::queue_p1b(ballot requested, const pending_replies::request_key& k
     // State reduction (section 4.2): a candidate needs no pvalues of decided slots. A scout for a bounded range does.
     auto end = outgoing.key.end ? outgoing.key.end : no_end;
     auto first = std::max(outgoing.key.first, outgoing.key.end ? accepted_.first_kept() : accepted_.decided_below());
-    outgoing.content = accepted_.page_of(first, end, true, options_.piece_bytes);
+    outgoing.content = accepted_.chunk_of(first, end, true, options_.chunk_bytes);
     outgoing.content.next = outgoing.content.next >= end ? 0 : outgoing.content.next;
   }
   auto promise_waits_for = outgoing.promised == replies_.durable_ballot() ? 0 : replies_.ballot_waits_for();

@@ -5,7 +5,7 @@
 #include "synod/actors/acceptor/accepted_history.hpp"
 #include "synod/actors/acceptor/disk_space.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
-#include "synod/actors/acceptor/learners.hpp"
+#include "synod/actors/acceptor/learn_flow_control.hpp"
 #include "synod/actors/acceptor/log/log.hpp"
 #include "synod/actors/acceptor/log_truncation.hpp"
 #include "synod/actors/acceptor/pending_replies.hpp"
@@ -36,14 +36,14 @@ namespace synod {
 /// highest such ballot, notifies the lease holder, and stops renewing the lease. The waiting p1a is answered when the lease is
 /// released or expires.
 ///
-/// Bounds: see `accepted_pvalues`, `pending_replies`, `learners` and `write_ahead_log`.
+/// Bounds: see `accepted_pvalues`, `pending_replies`, `learn_flow_control` and `write_ahead_log`.
 class acceptor : public acceptor_actor::base {
 public:
   // -- setup
 
   struct options {
     node_id node;                       ///< identifies this acceptor in replies
-    size_t piece_bytes;                 ///< maximum size of a p1b or Learned, unless a single pvalue is larger
+    size_t chunk_bytes;                 ///< maximum size of a p1b or Learned, unless a single pvalue is larger
     size_t peer_limit_bytes;            ///< maximum unacknowledged bytes for one replica that catches up
     configuration members;              ///< the latest configuration known at startup; its replicas control log truncation
     uint64_t spare_limit_bytes;         ///< maximum extra log kept for replicas that fetch a snapshot
@@ -70,15 +70,15 @@ public:
   const accepted_pvalues& accepted() const { return accepted_; }
   bool is_durable(const accepted_pvalues::entry& pvalue) const { return pvalue.record <= log_->durable(); }
   uint64_t accepts() const { return accepts_; }
-  uint64_t max_unacknowledged_bytes() const { return learners_.max_unacknowledged_bytes(); }
+  uint64_t max_unacknowledged_bytes() const { return learn_flow_.max_unacknowledged_bytes(); }
   bool repaired_torn_write() const { return !log_->cut().empty(); }
   const options& limits() const { return options_; }
   bool full() const { return disk_space_.full(); }
 
 private:
   static constexpr slot_number no_end = std::numeric_limits<slot_number>::max();
-  static constexpr size_t page_header_bytes = 256;  // of a P1b or Learned, excluding its items
-  static constexpr size_t small_record_bytes = 256; // upper bound for a Promise or Collected
+  static constexpr size_t chunk_header_bytes = 256; // of a P1b or Learned, excluding its items
+  static constexpr size_t small_record_bytes = 256; // upper bound for a Promise or Truncation
   static constexpr std::chrono::seconds disk_check_interval{1};
   static constexpr std::chrono::seconds max_segment_pause{10};
 
@@ -169,11 +169,11 @@ private:
 
   // -- replies (acceptor_replies.cpp)
 
-  void reply_when_durable(pending_replies::page_reply outgoing, record_number record);
+  void reply_when_durable(pending_replies::chunk_reply outgoing, record_number record);
   void send_due_replies();
   void send_p2b(const pending_replies::vote& outgoing);
-  void send_p1b(pending_replies::page_reply& outgoing);
-  void send_learned(pending_replies::page_reply& outgoing);
+  void send_p1b(pending_replies::chunk_reply& outgoing);
+  void send_learned(pending_replies::chunk_reply& outgoing);
 
   // -- status (acceptor_status.cpp)
 
@@ -190,7 +190,7 @@ private:
   granted_lease lease_;
   std::optional<blocked_ballot> blocked_;
   bool lease_timer_pending_ = false; // a lease_atom is scheduled
-  learners learners_;
+  learn_flow_control learn_flow_;
   log_truncation truncation_;
   record_number truncation_record_ = 0; // of the latest truncation; 0 once it is durable
   options options_;

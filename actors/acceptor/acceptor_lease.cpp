@@ -15,7 +15,7 @@ constexpr granted_lease::time min_lease_timer_delay = std::chrono::milliseconds{
 void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
   report_lease_expiry();
   auto by = ballot_of(request->getBallot());
-  if (request->getGivesUp())
+  if (request->getReleases())
     return release_lease(by);
   retry_blocked_ballot();
   if (!lease_.enabled())
@@ -34,7 +34,7 @@ void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
   if (blocked_) { // Renewals would block the other leader forever.
     events_.refused("lease request", "a higher ballot is waiting for the lease to end",
                     {{"ballot", by}, {"waiting", blocked_->requested}});
-    return send_lease(leader_, request->getAsked(), blocked_->requested);
+    return send_lease(leader_, request->getRequestedAt(), blocked_->requested);
   }
   auto now = environment_->boot_clock();
   check_invariant(!lease_.forbids(by, now), "lease", "ballot {} is granted a lease while ballot {} holds one", to_string(by),
@@ -42,7 +42,7 @@ void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
   if (lease_.holder() != by || lease_.left(now).count() == 0)
     events_.changed("bound by a lease", "the leader requested one", {{"leader", node_ref{by.leader}}, {"ballot", by}});
   lease_.grant(by, now);
-  send_lease(leader_, request->getAsked(), {});
+  send_lease(leader_, request->getRequestedAt(), {});
 }
 
 void acceptor::release_lease(ballot by) {
@@ -59,12 +59,12 @@ void acceptor::report_lease_expiry() {
 }
 
 void acceptor::send_lease(const caf::strong_actor_ptr& to, int64_t requested_at, ballot waiting_ballot) {
-  builder<schema::Lease> answer;
-  answer->setAcceptor(options_.node);
-  write(ballot_, answer->initBallot());
-  answer->setAsked(requested_at);
-  write(waiting_ballot, answer->initWaits());
-  send(caf::actor_cast<leader_actor>(to), answer.finish());
+  builder<schema::Lease> reply;
+  reply->setAcceptor(options_.node);
+  write(ballot_, reply->initBallot());
+  reply->setRequestedAt(requested_at);
+  write(waiting_ballot, reply->initWaitingBallot());
+  send(caf::actor_cast<leader_actor>(to), reply.finish());
 }
 
 bool acceptor::lease_forbids(ballot requested) const {

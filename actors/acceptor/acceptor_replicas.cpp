@@ -7,26 +7,26 @@ namespace synod {
 
 // Replies with the highest slot that this acceptor may have helped to decide. Only durable pvalues count: others got no vote.
 void acceptor::on_ask_highest(const message<schema::AskHighest>& request) {
-  builder<schema::Highest> answer;
-  answer->setAcceptor(options_.node);
-  answer->setRound(request->getRound());
-  answer->setSlot(accepted_.highest_durable());
-  send(caf::actor_cast<replica_actor>(current_sender()), answer.finish());
+  builder<schema::Highest> reply;
+  reply->setAcceptor(options_.node);
+  reply->setRound(request->getRound());
+  reply->setSlot(accepted_.highest_durable());
+  send(caf::actor_cast<replica_actor>(current_sender()), reply.finish());
 }
 
 // Sends accepted pvalues to a lagging replica, which compares the replies of a quorum to find the decided ones.
 void acceptor::on_learn(const message<schema::Learn>& request) {
-  pending_replies::page_reply outgoing;
+  pending_replies::chunk_reply outgoing;
   outgoing.to = current_sender();
   outgoing.key = {true, 0, request->getFirstSlot(), 0, request->getWithValues()};
-  learners_.on_request(caf::actor_cast<caf::actor_addr>(outgoing.to), request->getAckOffset());
+  learn_flow_.on_request(caf::actor_cast<caf::actor_addr>(outgoing.to), request->getAckOffset());
   if (replies_.is_pending(outgoing.to, outgoing.key))
     return events_.ignored("learn", "the reply to the same request is waiting for the disk",
                            {{"first_slot", outgoing.key.first}});
-  outgoing.content = accepted_.durable_page_of(outgoing.key.first, no_end, outgoing.key.with_values, options_.piece_bytes);
-  if (outgoing.content.next == no_end) // The page must not cover slots that may be accepted later.
+  outgoing.content = accepted_.durable_chunk_of(outgoing.key.first, no_end, outgoing.key.with_values, options_.chunk_bytes);
+  if (outgoing.content.next == no_end) // The chunk must not cover slots that may be accepted later.
     outgoing.content.next = std::max(outgoing.key.first, accepted_.highest() + 1);
-  if (!learners_.admit(page_header_bytes + outgoing.content.bytes, clock().now(), outgoing.ack_offset))
+  if (!learn_flow_.admit(chunk_header_bytes + outgoing.content.bytes, clock().now(), outgoing.ack_offset))
     return events_.ignored("learn", "the replica has too many unacknowledged bytes", {{"first_slot", outgoing.key.first}});
   auto record = outgoing.content.waits_for;
   reply_when_durable(std::move(outgoing), record);
@@ -42,14 +42,14 @@ void acceptor::on_durable(const message<schema::Durable>& report) {
   auto first_kept = first_to_keep();
   if (first_kept <= accepted_.first_kept())
     return; // The report is recorded, but allows no further truncation.
-  if (!log_->has_space(record_kind::collected, small_record_bytes, disk_space_.full())) // The next report tries again.
+  if (!log_->has_space(record_kind::truncation, small_record_bytes, disk_space_.full())) // The next report tries again.
     return events_.delayed("log truncation", "the disk is full", {{"first_kept", first_kept}});
   events_.changed("truncating its log", "enough replicas hold a snapshot", {{"first_kept", first_kept}});
   accepted_.truncate(first_kept);
   log_->carry({ballot_, first_kept});
-  builder<schema::Collected> truncated;
+  builder<schema::Truncation> truncated;
   truncated->setFirstKept(first_kept);
-  truncation_record_ = log_->append(record_kind::collected, truncated.finish().content()).number;
+  truncation_record_ = log_->append(record_kind::truncation, truncated.finish().content()).number;
   sync_soon();
 }
 

@@ -8,7 +8,7 @@ namespace synod {
 
 acceptor::options acceptor_options(const role_context& context) {
   return {.node = context.self.node,
-          .piece_bytes = context.options.bytes("piece-size"),
+          .chunk_bytes = context.options.bytes("piece-size"),
           .peer_limit_bytes = context.options.bytes("peer-limit"),
           .members = context.self.config->members().latest(),
           .spare_limit_bytes = context.options.bytes("spare-limit"),
@@ -32,9 +32,9 @@ struct replayed_state {
     } else if (kind == record_kind::promise) {
       message<schema::Promise> promise{content};
       note(ballot_of(promise->getBallot()), 1);
-    } else if (kind == record_kind::collected) {
-      message<schema::Collected> collected{content};
-      note({}, collected->getFirstKept());
+    } else if (kind == record_kind::truncation) {
+      message<schema::Truncation> truncation{content};
+      note({}, truncation->getFirstKept());
     } else if (kind == record_kind::pvalue) {
       message<schema::Pvalue> pvalue{content};
       note(ballot_of(pvalue->getBallot()), 1);
@@ -112,9 +112,9 @@ caf::error restore_log(const restore_context& to) {
     return log.error();
   auto& fresh = **log;
   fresh.carry({{}, to.slot_out});
-  builder<schema::Collected> collected;
-  collected->setFirstKept(to.slot_out);
-  fresh.append(record_kind::collected, collected.finish().content());
+  builder<schema::Truncation> truncation;
+  truncation->setFirstKept(to.slot_out);
+  fresh.append(record_kind::truncation, truncation.finish().content());
   if (to.decided) {
     size_t unwritten_bytes = 0;
     auto append = [&](const message<schema::Pvalue>& pvalue) {

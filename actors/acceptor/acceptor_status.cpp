@@ -1,7 +1,7 @@
-// What an acceptor reports to `synod-ctl status` and `synod-ctl explain`.
+// An acceptor's replies to `synod-ctl status` and `synod-ctl explain`.
 #include "synod/actors/acceptor/acceptor.hpp"
 
-#include "synod/actors/role/internal/explained.hpp"
+#include "synod/actors/role/internal/slot_description.hpp"
 #include "synod/messages/status.hpp"
 
 namespace synod {
@@ -14,7 +14,7 @@ acceptor::explanation acceptor::on_explain(slot_number slot) {
   auto* entry = slot < accepted_.first_kept() ? nullptr : accepted_.find(slot);
   auto truncated = slot < accepted_.first_kept();
   add(known, "state",
-      truncated            ? "collected"
+      truncated            ? "truncated"
       : !entry             ? "nothing accepted"
       : is_durable(*entry) ? "accepted"
                            : "accepted, not durable yet");

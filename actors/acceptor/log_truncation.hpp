@@ -42,17 +42,17 @@ public:
   /// Counts only the replicas of `latest` from now on, because the snapshots of removed replicas will disappear.
   void reconfigure(configuration latest) {
     members_ = std::move(latest);
-    std::erase_if(reports_, [this](auto& x) { return !members_.replicas().contains(x.first); });
+    std::erase_if(reports_, [this](auto& report) { return !members_.replicas().contains(report.first); });
   }
 
   /// Returns the first slot to keep. Honours reservations if `with_reservations` is set.
   slot_number first_kept(bool with_reservations, time_point now) const {
     std::vector<slot_number> held;
     auto limit = UINT64_MAX;
-    for (auto& [node, x] : reports_) {
-      held.push_back(x.below);
-      if (with_reservations && x.keep_from != 0 && now - x.when < reservation_time)
-        limit = std::min(limit, x.keep_from);
+    for (auto& [node, report] : reports_) {
+      held.push_back(report.below);
+      if (with_reservations && report.keep_from != 0 && now - report.when < reservation_time)
+        limit = std::min(limit, report.keep_from);
     }
     auto needed = members_.durable_needed();
     if (needed == 0 || held.size() < needed)

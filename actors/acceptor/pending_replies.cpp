@@ -17,19 +17,19 @@ void pending_replies::raise(ballot to, record_number record) {
 // -- votes --------------------------------------------------------------------
 
 void pending_replies::accept(const requester& leader, ballot under, slot_number slot, uint64_t ack_offset, record_number record) {
-  auto& x = vote_for(leader, under, record);
-  x.slots.push_back(slot);
-  x.ack_offset = std::max(x.ack_offset, ack_offset);
+  auto& queued = vote_for(leader, under, record);
+  queued.slots.push_back(slot);
+  queued.ack_offset = std::max(queued.ack_offset, ack_offset);
 }
 
 void pending_replies::accept_again(const requester& leader, ballot under, slot_number slot, uint64_t ack_offset,
                                    record_number record) {
   if (record <= durable_)
     return accept(leader, under, slot, ack_offset, 0);
-  for (auto& each : votes_)
-    if (each.record >= record && each.outgoing.leader == leader && each.outgoing.under == under) {
+  for (auto& vote : votes_)
+    if (vote.record >= record && vote.outgoing.leader == leader && vote.outgoing.under == under) {
       // The pending vote includes the slot, unless the first p2a came from another handle. In that case the leader retries.
-      each.outgoing.ack_offset = std::max(each.outgoing.ack_offset, ack_offset);
+      vote.outgoing.ack_offset = std::max(vote.outgoing.ack_offset, ack_offset);
       return;
     }
   accept(leader, under, slot, ack_offset, record);
@@ -37,49 +37,50 @@ void pending_replies::accept_again(const requester& leader, ballot under, slot_n
 
 void pending_replies::refuse(const requester& leader, ballot requested, uint64_t ack_offset) {
   auto known = requested < durable_ballot_;
-  auto& x = vote_for(leader, known ? durable_ballot_ : ballot_, known ? 0 : ballot_waits_for());
-  x.ack_offset = std::max(x.ack_offset, ack_offset);
+  auto& queued = vote_for(leader, known ? durable_ballot_ : ballot_, known ? 0 : ballot_waits_for());
+  queued.ack_offset = std::max(queued.ack_offset, ack_offset);
 }
 
 void pending_replies::decline(const requester& leader, uint64_t ack_offset) {
-  auto& x = vote_for(leader, durable_ballot_, 0);
-  x.ack_offset = std::max(x.ack_offset, ack_offset);
+  auto& queued = vote_for(leader, durable_ballot_, 0);
+  queued.ack_offset = std::max(queued.ack_offset, ack_offset);
 }
 
 /// Finds or creates the vote to extend: an immediate one if `record` is 0, otherwise one that waits for the next write.
 pending_replies::vote& pending_replies::vote_for(const requester& leader, ballot under, record_number record) {
   for (auto i = record == 0 ? 0 : next_write_index_; i < votes_.size(); ++i)
-    if (auto& each = votes_[i];
-        each.outgoing.leader == leader && each.outgoing.under == under && (each.record == 0) == (record == 0)) {
-      each.record = std::max(each.record, record);
-      return each.outgoing;
+    if (auto& queued = votes_[i];
+        queued.outgoing.leader == leader && queued.outgoing.under == under && (queued.record == 0) == (record == 0)) {
+      queued.record = std::max(queued.record, record);
+      return queued.outgoing;
     }
   votes_due_ += record == 0;
   return votes_.emplace_back(pending_vote{record, {leader, under, {}, 0}}).outgoing;
 }
 
-// -- pages --------------------------------------------------------------------
+// -- chunks --------------------------------------------------------------------
 
 bool pending_replies::is_pending(const requester& from, const request_key& key) const {
-  return std::any_of(pages_.begin(), pages_.end(), [&](auto& x) { return x.outgoing.to == from && x.outgoing.key == key; });
+  return std::any_of(chunks_.begin(), chunks_.end(),
+                     [&](auto& chunk) { return chunk.outgoing.to == from && chunk.outgoing.key == key; });
 }
 
-std::optional<std::string_view> pending_replies::hold(page_reply pending, record_number record,
+std::optional<std::string_view> pending_replies::hold(chunk_reply pending, record_number record,
                                                       std::optional<read>& needed_read) {
-  auto earlier = std::find_if(pages_.begin(), pages_.end(), [&](auto& each) { return each.outgoing.to == pending.to; });
-  if (earlier == pages_.end() && pages_.size() >= max_pages)
+  auto earlier = std::find_if(chunks_.begin(), chunks_.end(), [&](auto& chunk) { return chunk.outgoing.to == pending.to; });
+  if (earlier == chunks_.end() && chunks_.size() >= max_chunks)
     return "too many replies are pending";
-  if (earlier != pages_.end() && earlier->read > 0)
+  if (earlier != chunks_.end() && earlier->read > 0)
     return "a disk read for the same sender is in flight";
   std::vector<record_position> missing;
-  for (auto& each : pending.content.items)
-    if (pending.key.with_values && !each.pvalue)
-      missing.push_back(each.where);
+  for (auto& item : pending.content.items)
+    if (pending.key.with_values && !item.pvalue)
+      missing.push_back(item.where);
   if (!missing.empty() && reads_.size() >= max_reads)
     return "too many disk reads are in flight";
-  if (earlier != pages_.end())
-    pages_.erase(earlier);
-  auto& held = pages_.emplace_back(pending_page{record, 0, std::move(pending)});
+  if (earlier != chunks_.end())
+    chunks_.erase(earlier);
+  auto& held = chunks_.emplace_back(pending_chunk{record, 0, std::move(pending)});
   if (!missing.empty()) {
     held.read = next_read_++;
     reads_.push_back({held.read, std::make_shared<std::vector<block_ptr>>()});
@@ -89,24 +90,24 @@ std::optional<std::string_view> pending_replies::hold(page_reply pending, record
 }
 
 void pending_replies::values_read(uint64_t number) {
-  auto done = std::find_if(reads_.begin(), reads_.end(), [&](auto& x) { return x.number == number; });
+  auto done = std::find_if(reads_.begin(), reads_.end(), [&](auto& read) { return read.number == number; });
   if (done == reads_.end())
     return;
   auto values = std::move(done->values);
   reads_.erase(done);
-  for (auto& each : pages_)
-    if (each.read == number) {
-      fill(each.outgoing, *values);
-      each.read = 0;
+  for (auto& chunk : chunks_)
+    if (chunk.read == number) {
+      fill(chunk.outgoing, *values);
+      chunk.read = 0;
     }
 }
 
-void pending_replies::fill(page_reply& pending, const std::vector<block_ptr>& values) {
+void pending_replies::fill(chunk_reply& pending, const std::vector<block_ptr>& values) {
   auto next = values.begin();
-  for (auto& each : pending.content.items)
-    if (!each.pvalue) {
-      check_invariant(next != values.end(), "log", "the disk read returned no value for slot {}", each.slot);
-      each.pvalue = message<schema::Pvalue>{*next++};
+  for (auto& item : pending.content.items)
+    if (!item.pvalue) {
+      check_invariant(next != values.end(), "log", "the disk read returned no value for slot {}", item.slot);
+      item.pvalue = message<schema::Pvalue>{*next++};
     }
 }
 
@@ -131,10 +132,10 @@ pending_replies::due pending_replies::release(record_number durable) {
   votes_.resize(kept);
   next_write_index_ = kept_in_flight;
   votes_due_ = 0;
-  std::erase_if(pages_, [&](auto& x) {
-    auto is_due = x.read == 0 && x.record <= durable;
+  std::erase_if(chunks_, [&](auto& chunk) {
+    auto is_due = chunk.read == 0 && chunk.record <= durable;
     if (is_due)
-      found.answers.push_back(std::move(x.outgoing));
+      found.chunks.push_back(std::move(chunk.outgoing));
     return is_due;
   });
   return found;
@@ -142,7 +143,7 @@ pending_replies::due pending_replies::release(record_number durable) {
 
 void pending_replies::clear() {
   votes_.clear();
-  pages_.clear();
+  chunks_.clear();
   votes_due_ = next_write_index_ = 0;
 }
 

@@ -15,15 +15,15 @@ namespace synod {
 /// Holds each reply until the state that it reveals is durable (PMMC section 4.3). A reply waits for at most one log record:
 /// - A vote waits for the record of its pvalue. Votes for the same leader, ballot and write are merged into one p2b.
 /// - A preemption waits until the higher ballot is durable, which it often is already.
-/// - A page (p1b or Learned) waits for its newest record, and for values that must be read from disk.
+/// - A chunk (p1b or Learned) waits for its newest record, and for values that must be read from disk.
 ///
 /// A reply describes the state when its request arrived, so later requests cannot delay it.
 ///
-/// Bounds: one page per requester, `max_pages` in total, and `max_reads` disk reads. Further requests are dropped, and their
+/// Bounds: one chunk per requester, `max_chunks` in total, and `max_reads` disk reads. Further requests are dropped, and their
 /// senders retry. The leaders' flow control bounds the votes.
 class pending_replies {
 public:
-  static constexpr size_t max_pages = 64;
+  static constexpr size_t max_chunks = 64;
   static constexpr size_t max_reads = 4;
 
   using requester = caf::strong_actor_ptr;
@@ -48,13 +48,13 @@ public:
   };
 
   /// A P1b or Learned to be sent.
-  struct page_reply {
+  struct chunk_reply {
     requester to;
     request_key key;
     ballot promised;
     slot_number decided_below = 1;
     uint64_t ack_offset = 0;
-    accepted_pvalues::page content;
+    accepted_pvalues::chunk content;
   };
 
   explicit pending_replies(ballot promised) : durable_ballot_{promised}, ballot_{promised} {}
@@ -81,7 +81,7 @@ public:
   /// Call when a log write starts. Later votes get their own p2b, so that they do not delay the votes of this write.
   void on_write_started() { next_write_index_ = votes_.size(); }
 
-  // -- pages
+  // -- chunks
 
   /// Returns whether the reply to an identical request is pending.
   bool is_pending(const requester& from, const request_key& key) const;
@@ -95,7 +95,7 @@ public:
   /// Queues a reply until `record` is durable and its values are in memory. Replaces an earlier reply to the same requester.
   /// Returns `nullopt`, or the reason why the reply was dropped. If `needed_read` is set, run that read and then call
   /// `values_read`.
-  std::optional<std::string_view> hold(page_reply pending, record_number record, std::optional<read>& needed_read);
+  std::optional<std::string_view> hold(chunk_reply pending, record_number record, std::optional<read>& needed_read);
   /// Completes the read with this number.
   void values_read(uint64_t number);
 
@@ -103,7 +103,7 @@ public:
 
   struct due {
     std::vector<vote> votes;
-    std::vector<page_reply> answers;
+    std::vector<chunk_reply> chunks;
   };
 
   /// Removes and returns the replies that can be sent now that all records up to `durable` are durable.
@@ -111,7 +111,7 @@ public:
   /// Returns whether a vote is due without waiting for a write.
   bool has_due_votes() const { return votes_due_ > 0; }
 
-  size_t pages() const { return pages_.size(); }
+  size_t chunks() const { return chunks_.size(); }
   size_t reads() const { return reads_.size(); }
   void clear();
 
@@ -124,10 +124,10 @@ private:
     record_number record;
     vote outgoing;
   };
-  struct pending_page {
+  struct pending_chunk {
     record_number record;
     uint64_t read = 0; // number of the pending read; 0 if all values are in memory
-    page_reply outgoing;
+    chunk_reply outgoing;
   };
 
   struct running_read {
@@ -136,7 +136,7 @@ private:
   };
 
   vote& vote_for(const requester& leader, ballot under, record_number record);
-  static void fill(page_reply& pending, const std::vector<block_ptr>& values);
+  static void fill(chunk_reply& pending, const std::vector<block_ptr>& values);
 
   ballot durable_ballot_;
   ballot ballot_;
@@ -145,7 +145,7 @@ private:
   std::vector<pending_vote> votes_;
   size_t next_write_index_ = 0; // index of the first vote queued after the last write started
   size_t votes_due_ = 0;
-  std::vector<pending_page> pages_;
+  std::vector<pending_chunk> chunks_;
   std::vector<running_read> reads_;
   uint64_t next_read_ = 1;
 };

@@ -43,8 +43,8 @@ std::string failure_text(session_failure failure, std::string_view why) {
 bool is_allowed(schema::Operations::Reader operations) {
   if (!is_sound(operations))
     return false;
-  for (operation_reader each{operations}; each.next();)
-    if (each->what() == operation::kind::close || each->what() == operation::kind::keep_alive)
+  for (operation_reader op{operations}; op.next();)
+    if (op->what() == operation::kind::close || op->what() == operation::kind::keep_alive)
       return false;
   return true;
 }
@@ -66,16 +66,17 @@ client::client(caf::actor_config& config, environment_ptr environment, options o
 
 client::behavior_type client::make_behavior() {
   install_child_error_handlers(*this, environment_);
-  set_exit_handler([this](caf::exit_msg& x) { quit(x.reason); }); // Also if the linked actor exits normally.
+  set_exit_handler(
+    [this](caf::exit_msg& exit_message) { quit(exit_message.reason); }); // Also if the linked actor exits normally.
   delayed_send(this, client_tick_interval, tick_atom_v);
   return {
-    [this](const peer& x) { on_peer(x); },
+    [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
-    [this](perform_atom, const operations& x) { return on_request(x, false); },
-    [this](query_atom, const operations& x) { return on_request(x, true); },
+    [this](perform_atom, const operations& batch) { return on_request(batch, false); },
+    [this](query_atom, const operations& batch) { return on_request(batch, true); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
-    [this](const message<schema::Responses>& responses) { on_responses(responses); },
-    [this](const message<schema::Answers>& answers) { on_answers(answers); },
+    [this](const message<schema::CommandReplies>& replies) { on_command_replies(replies); },
+    [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
     [this](tick_atom) { on_tick(); },
   };
 }
@@ -90,7 +91,7 @@ void client::on_exit() {
 
 // -- operations -------------------------------------------------------------------
 
-client::answer_promise client::on_request(const operations& requested, bool is_query) {
+client::reply_promise client::on_request(const operations& requested, bool is_query) {
   auto promise = make_response_promise<message<schema::Replies>>();
   if (auto reason = check_operations(requested, is_query ? session_.read_bytes() : session_.outstanding_bytes())) {
     refuse(promise, client_fault::not_performed, *reason);
@@ -116,7 +117,7 @@ client::answer_promise client::on_request(const operations& requested, bool is_q
   return promise;
 }
 
-void client::refuse(answer_promise& promise, client_fault fault, const std::string& reason) {
+void client::refuse(reply_promise& promise, client_fault fault, const std::string& reason) {
   events_.refused("request", reason);
   promise.deliver(client_error(fault, reason));
 }
@@ -138,15 +139,15 @@ void client::deliver(ticket origin, schema::Reply::Reader reply) {
   if (found == pending_.end())
     return events_.ignored("reply", "no request waits for it (already failed, or a keep-alive)",
                            {{"request", origin.connection}});
-  auto& x = found->second;
-  if (!x.replies) {
-    x.replies = std::make_unique<builder<schema::Replies>>();
-    (*x.replies)->initReplies(x.operations);
+  auto& pending = found->second;
+  if (!pending.replies) {
+    pending.replies = std::make_unique<builder<schema::Replies>>();
+    (*pending.replies)->initReplies(pending.operations);
   }
-  (*x.replies)->getReplies().setWithCaveats(static_cast<unsigned>(origin.number), reply);
-  if (origin.number + 1 < x.operations)
+  (*pending.replies)->getReplies().setWithCaveats(static_cast<unsigned>(origin.number), reply);
+  if (origin.number + 1 < pending.operations)
     return;
-  auto done = std::move(x);
+  auto done = std::move(pending);
   pending_.erase(found);
   done.to.deliver(done.replies->finish());
 }
@@ -160,7 +161,7 @@ void client::fail(ticket origin, session_failure failure, std::string_view why) 
 
 void client::on_opened(const message<schema::Opened>& opened) {
   auto now = clock().now();
-  if (opened->isBehind()) // The replica is lagging, so shorten the time until the next one is tried.
+  if (opened->isLagging()) // The replica is lagging, so shorten the time until the next one is tried.
     request_answered_ = std::min(request_answered_, now - options_.session.replica_timeout);
   else
     request_answered_ = now;
@@ -168,23 +169,23 @@ void client::on_opened(const message<schema::Opened>& opened) {
   flush();
 }
 
-void client::on_responses(const message<schema::Responses>& responses) {
-  replicas_.note_ack_offset(*this, responses->getAckOffset());
-  if (responses->getAnswered() > 0 || responses->getSessionEnded())
-    note_answer(request_answered_);
-  if (!session_.on_responses(responses, clock().now(), *this))
-    events_.changed("without a session", "the replicas ended it", {{"session", responses->getSession()}});
+void client::on_command_replies(const message<schema::CommandReplies>& replies) {
+  replicas_.note_ack_offset(*this, replies->getAckOffset());
+  if (replies->getReplyCount() > 0 || replies->getSessionEnded())
+    note_reply(request_answered_);
+  if (!session_.on_command_replies(replies, clock().now(), *this))
+    events_.changed("without a session", "the replicas ended it", {{"session", replies->getSession()}});
   flush();
 }
 
-void client::on_answers(const message<schema::Answers>& answers) {
-  replicas_.note_ack_offset(*this, answers->getAckOffset());
-  if (answers->getAnswered() > 0)
-    note_answer(query_answered_);
-  session_.on_answers(answers, clock().now(), *this);
+void client::on_query_replies(const message<schema::QueryReplies>& replies) {
+  replicas_.note_ack_offset(*this, replies->getAckOffset());
+  if (replies->getReplyCount() > 0)
+    note_reply(query_answered_);
+  session_.on_query_replies(replies, clock().now(), *this);
 }
 
-void client::note_answer(caf::actor_clock::time_point& last) {
+void client::note_reply(caf::actor_clock::time_point& last) {
   last = clock().now();
   replica_timeout_ = options_.session.replica_timeout;
 }
@@ -231,10 +232,10 @@ void client::on_tick() {
 }
 
 message<schema::RoleStatus> client::status() const {
-  auto number = [](auto x) { return static_cast<int64_t>(x); };
+  auto number = [](auto value) { return static_cast<int64_t>(value); };
   return role_status("client", {{"session", std::to_string(session_.session())},
-                                {"operations under way", number(session_.in_flight())},
-                                {"bytes outstanding", number(session_.outstanding_bytes())}});
+                                {"operations in flight", number(session_.in_flight())},
+                                {"outstanding bytes", number(session_.outstanding_bytes())}});
 }
 
 // -- requests and errors ----------------------------------------------------------

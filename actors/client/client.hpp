@@ -62,11 +62,11 @@ public:
   const client_session& session() const { return session_; }
 
 private:
-  using answer_promise = caf::typed_response_promise<message<schema::Replies>>;
+  using reply_promise = caf::typed_response_promise<message<schema::Replies>>;
   using operations = message<schema::Operations>;
 
   struct pending_request {
-    answer_promise to;
+    reply_promise to;
     uint32_t operations;
     std::unique_ptr<builder<schema::Replies>> replies{}; // received so far
   };
@@ -75,14 +75,14 @@ private:
   void deliver(ticket origin, schema::Reply::Reader reply) override;
   void fail(ticket origin, session_failure failure, std::string_view why) override;
 
-  answer_promise on_request(const operations& requested, bool is_query);
+  reply_promise on_request(const operations& requested, bool is_query);
   std::optional<std::string> check_operations(const operations& requested, size_t outstanding_bytes) const;
-  void refuse(answer_promise& promise, client_fault fault, const std::string& reason);
+  void refuse(reply_promise& promise, client_fault fault, const std::string& reason);
   void on_peer(const peer& change);
   void on_opened(const message<schema::Opened>& opened);
-  void on_responses(const message<schema::Responses>& responses);
-  void on_answers(const message<schema::Answers>& answers);
-  void note_answer(caf::actor_clock::time_point& last);
+  void on_command_replies(const message<schema::CommandReplies>& replies);
+  void on_query_replies(const message<schema::QueryReplies>& replies);
+  void note_reply(caf::actor_clock::time_point& last);
   void on_tick();
   void switch_replica(bool prefers_local, const char* reason);
   bool check_timeout();
@@ -96,7 +96,7 @@ private:
   replica_selector replicas_;
   std::map<uint64_t, pending_request> pending_;
   uint64_t last_request_ = 0;
-  // The time of the last answer, or the start of the wait. Kept twice, because a replica may answer only requests or only
+  // The time of the last reply, or the start of the wait. Kept twice, because a replica may answer only requests or only
   // queries.
   caf::actor_clock::time_point request_answered_{};
   caf::actor_clock::time_point query_answered_{};

@@ -1,13 +1,13 @@
 synod_sources(synod
   cluster_clock.cpp
   commander.cpp
+  failure_detector.cpp
   leader.cpp
   leader_acceptors.cpp
   leader_elections.cpp
   leader_lease.cpp
   leader_peers.cpp
   leader_role.cpp
-  leadership.cpp
   pvalues.cpp
   scout.cpp
   slot_recovery.cpp

@@ -9,12 +9,12 @@ namespace synod {
 
 namespace {
 
-int64_t ms(cluster_clock::time_point x) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(x.time_since_epoch()).count();
+int64_t ms(cluster_clock::time_point instant) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(instant.time_since_epoch()).count();
 }
 
-cluster_clock::interval shifted(cluster_clock::interval x, int64_t by) {
-  return {x.at_least + by, x.at_most + by};
+cluster_clock::interval shifted(cluster_clock::interval range, int64_t by) {
+  return {range.at_least + by, range.at_most + by};
 }
 
 } // namespace
@@ -23,12 +23,12 @@ void cluster_clock::note(node_id node, int64_t wall_clock_ms, time_point now) {
   if (wall_clock_ms <= 0 || node == self_ || !members_.acceptors().contains(node))
     return;
   auto [known, fresh] = readings_.try_emplace(node);
-  auto& x = known->second;
+  auto& reading = known->second;
   auto offset = bounded_time(wall_clock_ms) - ms(now);
-  x.received = now;
-  if (fresh || offset > x.offset || now - x.since > sample_window) {
-    x.offset = offset;
-    x.since = now;
+  reading.received = now;
+  if (fresh || offset > reading.offset || now - reading.since > sample_window) {
+    reading.offset = offset;
+    reading.since = now;
   }
 }
 
@@ -39,10 +39,10 @@ std::optional<cluster_clock::interval> cluster_clock::median(int64_t local_ms, t
     sources.insert(self_);
     offsets.push_back(local_ms - ms(now));
   }
-  for (auto& [node, x] : readings_)
-    if (now - x.received <= max_age || !estimate_) { // Old readings are better than no cluster time.
+  for (auto& [node, reading] : readings_)
+    if (now - reading.received <= max_age || !estimate_) { // Old readings are better than no cluster time.
       sources.insert(node);
-      offsets.push_back(x.offset);
+      offsets.push_back(reading.offset);
     }
   if (members_.quorum(phase::promise).satisfied_by(sources)) {
     std::sort(offsets.begin(), offsets.end());

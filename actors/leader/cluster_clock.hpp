@@ -40,7 +40,7 @@ public:
   /// Replaces the configuration, and drops the readings of removed acceptors.
   void reconfigure(configuration members) {
     members_ = std::move(members);
-    std::erase_if(readings_, [this](auto& x) { return !members_.acceptors().contains(x.first); });
+    std::erase_if(readings_, [this](auto& reading) { return !members_.acceptors().contains(reading.first); });
   }
 
   /// Records the wall clock time at which another node sent a message.

@@ -19,8 +19,8 @@ commander::commander(caf::actor_config& config, environment_ptr environment, lea
 
 commander::behavior_type commander::make_behavior() {
   return {
-    [this](const vote& x) { on_p2b(x); },
-    [this](const credit& x) { on_credit(x); },
+    [this](const vote& vote) { on_p2b(vote); },
+    [this](const credit& credit) { on_credit(credit); },
     [this](const peer_view_ptr& view) { peers_ = view; },
     [this](tick_atom) { send_p2a_except({}); },
   };

@@ -36,13 +36,13 @@ public:
 
   /// Classifies the connected acceptors. A `stalled` leader gets no quorum from those with space, so it skips none.
   assessment assess(const node_set& connected, const quorum& accept, bool stalled, time_point now) {
-    std::erase_if(full_until_, [&](auto& x) { return x.second <= now; });
+    std::erase_if(full_until_, [&](auto& entry) { return entry.second <= now; });
     assessment result;
     if (full_until_.empty())
       return result;
     node_set full, others;
-    for (auto each : connected)
-      (full_until_.contains(each) ? full : others).insert(each);
+    for (auto node : connected)
+      (full_until_.contains(node) ? full : others).insert(node);
     if (!accept.satisfied_by(others))
       result.blocking = accept.satisfied_by(connected) ? full : node_set{};
     else if (!stalled)
@@ -53,9 +53,9 @@ public:
   /// Returns whether the acceptors without a report form a quorum. Another leader that reaches them could then decide new slots.
   bool quorum_may_have_space(const node_set& all, const quorum& accept) const {
     node_set rest;
-    for (auto each : all)
-      if (!full_until_.contains(each))
-        rest.insert(each);
+    for (auto node : all)
+      if (!full_until_.contains(node))
+        rest.insert(node);
     return accept.satisfied_by(rest);
   }
 

@@ -65,12 +65,12 @@ public:
     if (now < first_due_)
       return;
     first_due_ = time_point::max();
-    for (auto& [slot, each] : proposals_) {
-      if (each.retry.due(now)) {
-        notify(each);
-        each.retry.tried(now);
+    for (auto& [slot, proposal] : proposals_) {
+      if (proposal.retry.due(now)) {
+        notify(proposal);
+        proposal.retry.tried(now);
       }
-      first_due_ = std::min(first_due_, each.retry.next());
+      first_due_ = std::min(first_due_, proposal.retry.next());
     }
   }
 

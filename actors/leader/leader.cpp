@@ -30,7 +30,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
     ballot_{0, options_.node, options_.incarnation},
     peers_{empty_peer_view(options_)},
     leaders_{options_.peer_limit_bytes},
-    leadership_{options_.node, options_.leading, environment_->random()},
+    failure_detector_{options_.node, options_.leading, environment_->random()},
     transfer_{options_.window, options_.leading.ping_interval},
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
   // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
@@ -40,21 +40,21 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
 
 leader::behavior_type leader::make_behavior() {
   install_error_handlers(*this, environment_);
-  leadership_.start(options_.first, clock().now());
+  failure_detector_.start(options_.first, clock().now());
   delayed_send(this, tick_interval, tick_atom_v);
   return {
-    [this](const peer& x) { on_peer(x); },
+    [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return explain(slot); },
     [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t ack_offset) { on_propose(proposal, ack_offset); },
-    [this](const message<schema::P1b>& answer) { on_p1b(answer); },
-    [this](const message<schema::P2b>& answer) { on_p2b(answer); },
+    [this](const message<schema::P1b>& p1b) { on_p1b(p1b); },
+    [this](const message<schema::P2b>& p2b) { on_p2b(p2b); },
     [this](adopted& result) { on_adopted(result); },
-    [this](const preempted& x) { on_preempted(x.by); },
-    [this](const decided& x) { on_decided(x); },
-    [this](const send_blocked& x) { on_send_blocked(x); },
-    [this](const message<schema::Lease>& answer) { on_lease(answer); },
-    [this](const message<schema::DecideAgain>& asked) { on_decide_again(asked); },
+    [this](const preempted& preemption) { on_preempted(preemption.by); },
+    [this](const decided& decision) { on_decided(decision); },
+    [this](const send_blocked& blockage) { on_send_blocked(blockage); },
+    [this](const message<schema::Lease>& lease) { on_lease(lease); },
+    [this](const message<schema::DecideAgain>& request) { on_decide_again(request); },
     [this](const message<schema::Performed>& report) { on_performed(report); },
     [this](const message<schema::Received>& received) { on_received(received); },
     [this](const message<schema::HigherBallot>& report) { on_higher_ballot(report); },
@@ -112,7 +112,7 @@ void leader::on_adopted(adopted& result) {
     return restart_election(*election);
   // Skip pvalues of unknown configurations, because their votes cannot be counted. Waiting for such a configuration could
   // deadlock: a replica reports it only after performing its slot, which this leader may have to decide again first.
-  std::erase_if(result.pvalues, [&](auto& each) { return each.second->getConfiguration() > result.configuration; });
+  std::erase_if(result.pvalues, [&](auto& entry) { return entry.second->getConfiguration() > result.configuration; });
   auto& leading = become_active(result);
   // Holes get no-ops, because replicas cannot perform the slots after a hole.
   auto end = result.pvalues.empty() ? leading.first_slot : result.pvalues.rbegin()->first + 1;
@@ -137,12 +137,12 @@ void leader::on_preempted(ballot by) {
   if (by.round > max_round)
     return events_.ignored("preempted", "the round is out of range", {{"by", by}});
   if (std::holds_alternative<passive>(state_))
-    return leadership_.on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
+    return failure_detector_.on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
   ++preemptions_;
-  leadership_.preempted(by, clock().now());
+  failure_detector_.preempted(by, clock().now());
   environment_->log().info("leader is passive: {} a higher ballot of node {}; ballot={} higher_ballot={} timeout_ms={}",
                            leads() ? "preempted by" : "lost the election to", node_name(by.leader), to_string(ballot_),
-                           to_string(by), leadership_.timeout().count());
+                           to_string(by), failure_detector_.timeout().count());
   events_.changed("passive", "preempted by a higher ballot", {{"by", by}, {"leader", node_ref{by.leader}}});
   step_down();
 }
@@ -204,43 +204,42 @@ void leader::start_commander(active& leading, slot_number slot, const message<sc
                   ballot_.leader);
 }
 
-void leader::on_p1b(const message<schema::P1b>& answer) {
-  note_wall_clock(answer->getAcceptor(), answer->getWallClock());
-  note_disk_state(answer->getAcceptor(), answer->getFull());
+void leader::on_p1b(const message<schema::P1b>& p1b) {
+  note_wall_clock(p1b->getAcceptor(), p1b->getWallClock());
+  note_disk_state(p1b->getAcceptor(), p1b->getFull());
   auto* election = std::get_if<candidate>(&state_);
   auto* leading = std::get_if<active>(&state_);
   auto* running = election ? &election->adoption : leading ? &leading->recovery_scout : nullptr;
-  if (!running || !running->scout || running->number != answer->getScout())
+  if (!running || !running->scout || running->number != p1b->getScout())
     return events_.ignored("p1b", "its scout has stopped",
-                           {{"acceptor", node_ref{answer->getAcceptor()}}, {"scout", answer->getScout()}});
+                           {{"acceptor", node_ref{p1b->getAcceptor()}}, {"scout", p1b->getScout()}});
   running->answered = true;
   if (leading)
     leading->recovery.answered(clock().now());
-  send(running->scout, answer);
+  send(running->scout, p1b);
 }
 
-void leader::on_p2b(const message<schema::P2b>& answer) {
-  note_wall_clock(answer->getAcceptor(), answer->getWallClock());
-  note_disk_state(answer->getAcceptor(), answer->getFull());
-  peers_->acceptors.received(answer->getAcceptor(), answer->getAckOffset());
-  auto under = ballot_of(answer->getBallot());
+void leader::on_p2b(const message<schema::P2b>& p2b) {
+  note_wall_clock(p2b->getAcceptor(), p2b->getWallClock());
+  note_disk_state(p2b->getAcceptor(), p2b->getFull());
+  peers_->acceptors.received(p2b->getAcceptor(), p2b->getAckOffset());
+  auto under = ballot_of(p2b->getBallot());
   if (under > ballot_)
     return on_preempted(under);
   auto* leading = std::get_if<active>(&state_);
   if (!leading)
-    return events_.ignored("p2b", "this leader is not active",
-                           {{"acceptor", node_ref{answer->getAcceptor()}}, {"ballot", under}});
-  if (under < ballot_ && answer->getSlots().size() > 0)
+    return events_.ignored("p2b", "this leader is not active", {{"acceptor", node_ref{p2b->getAcceptor()}}, {"ballot", under}});
+  if (under < ballot_ && p2b->getSlots().size() > 0)
     events_.ignored("p2b", "the votes are for an earlier ballot",
-                    {{"acceptor", node_ref{answer->getAcceptor()}}, {"ballot", under}});
+                    {{"acceptor", node_ref{p2b->getAcceptor()}}, {"ballot", under}});
   if (under == ballot_)
-    for (auto slot : answer->getSlots())
+    for (auto slot : p2b->getSlots())
       if (auto* voted = leading->proposals.find(slot)) {
-        if (peers_->acceptors.find(answer->getAcceptor())) // Measure only acceptors that are connected.
-          leading->thrifty.voted(answer->getAcceptor());
-        send(voted->commander, vote{answer->getAcceptor(), under});
+        if (peers_->acceptors.find(p2b->getAcceptor())) // Measure only acceptors that are connected.
+          leading->thrifty.voted(p2b->getAcceptor());
+        send(voted->commander, vote{p2b->getAcceptor(), under});
       }
-  send_waiting(*leading, answer->getAcceptor());
+  send_waiting(*leading, p2b->getAcceptor());
 }
 
 void leader::on_decided(const decided& decision) {
@@ -259,7 +258,7 @@ void leader::on_decided(const decided& decision) {
   ++decisions_;
   history_.decided(decision.slot, environment_->wall_clock_ms());
   if (leading->decided.insert(decision.slot)) { // A repeated decision does not count as progress.
-    leadership_.on_decisions(1);
+    failure_detector_.on_decisions(1);
     leading->thrifty.decided(took);
   }
 }
@@ -275,28 +274,28 @@ void leader::stop_scouts_and_commanders() {
   if (!leading)
     return;
   end(leading->recovery_scout.scout);
-  for (auto& [slot, each] : leading->proposals)
-    end(each.commander);
+  for (auto& [slot, proposal] : leading->proposals)
+    end(proposal.commander);
 }
 
 // -- slot recovery ------------------------------------------------------------
 
 // DecideAgain: a replica cannot learn these slots from the acceptors it reaches.
-void leader::on_decide_again(const message<schema::DecideAgain>& asked) {
-  auto first = asked->getFirstSlot();
+void leader::on_decide_again(const message<schema::DecideAgain>& request) {
+  auto first = request->getFirstSlot();
   auto* leading = std::get_if<active>(&state_);
   if (!leading) {
     auto* to = forwarding_target();
     if (!to)
       return events_.ignored("DecideAgain", "this leader is not active and cannot forward", {{"first_slot", first}});
-    return send(to->handle, asked);
+    return send(to->handle, request);
   }
   if (first < peers_->members.first_slot())
     return events_.ignored("DecideAgain", "the slot precedes all known configurations, so the replica needs a snapshot",
                            {{"first_slot", first}});
   auto limit = std::min(leading->decided.below() + options_.window, configured_below_);
   auto range =
-    leading->recovery.start(first, asked->getEndSlot(), limit, peers_->members, peers_->acceptors.nodes(), clock().now());
+    leading->recovery.start(first, request->getEndSlot(), limit, peers_->members, peers_->acceptors.nodes(), clock().now());
   if (!range)
     return events_.ignored("DecideAgain", leading->recovery.refusal(), {{"first_slot", first}, {"limit", limit}});
   if (leading->recovery_scout.scout) // The previous recovery has timed out.
@@ -388,7 +387,7 @@ void leader::forward_proposal(const message<schema::Pvalue>& proposal) {
 
 // A message is forwarded only once. Otherwise two leaders that consider each other active would pass it back and forth forever.
 const peers<leader_actor>::entry* leader::forwarding_target() {
-  auto& watched = leadership_.watched();
+  auto& watched = failure_detector_.watched();
   return watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
 }
 
@@ -427,12 +426,12 @@ void leader::send_waiting(active& leading, node_id acceptor) {
     return;
   auto credit_bytes = options_.peer_limit_bytes - std::min(options_.peer_limit_bytes, to->flow->unacknowledged_bytes());
   auto bytes_of = [&](slot_number slot) {
-    auto* x = leading.proposals.find(slot);
-    return x ? x->pvalue.size_bytes() : 0;
+    auto* proposal = leading.proposals.find(slot);
+    return proposal ? proposal->pvalue.size_bytes() : 0;
   };
   for (auto slot : leading.waiting.take(acceptor, credit_bytes, to->flow->unacknowledged_bytes() == 0, bytes_of))
-    if (auto* x = leading.proposals.find(slot))
-      send(x->commander, credit{acceptor});
+    if (auto* proposal = leading.proposals.find(slot))
+      send(proposal->commander, credit{acceptor});
 }
 
 } // namespace synod

@@ -3,10 +3,10 @@
 
 #include "synod/actors/leader/cluster_clock.hpp"
 #include "synod/actors/leader/commander.hpp"
+#include "synod/actors/leader/failure_detector.hpp"
 #include "synod/actors/leader/full_acceptors.hpp"
 #include "synod/actors/leader/in_flight_proposals.hpp"
 #include "synod/actors/leader/leader_transfer.hpp"
-#include "synod/actors/leader/leadership.hpp"
 #include "synod/actors/leader/lease.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
 #include "synod/actors/leader/scout.hpp"
@@ -28,7 +28,7 @@ namespace synod {
 /// leader skips the slots that acceptors know to be decided, proposes the adopted pvalues, and fills holes with no-ops.
 ///
 /// Additions to the paper:
-/// - `leadership` detects the failure of the active leader. `leader_transfer` finds a successor if the local replica lags.
+/// - `failure_detector` detects the failure of the active leader. `leader_transfer` finds a successor if the local replica lags.
 /// - `slot_recovery` decides slots again whose values a replica cannot learn from acceptors.
 /// - Replicas report new configurations (section 2.1). The active leader then starts another election, because it needs promises
 ///   from the new acceptors. A leader that was removed asks another leader to take over.
@@ -48,7 +48,7 @@ public:
     configurations members;    ///< the configurations known at startup
     uint64_t window;           ///< WINDOW of the replicas (R5)
     uint64_t peer_limit_bytes; ///< maximum of unacknowledged bytes for each peer
-    leadership::limits leading;
+    failure_detector::limits leading;
     std::chrono::milliseconds clock_limit; ///< a larger difference between wall clock and cluster time is logged
     synod::lease::terms leasing{};
 
@@ -136,14 +136,14 @@ private:
 
   running_scout start_scout(ballot under, slot_number first, slot_number end);
   void start_commander(active& leading, slot_number slot, const message<schema::Pvalue>& proposal);
-  void on_p1b(const message<schema::P1b>& answer);
-  void on_p2b(const message<schema::P2b>& answer);
+  void on_p1b(const message<schema::P1b>& p1b);
+  void on_p2b(const message<schema::P2b>& p2b);
   void on_decided(const decided& decision);
   void stop_scouts_and_commanders();
 
   // -- slot recovery ----------------------------------------------------------
 
-  void on_decide_again(const message<schema::DecideAgain>& asked);
+  void on_decide_again(const message<schema::DecideAgain>& request);
   void on_recovered(active& leading, adopted& result);
 
   // -- configurations ---------------------------------------------------------
@@ -182,7 +182,7 @@ private:
   void ask_to_lead(node_id successor, const char* reason);
   void on_asked_to_lead(schema::Ping::Reader ping, bool leader_alive);
   void ping(bool all_leaders);
-  void send_ping(const leader_actor& to, bool asks_to_lead);
+  void send_ping(const leader_actor& to, bool requests_election);
   void on_ping(const message<schema::Ping>& ping);
   void on_pong(const message<schema::Pong>& pong);
   void update_watched_leader(schema::Pong::Reader pong);
@@ -206,8 +206,8 @@ private:
   void ask_for_lease(active& leading);
   void give_up_lease(active& leading);
   void report_lease_end(active& leading);
-  void send_ask_lease(int64_t asked, bool gives_up);
-  void on_lease(const message<schema::Lease>& answer);
+  void send_ask_lease(int64_t number, bool releases);
+  void on_lease(const message<schema::Lease>& lease);
   /// Returns when the lease expires without renewal, or 0 if there is no lease.
   synod::lease::time holds_lease_until(const active& leading) const;
   bool holds_lease(const active& leading) const { return environment_->boot_clock() < holds_lease_until(leading); }
@@ -252,7 +252,7 @@ private:
   peer_view_ptr peers_;
   slot_number configured_below_ = 1; // the configurations of all lower slots are known
   peers<leader_actor> leaders_;      // without this leader
-  leadership leadership_;
+  failure_detector failure_detector_;
   leader_transfer transfer_;
   cluster_clock clock_;
   full_acceptors full_;

@@ -14,7 +14,7 @@ bool leader::stalled(const active& leading) const {
   if (leading.proposals.empty())
     return false;
   auto waits_since = std::max(leading.proposals.begin()->second.since, leading.decided_at);
-  return clock().now() - waits_since > leadership_.timeout();
+  return clock().now() - waits_since > failure_detector_.timeout();
 }
 
 bool leader::has_majority(const active& leading) const {
@@ -51,8 +51,8 @@ void leader::update_full_acceptors(active& leading) {
     auto changed = std::make_shared<peer_view>(*peers_);
     changed->skipped = disks.skipped;
     peers_ = std::move(changed);
-    for (auto& [slot, each] : leading.proposals)
-      send(each.commander, peers_);
+    for (auto& [slot, proposal] : leading.proposals)
+      send(proposal.commander, peers_);
   }
   if (disks.blocking == leading.blocking)
     return;
@@ -63,8 +63,8 @@ void leader::update_full_acceptors(active& leading) {
   } else {
     events_.changed("blocked", "no quorum of acceptors has disk space", {{"full_acceptors", leading.blocking.size()}});
     std::string names;
-    for (auto each : leading.blocking)
-      names += (names.empty() ? "" : ",") + node_name(each);
+    for (auto acceptor : leading.blocking)
+      names += (names.empty() ? "" : ",") + node_name(acceptor);
     environment_->log().error("leader: no majority has disk space, so writes fail with DISKFULL; reads still work; writes resume "
                               "without a restart when you free space; full_nodes={}",
                               names);
@@ -83,7 +83,7 @@ void leader::transfer_if_disks_full(active& leading) {
       || !full_.quorum_may_have_space(peers_->members.for_slot(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
     return;
   leading.transfer_backoff.tried(now);
-  auto next = std::find_if(leaders_.begin(), leaders_.end(), [this](auto& x) { return x.node > options_.node; });
+  auto next = std::find_if(leaders_.begin(), leaders_.end(), [this](auto& node) { return node.node > options_.node; });
   ask_to_lead((next == leaders_.end() ? leaders_.begin() : next)->node, "no connected quorum has disk space");
 }
 

@@ -13,8 +13,8 @@ namespace synod {
 
 void leader::start_election(std::string_view cause, bool requested, bool planned) {
   step_down();
-  auto fresh = scouts_ == 0 && !leadership_.watched(); // The paper's first ballot is <0, leader>.
-  ballot next{fresh ? 0 : leadership_.next_round(ballot_.round), options_.node, options_.incarnation};
+  auto fresh = scouts_ == 0 && !failure_detector_.watched(); // The paper's first ballot is <0, leader>.
+  ballot next{fresh ? 0 : failure_detector_.next_round(ballot_.round), options_.node, options_.incarnation};
   check_invariant(fresh || next > ballot_, "C1", "leader {} would go from ballot {} to {}", options_.node, to_string(ballot_),
                   to_string(next));
   ballot_ = next;
@@ -30,13 +30,13 @@ void leader::restart_election(const candidate& before) {
 }
 
 void leader::on_leader_timeout() {
-  auto& watched = leadership_.watched();
+  auto& watched = failure_detector_.watched();
   std::string cause = "no active leader is known";
   if (watched && watched->leader != options_.node)
     cause = fmt::format("the leader on node {} {}", node_name(watched->leader),
                         leaders_.find(watched->leader) ? "is connected, but has not confirmed in time that it leads a majority"
                                                        : "is disconnected");
-  if (auto relay = leadership_.take_relay(leaders_.nodes())) {
+  if (auto relay = failure_detector_.take_relay(leaders_.nodes())) {
     environment_->log().info("leader asks node {}, which is better connected, to start an election: {}", node_name(*relay),
                              cause);
     return ask_to_lead(*relay, "the successor still has contact with the active leader");
@@ -61,9 +61,9 @@ void leader::transfer_if_needed(slot_number decided_below, time_point now) {
     return;
   }
   std::vector<node_id> eligible;
-  for (auto each : peers_->members.latest().leaders())
-    if (connected.contains(each))
-      eligible.push_back(each);
+  for (auto node : peers_->members.latest().leaders())
+    if (connected.contains(node))
+      eligible.push_back(node);
   if (!eligible.empty()) // Round robin, because some leaders may be unable to take over.
     ask_to_lead(eligible[transfer_requests_++ % eligible.size()], "this leader was removed from the configuration");
 }
@@ -91,20 +91,20 @@ void leader::on_asked_to_lead(schema::Ping::Reader ping, bool leader_alive) {
 // -- pings --------------------------------------------------------------------
 
 void leader::ping(bool all_leaders) {
-  leadership_.pinged(clock().now());
-  auto& watched = leadership_.watched();
+  failure_detector_.pinged(clock().now());
+  auto& watched = failure_detector_.watched();
   for (auto& to : leaders_)
     if (all_leaders || (watched && to.node == watched->leader))
       send_ping(to.handle, false);
 }
 
-void leader::send_ping(const leader_actor& to, bool asks_to_lead) {
+void leader::send_ping(const leader_actor& to, bool requests_election) {
   builder<schema::Ping> ping;
   ping->setNode(options_.node);
   ping->setWallClock(environment_->wall_clock_ms());
-  ping->setAsksToLead(asks_to_lead);
-  write(leads() ? ballot_ : leadership_.watched().value_or(ballot{}), ping->initBallot());
-  ping->setWasAsked(leads() && ballot_ == planned_ballot_);
+  ping->setRequestsElection(requests_election);
+  write(leads() ? ballot_ : failure_detector_.watched().value_or(ballot{}), ping->initBallot());
+  ping->setWasPlanned(leads() && ballot_ == planned_ballot_);
   if (std::holds_alternative<active>(state_))
     write(cluster_time(), ping->initClusterTime());
   send(to, ping.finish());
@@ -116,10 +116,10 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   // An idle leader sends no p2a, so no acceptor preempts it.
   if (leads() && ballot_of(ping->getBallot()) > ballot_)
     on_preempted(ballot_of(ping->getBallot()));
-  if (ping->getWasAsked())
-    leadership_.on_planned(ballot_of(ping->getBallot()));
-  auto leader_alive = leadership_.watched_is_alive(clock().now());
-  if (ping->getAsksToLead())
+  if (ping->getWasPlanned())
+    failure_detector_.on_planned(ballot_of(ping->getBallot()));
+  auto leader_alive = failure_detector_.watched_is_alive(clock().now());
+  if (ping->getRequestsElection())
     on_asked_to_lead(*ping, leader_alive);
   auto* leading = std::get_if<active>(&state_);
   if (!current_sender())
@@ -128,9 +128,9 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   auto own = std::holds_alternative<passive>(state_) ? ballot{} : ballot_;
   builder<schema::Pong> pong;
   pong->setNode(options_.node);
-  write(std::max(leadership_.watched().value_or(ballot{}), own), pong->initBallot());
+  write(std::max(failure_detector_.watched().value_or(ballot{}), own), pong->initBallot());
   pong->setActive(leading && !stalled(*leading));
-  pong->setHears(!leading && leader_alive);
+  pong->setHasLeaderContact(!leading && leader_alive);
   pong->setWallClock(environment_->wall_clock_ms());
   pong->setDecidedBelow(leading ? leading->decided.below() : decided_below_);
   pong->setPerformedBelow(transfer_.local_progress());
@@ -148,7 +148,7 @@ void leader::on_pong(const message<schema::Pong>& pong) {
     return;
   auto decided_below = pong->getDecidedBelow();
   if (decided_below > decided_below_)
-    leadership_.on_decisions(decided_below - decided_below_);
+    failure_detector_.on_decisions(decided_below - decided_below_);
   update_watched_leader(*pong);
   skip_decided(decided_below);
 }
@@ -157,8 +157,8 @@ void leader::update_watched_leader(schema::Pong::Reader pong) {
   auto reported = ballot_of(pong.getBallot());
   if (reported.round > max_round)
     return events_.ignored("Pong", "the round is out of range", {{"ballot", reported}});
-  leadership_.on_pong(pong, leaders_.nodes(), clock().now());
-  auto sender_is_active = pong.getActive() && reported.leader == pong.getNode() && leadership_.watched() == reported;
+  failure_detector_.on_pong(pong, leaders_.nodes(), clock().now());
+  auto sender_is_active = pong.getActive() && reported.leader == pong.getNode() && failure_detector_.watched() == reported;
   if (sender_is_active && std::exchange(logged_winner_, reported) != reported)
     environment_->log().info("the active leader is on node {}; ballot={}", node_name(reported.leader), to_string(reported));
   // Do not preempt a leader that turns out to be alive. Continue only if the election was requested, or if an acceptor has

@@ -12,7 +12,7 @@ void leader::ask_for_lease(active& leading) {
   auto now = environment_->boot_clock();
   if (!leading.lease.due(now) || leading.configuration != peers_->members.latest().number())
     return;
-  leading.lease.asked(now);
+  leading.lease.on_requested(now);
   send_ask_lease(now.count(), false);
 }
 
@@ -32,26 +32,26 @@ void leader::report_lease_end(active& leading) {
   events_.changed("without a lease", reconfigured ? "the configuration changed" : "the lease expired", {{"ballot", ballot_}});
 }
 
-void leader::send_ask_lease(int64_t asked, bool gives_up) {
+void leader::send_ask_lease(int64_t number, bool releases) {
   builder<schema::AskLease> request;
   write(ballot_, request->initBallot());
-  request->setAsked(asked);
-  request->setGivesUp(gives_up);
+  request->setRequestedAt(number);
+  request->setReleases(releases);
   auto built = request.finish();
   for (auto& to : peers_->acceptors)
     send(to.handle, built);
 }
 
 // Lease: an acceptor grants the lease, or reports that a higher ballot waits for its expiry.
-void leader::on_lease(const message<schema::Lease>& answer) {
+void leader::on_lease(const message<schema::Lease>& grant) {
   auto* leading = std::get_if<active>(&state_);
-  if (!leading || ballot_of(answer->getBallot()) != ballot_)
-    return events_.ignored("Lease", "its ballot is not active", {{"acceptor", node_ref{answer->getAcceptor()}}});
-  if (auto waits = ballot_of(answer->getWaits()); waits != ballot{})
+  if (!leading || ballot_of(grant->getBallot()) != ballot_)
+    return events_.ignored("Lease", "its ballot is not active", {{"acceptor", node_ref{grant->getAcceptor()}}});
+  if (auto waits = ballot_of(grant->getWaitingBallot()); waits != ballot{})
     return on_preempted(waits);
   report_lease_end(*leading); // The grant would hide an expiry since the last tick.
-  if (!leading->lease.granted(answer->getAcceptor(), lease::time{answer->getAsked()}, environment_->boot_clock()))
-    events_.ignored("Lease", "its request time is in the future", {{"acceptor", node_ref{answer->getAcceptor()}}});
+  if (!leading->lease.granted(grant->getAcceptor(), lease::time{grant->getRequestedAt()}, environment_->boot_clock()))
+    events_.ignored("Lease", "its request time is in the future", {{"acceptor", node_ref{grant->getAcceptor()}}});
   publish_lease(*leading);
   if (!leading->lease_logged && holds_lease(*leading)) {
     leading->lease_logged = true;

@@ -17,8 +17,8 @@ void leader::note_wall_clock(node_id node, int64_t wall_clock_ms) {
 
 // The active leader computes the cluster time itself, and ignores reports from former leaders.
 void leader::note_cluster_time(schema::ClusterTime::Reader reported) {
-  if (auto x = interval_of(reported); x && !std::holds_alternative<active>(state_))
-    clock_.set_from_leader(*x, clock().now());
+  if (auto interval = interval_of(reported); interval && !std::holds_alternative<active>(state_))
+    clock_.set_from_leader(*interval, clock().now());
 }
 
 std::optional<cluster_clock::interval> leader::cluster_time() {
@@ -33,14 +33,14 @@ void leader::on_tick() {
   auto now = clock().now();
   auto late = last_tick_ == time_point{} ? time_point::duration{0} : now - last_tick_ - tick_interval;
   if (late > tick_interval)
-    leadership_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
+    failure_detector_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
   if (late > options_.leading.min_timeout)
     environment_->log().warn(
       "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands",
       late / std::chrono::milliseconds{1});
   last_tick_ = now;
-  if (leads() || leadership_.watched_is_alive(now))
-    leadership_.on_quiet_time(tick_interval);
+  if (leads() || failure_detector_.watched_is_alive(now))
+    failure_detector_.on_quiet_time(tick_interval);
   // Check on the tick, because clock readings arrive with every p2b.
   if (auto wrong = clock_.check_local_clock(environment_->wall_clock_ms(), now); wrong && *wrong)
     environment_->log().warn("this node's wall clock is far from the others'; log time is not affected; check the time "
@@ -49,7 +49,7 @@ void leader::on_tick() {
   else if (wrong)
     environment_->log().info("this node's wall clock agrees with the others' again");
   if (auto* leading = std::get_if<active>(&state_)) {
-    leading->proposals.retransmit(now, [this](auto& x) { send(x.commander, tick_atom_v); });
+    leading->proposals.retransmit(now, [this](auto& entry) { send(entry.commander, tick_atom_v); });
     retransmit(leading->recovery_scout, now);
     log_majority_change(*leading);
     update_full_acceptors(*leading);
@@ -65,11 +65,11 @@ void leader::on_tick() {
     return;
   }
   // Without contact to an active leader, ping all leaders to find one.
-  if (leadership_.ping_due(now))
-    ping(!leadership_.watched_is_alive(now));
+  if (failure_detector_.ping_due(now))
+    ping(!failure_detector_.watched_is_alive(now));
   if (auto* election = std::get_if<candidate>(&state_)) {
     retransmit(election->adoption, now); // A candidate keeps its ballot until it is adopted or preempted.
-  } else if (may_lead() && leadership_.timed_out(now) && peers_->can_reach_promise_quorum(decided_below_)) {
+  } else if (may_lead() && failure_detector_.timed_out(now) && peers_->can_reach_promise_quorum(decided_below_)) {
     on_leader_timeout();
   }
 }
@@ -90,8 +90,8 @@ void leader::send_heartbeat(active& leading) {
   write(cluster_time(), heartbeat->initClusterTime());
   auto full = heartbeat->initFull(static_cast<unsigned>(leading.blocking.size()));
   unsigned i = 0;
-  for (auto each : leading.blocking)
-    full.set(i++, each);
+  for (auto acceptor : leading.blocking)
+    full.set(i++, acceptor);
   auto report = heartbeat.finish();
   for (auto& to : peers_->replicas)
     send(to.handle, report);
@@ -104,10 +104,10 @@ void leader::on_peer(const peer& change) {
     leaders_.renew(change);
     transfer_.forget(change.node);
     if (change.handle) {
-      leadership_.on_connected(change.node, clock().now());
+      failure_detector_.on_connected(change.node, clock().now());
       if (!leads())
         send_ping(leaders_.handle_of(change.node), false);
-    } else if (leadership_.on_disconnected(change.node) && !leads()) {
+    } else if (failure_detector_.on_disconnected(change.node) && !leads()) {
       ping(true);
     }
     return;
@@ -142,8 +142,8 @@ void leader::update_peers(std::shared_ptr<const peer_view> view, bool resend) {
   auto* leading = std::get_if<active>(&state_);
   if (!leading)
     return;
-  for (auto& [slot, each] : leading->proposals)
-    notify(each.commander);
+  for (auto& [slot, proposal] : leading->proposals)
+    notify(proposal.commander);
   if (leading->recovery_scout.scout)
     notify(leading->recovery_scout.scout);
 }
@@ -152,8 +152,8 @@ void leader::update_peers(std::shared_ptr<const peer_view> view, bool resend) {
 
 message<schema::RoleStatus> leader::status() const {
   auto* leading = std::get_if<active>(&state_);
-  auto& watched = leadership_.watched();
-  auto number = [](auto x) { return static_cast<int64_t>(x); };
+  auto& watched = failure_detector_.watched();
+  auto number = [](auto value) { return static_cast<int64_t>(value); };
   constexpr const char* names[] = {"passive", "candidate", "active"};
   return role_status("leader", {{"state", std::string{names[state_.index()]}},
                                 {"ballot", to_string(ballot_)},
@@ -164,16 +164,16 @@ message<schema::RoleStatus> leader::status() const {
                                 {"lease", std::string{options_.leasing.length.count() == 0 ? "off"
                                                       : leading && holds_lease(*leading)   ? "held"
                                                                                            : "not held"}},
-                                {"watches", watched && !leading ? to_string(*watched) : std::string{"-"}},
+                                {"watched ballot", watched && !leading ? to_string(*watched) : std::string{"-"}},
                                 {"decided below", number(leading ? leading->decided.below() : decided_below_)},
                                 {"proposals", number(proposals())},
                                 {"decisions", number(decisions_)},
-                                {"acceptors without room", number(leading ? leading->blocking.size() : 0)},
-                                {"acceptors asked later", number(leading ? peers_->deferred.size() : 0)},
+                                {"full acceptors", number(leading ? leading->blocking.size() : 0)},
+                                {"deferred acceptors", number(leading ? peers_->deferred.size() : 0)},
                                 {"adopted", number(adoptions_)},
                                 {"preempted", number(preemptions_)},
-                                {"timeout ms", number(leadership_.timeout().count())},
-                                {"most bytes owed to a peer", number(max_unacknowledged_bytes())}});
+                                {"timeout ms", number(failure_detector_.timeout().count())},
+                                {"max unacknowledged peer bytes", number(max_unacknowledged_bytes())}});
 }
 
 message<schema::RoleStatus> leader::explain(slot_number slot) const {

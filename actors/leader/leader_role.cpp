@@ -53,7 +53,7 @@ role_definition leader_role() {
     "leader",
     "gets proposals decided",
     {{"ping-interval", kind::duration, "100ms", "interval of pings between leaders, and of heartbeats to replicas", 5, 10'000},
-     {"min-timeout", kind::duration, "500ms", "time without an answer from the active leader before an election starts", 20,
+     {"min-timeout", kind::duration, "500ms", "time without a reply from the active leader before an election starts", 20,
       60'000},
      {"max-timeout", kind::duration, "5s", "maximum of that timeout, which grows while leaders preempt each other", 100, 600'000},
      {"clock-limit", kind::duration, "10s", "warn if a node's wall clock differs from the cluster time by more than this", 100},

@@ -42,11 +42,11 @@ public:
       return std::nullopt;
     std::optional<node_id> best;
     slot_number performed_below = local_below_;
-    for (auto& [node, x] : others_)
-      if (connected.contains(node) && now - x.when <= max_report_age_ && is_within_window(x.below, decided_below)
-          && x.below > performed_below) {
+    for (auto& [node, progress] : others_)
+      if (connected.contains(node) && now - progress.when <= max_report_age_ && is_within_window(progress.below, decided_below)
+          && progress.below > performed_below) {
         best = node;
-        performed_below = x.below;
+        performed_below = progress.below;
       }
     return best;
   }

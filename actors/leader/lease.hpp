@@ -32,15 +32,15 @@ public:
   bool enabled() const { return length_.count() > 0; }
 
   /// Returns whether a renewal is due. The leader renews four times per `held_for`.
-  bool due(time now) const { return enabled() && (!asked_ || now - *asked_ >= held_for_ / 4); }
-  void asked(time now) { asked_ = now; }
+  bool due(time now) const { return enabled() && (!requested_at_ || now - *requested_at_ >= held_for_ / 4); }
+  void on_requested(time now) { requested_at_ = now; }
 
-  /// Records a grant for the request that was sent at time `asked`. Returns false if that time is in the future.
-  bool granted(node_id acceptor, time asked, time now) {
-    if (asked > now)
+  /// Records a grant for the request that was sent at `requested_at`. Returns false if that time is in the future.
+  bool granted(node_id acceptor, time requested_at, time now) {
+    if (requested_at > now)
       return false; // This leader cannot have sent the request.
-    auto& known = granted_.try_emplace(acceptor, asked).first->second;
-    known = std::max(known, asked);
+    auto& known = granted_.try_emplace(acceptor, requested_at).first->second;
+    known = std::max(known, requested_at);
     return true;
   }
 
@@ -50,8 +50,8 @@ public:
   /// Returns the acceptors whose grants are still valid, even with the maximum drift.
   node_set granting(time now) const {
     node_set result;
-    for (auto& [acceptor, asked] : granted_)
-      if (now - asked < held_for_)
+    for (auto& [acceptor, request] : granted_)
+      if (now - request < held_for_)
         result.insert(acceptor);
     return result;
   }
@@ -60,8 +60,8 @@ public:
   template <class Enough>
   time held_until(const Enough& enough) const {
     time latest{0};
-    for (auto& [acceptor, asked] : granted_)
-      if (auto end = asked + held_for_; end > latest && enough(granting(end - time{1})))
+    for (auto& [acceptor, request] : granted_)
+      if (auto end = request + held_for_; end > latest && enough(granting(end - time{1})))
         latest = end;
     return latest;
   }
@@ -71,7 +71,7 @@ private:
 
   time length_;
   time held_for_;
-  std::optional<time> asked_;
+  std::optional<time> requested_at_;
   std::map<node_id, time> granted_; // time of the latest request that each acceptor granted
 };
 

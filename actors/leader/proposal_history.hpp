@@ -1,8 +1,8 @@
 // The leader's data for `synod-ctl explain`.
 #pragma once
 
-#include "synod/actors/role/internal/explained.hpp"
 #include "synod/actors/role/internal/recent_slots.hpp"
+#include "synod/actors/role/internal/slot_description.hpp"
 
 #include <vector>
 
@@ -14,8 +14,8 @@ class proposal_history {
 public:
   /// Records the start of a commander. Replaces the slot's entry from an earlier ballot.
   void proposed(slot_number slot, ballot under, node_id proposer, int64_t now_ms) {
-    if (auto* x = slots_.at(slot))
-      *x = {under, proposer, now_ms, 0};
+    if (auto* times = slots_.at(slot))
+      *times = {under, proposer, now_ms, 0};
   }
   void decided(slot_number slot, int64_t now_ms) {
     if (slots_.find(slot))
@@ -23,15 +23,15 @@ public:
   }
 
   std::vector<status_entry> entries(slot_number slot) const {
-    auto* x = slots_.find(slot);
-    if (!x)
+    auto* times = slots_.find(slot);
+    if (!times)
       return {};
     std::vector<status_entry> all;
-    add(all, "ballot", to_string(x->under));
-    add(all, "proposer", int64_t{x->proposer});
-    add(all, "proposed at ms", x->proposed_ms);
-    if (x->decided_ms != 0)
-      add(all, "decided at ms", x->decided_ms);
+    add(all, "ballot", to_string(times->under));
+    add(all, "proposer", int64_t{times->proposer});
+    add(all, "proposed at ms", times->proposed_ms);
+    if (times->decided_ms != 0)
+      add(all, "decided at ms", times->decided_ms);
     return all;
   }
 

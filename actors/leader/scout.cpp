@@ -20,7 +20,7 @@ scout::scout(caf::actor_config& config, environment_ptr environment, leader_acto
 scout::behavior_type scout::make_behavior() {
   send_p1a();
   return {
-    [this](const message<schema::P1b>& answer) { on_p1b(answer); },
+    [this](const message<schema::P1b>& p1b) { on_p1b(p1b); },
     [this](const peer_view_ptr& view) { peers_ = view; },
     [this](tick_atom) { send_p1a(); },
   };
@@ -34,9 +34,9 @@ void scout::on_exit() {
 // -- the paper's handlers (figure 6b) -----------------------------------------
 
 void scout::send_p1a() {
-  auto asked = peers_->members.acceptors(task_.first_slot, end());
+  auto request = peers_->members.acceptors(task_.first_slot, end());
   for (auto& to : peers_->acceptors)
-    if (asked.contains(to.node))
+    if (request.contains(to.node))
       send_p1a(to);
 }
 
@@ -52,10 +52,10 @@ void scout::send_p1a(const peers<acceptor_actor>::entry& to) {
   caf::send_as(leader_, to.handle, request.finish());
 }
 
-// p1b: gather the pvalues, and report `adopted` when a quorum has sent all its pieces. A higher ballot preempts the leader.
-void scout::on_p1b(const message<schema::P1b>& answer) {
-  auto promised = ballot_of(answer->getBallot());
-  node_ref from{answer->getAcceptor()};
+// p1b: gather the pvalues, and report `adopted` when a quorum has sent all its chunks. A higher ballot preempts the leader.
+void scout::on_p1b(const message<schema::P1b>& p1b) {
+  auto promised = ballot_of(p1b->getBallot());
+  node_ref from{p1b->getAcceptor()};
   if (promised > task_.candidate) {
     events_.changed("preempted", "an acceptor promised a higher ballot", {{"acceptor", from}, {"ballot", promised}});
     send(leader_, preempted{promised});
@@ -63,11 +63,11 @@ void scout::on_p1b(const message<schema::P1b>& answer) {
   }
   if (promised < task_.candidate)
     return events_.ignored("p1b", "the ballot is lower than requested", {{"acceptor", from}, {"ballot", promised}});
-  auto [cursor, fresh] = next_slot_.try_emplace(answer->getAcceptor(), task_.first_slot);
-  if (cursor->second != answer->getFirstSlot())
-    return events_.ignored("p1b", "the piece is a duplicate", {{"acceptor", from}, {"first_slot", answer->getFirstSlot()}});
-  gather(answer);
-  cursor->second = answer->getNextSlot();
+  auto [cursor, fresh] = next_slot_.try_emplace(p1b->getAcceptor(), task_.first_slot);
+  if (cursor->second != p1b->getFirstSlot())
+    return events_.ignored("p1b", "the chunk is a duplicate", {{"acceptor", from}, {"first_slot", p1b->getFirstSlot()}});
+  gather(p1b);
+  cursor->second = p1b->getNextSlot();
   if (cursor->second != 0) {
     if (auto* to = peers_->acceptors.find(cursor->first))
       send_p1a(*to);
@@ -81,19 +81,19 @@ void scout::on_p1b(const message<schema::P1b>& answer) {
 }
 
 // pmax: keeps the pvalue with the highest ballot for each slot.
-void scout::gather(const message<schema::P1b>& answer) {
-  result_.first_kept = std::max(result_.first_kept, answer->getFirstKept());
+void scout::gather(const message<schema::P1b>& p1b) {
+  result_.first_kept = std::max(result_.first_kept, p1b->getFirstKept());
   if (task_.end_slot == 0)
-    result_.decided_below = std::max(result_.decided_below, answer->getDecidedBelow());
-  for (auto encoded : answer->getPvalues()) {
+    result_.decided_below = std::max(result_.decided_below, p1b->getDecidedBelow());
+  for (auto encoded : p1b->getPvalues()) {
     auto pvalue = message<schema::Pvalue>::from(words_of(encoded));
     if (!pvalue) {
-      events_.ignored("pvalue", "the encoding is invalid", {{"acceptor", node_ref{answer->getAcceptor()}}});
+      events_.ignored("pvalue", "the encoding is invalid", {{"acceptor", node_ref{p1b->getAcceptor()}}});
       continue;
     }
     auto slot = (*pvalue)->getSlot();
     if (slot < task_.first_slot || (task_.end_slot != 0 && slot >= task_.end_slot)) {
-      events_.ignored("pvalue", "the slot was not requested", {{"acceptor", node_ref{answer->getAcceptor()}}, {"slot", slot}});
+      events_.ignored("pvalue", "the slot was not requested", {{"acceptor", node_ref{p1b->getAcceptor()}}, {"slot", slot}});
       continue;
     }
     auto [known, fresh] = result_.pvalues.try_emplace(slot, *pvalue);
@@ -102,7 +102,7 @@ void scout::gather(const message<schema::P1b>& answer) {
   }
 }
 
-// Returns the acceptors that have sent their last piece.
+// Returns the acceptors that have sent their last chunk.
 node_set scout::complete() const {
   node_set all;
   for (auto& [acceptor, next] : next_slot_)

@@ -14,7 +14,7 @@ namespace synod {
 /// A scout needs a quorum of every configuration that applies to the range, because new acceptors know nothing about earlier
 /// slots. Its leader passes on the p1b's and triggers retransmissions.
 ///
-/// Bound: an acceptor's answer comes in pieces, and the scout requests one piece at a time from each acceptor.
+/// Bound: an acceptor's answer comes in chunks, and the scout requests one chunk at a time from each acceptor.
 class scout : public scout_actor::base {
 public:
   struct task {
@@ -33,8 +33,8 @@ public:
 private:
   // -- the paper's handlers (figure 6b) ---------------------------------------
 
-  void on_p1b(const message<schema::P1b>& answer);
-  void gather(const message<schema::P1b>& answer);
+  void on_p1b(const message<schema::P1b>& p1b);
+  void gather(const message<schema::P1b>& p1b);
   void send_p1a();
   void send_p1a(const peers<acceptor_actor>::entry& to);
   node_set complete() const;
@@ -44,7 +44,7 @@ private:
   leader_actor leader_;
   peer_view_ptr peers_;
   task task_;
-  std::map<node_id, slot_number> next_slot_; // first slot of each acceptor's next piece, or 0 after its last piece
+  std::map<node_id, slot_number> next_slot_; // first slot of each acceptor's next chunk, or 0 after its last chunk
   adopted result_;
 };
 

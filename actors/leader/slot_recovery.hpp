@@ -15,7 +15,7 @@ namespace synod {
 /// runs a scout for these slots under its active ballot. This class limits the range, and selects the values to propose again.
 ///
 /// Bounds: one recovery at a time, of at most `max_slots`. Other requests are dropped, because replicas repeat them. After
-/// `timeout` without an answer, the next request replaces the recovery. Its partial result is dropped, because only a quorum
+/// `timeout` without a reply, the next request replaces the recovery. Its partial result is dropped, because only a quorum
 /// proves that nothing was chosen (C2). Without a connected quorum no recovery starts, and the replica needs a snapshot.
 class slot_recovery {
 public:

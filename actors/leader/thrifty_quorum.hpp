@@ -58,7 +58,8 @@ public:
   /// Returns the acceptors to defer. Call about 20 times a second. `oldest_wait` is the age of the oldest proposal in flight.
   const node_set& update(const node_set& acceptors, const node_set& connected, const quorum& accept,
                          time_point::duration oldest_wait, time_point now) {
-    auto all_connected = std::all_of(acceptors.begin(), acceptors.end(), [&](auto x) { return connected.contains(x); });
+    auto all_connected =
+      std::all_of(acceptors.begin(), acceptors.end(), [&](auto acceptor) { return connected.contains(acceptor); });
     compare(std::exchange(recent_, {}));
     if (oldest_wait > max_wait || slow_updates_ >= max_slow_updates || !all_connected) {
       if (!deferred_.empty())
@@ -108,8 +109,8 @@ private:
     std::vector<node_id> order{acceptors.begin(), acceptors.end()};
     std::stable_sort(order.begin(), order.end(), [this](auto a, auto b) { return early_votes_[a] > early_votes_[b]; });
     node_set fastest;
-    for (auto each : order)
-      (accept.satisfied_by(fastest) ? deferred_ : fastest).insert(each);
+    for (auto node : order)
+      (accept.satisfied_by(fastest) ? deferred_ : fastest).insert(node);
     since_ = now;
   }
 

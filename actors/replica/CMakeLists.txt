@@ -16,5 +16,4 @@ synod_sources(synod
   request_table.cpp
   sessions.cpp
 )
-add_subdirectory(key_value)
 add_subdirectory(snapshots)

@@ -54,10 +54,10 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
     stranded_ = max_stranded;
   ++source_;
   learner_.forget();
-  auto asked = ask(slot_out, connected);
-  asked.leader = asked_leader_ = ++failed_attempts_ > connected.size();
+  auto request = ask(slot_out, connected);
+  request.leader = asked_leader_ = ++failed_attempts_ > connected.size();
   leader_asked_below_ = slot_out + in_flight_;
-  return asked;
+  return request;
 }
 
 catch_up::plan catch_up::continue_with_leader(slot_number slot_out, slot_number target) {
@@ -82,20 +82,20 @@ catch_up::plan catch_up::ask(slot_number slot_out, const node_set& connected) {
   auto local = std::find(order.begin(), order.end(), here_);
   auto first = local == order.end() ? 0u : static_cast<uint32_t>(local - order.begin());
   auto source = order[(first + source_) % order.size()];
-  plan asked;
-  for (auto each : order)
-    if (each == source || learner_.needs_ballots(each))
-      asked.acceptors.push_back({each, each == source, acks_[each]});
-  return asked;
+  plan plan;
+  for (auto acceptor : order)
+    if (acceptor == source || learner_.needs_ballots(acceptor))
+      plan.acceptors.push_back({acceptor, acceptor == source, acks_[acceptor]});
+  return plan;
 }
 
-std::vector<message<schema::Pvalue>> catch_up::on_learned(const message<schema::Learned>& answer) {
+std::vector<message<schema::Pvalue>> catch_up::on_learned(const message<schema::Learned>& learned) {
   has_reply_ = true;
-  note_decided_below(std::max(answer->getDecidedBelow(), answer->getFirstKept()));
-  first_kept_ = std::max(first_kept_, answer->getFirstKept());
-  auto& ack_offset = acks_[answer->getAcceptor()];
-  ack_offset = std::max(ack_offset, answer->getAckOffset());
-  learner_.on_learned(answer);
+  note_decided_below(std::max(learned->getDecidedBelow(), learned->getFirstKept()));
+  first_kept_ = std::max(first_kept_, learned->getFirstKept());
+  auto& ack_offset = acks_[learned->getAcceptor()];
+  ack_offset = std::max(ack_offset, learned->getAckOffset());
+  learner_.on_learned(learned);
   auto chosen = learner_.chosen();
   asked_leader_ &= chosen.empty() || chosen.front()->getSlot() > slot_out_;
   return chosen;

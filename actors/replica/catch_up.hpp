@@ -63,7 +63,7 @@ public:
   /// Call when an acceptor connects or disconnects. Resets its ack offset. After a start, asks as soon as a quorum is connected.
   plan on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected);
   /// Records an acceptor's reply. Returns the pvalues that are now known to be chosen, in slot order.
-  std::vector<message<schema::Pvalue>> on_learned(const message<schema::Learned>& answer);
+  std::vector<message<schema::Pvalue>> on_learned(const message<schema::Learned>& learned);
   /// Returns further chosen pvalues from the same replies, after slot_out has advanced.
   std::vector<message<schema::Pvalue>> next_chosen(slot_number slot_out);
   /// Call if a reply advanced slot_out. Requests the next slots.

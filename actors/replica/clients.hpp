@@ -31,7 +31,7 @@ public:
 
   explicit clients(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
-  bool can_send_answers(const client& handle, time_point now) const {
+  bool can_send_query_replies(const client& handle, time_point now) const {
     if (is_below(handle, limit_bytes_))
       return true;
     auto known = all_.find(handle);
@@ -47,14 +47,14 @@ public:
     return unacknowledged == 0 || unacknowledged + bytes <= std::min(window_bytes, limit_bytes_ / 2)
            || now - known->second.last_send >= probe_interval;
   }
-  bool can_send_responses(const client& handle) const { return is_below(handle, 8 * limit_bytes_); }
+  bool can_send_command_replies(const client& handle) const { return is_below(handle, 8 * limit_bytes_); }
   bool can_send_refusals(const client& handle) const { return is_below(handle, 10 * limit_bytes_); }
 
   /// Returns true if the replica should pause for a client that is over the limit but is acknowledging.
   bool should_pause(time_point now) const {
-    return std::any_of(all_.begin(), all_.end(), [&](auto& x) {
-      return x.second.unacknowledged() >= limit_bytes_ && now - x.second.last_ack < ack_timeout
-             && now - x.second.last_below_limit < max_pause;
+    return std::any_of(all_.begin(), all_.end(), [&](auto& entry) {
+      return entry.second.unacknowledged() >= limit_bytes_ && now - entry.second.last_ack < ack_timeout
+             && now - entry.second.last_below_limit < max_pause;
     });
   }
   static constexpr std::chrono::seconds max_pause{2};
@@ -91,17 +91,17 @@ public:
   }
 
   void forget(const caf::actor_addr& ended) {
-    std::erase_if(all_, [&](auto& each) { return each.first->address() == ended; });
+    std::erase_if(all_, [&](auto& entry) { return entry.first->address() == ended; });
   }
 
   /// Removes and returns the clients that have acknowledged everything and were sent nothing since the last call.
   std::vector<client> forget_idle() {
     std::vector<client> idle;
-    for (auto each = all_.begin(); each != all_.end();) {
-      auto keep = std::exchange(each->second.used, false) || each->second.unacknowledged() > 0;
+    for (auto position = all_.begin(); position != all_.end();) {
+      auto keep = std::exchange(position->second.used, false) || position->second.unacknowledged() > 0;
       if (!keep)
-        idle.push_back(each->first);
-      each = keep ? std::next(each) : all_.erase(each);
+        idle.push_back(position->first);
+      position = keep ? std::next(position) : all_.erase(position);
     }
     return idle;
   }
@@ -110,8 +110,8 @@ public:
   size_t size() const { return all_.size(); }
   uint64_t max_unacknowledged_bytes() const {
     uint64_t largest = 0;
-    for (auto& [handle, x] : all_)
-      largest = std::max(largest, x.unacknowledged());
+    for (auto& [handle, client] : all_)
+      largest = std::max(largest, client.unacknowledged());
     return largest;
   }
   void clear() { all_.clear(); }

@@ -24,8 +24,8 @@ public:
   /// because every replica has to perform that batch anyway.
   uint16_t choose(const node_set& replicas, uint16_t performed) const {
     auto common = own_.newest;
-    for (auto each : replicas) {
-      auto report = reported_.find(each);
+    for (auto replica : replicas) {
+      auto report = reported_.find(replica);
       common = std::min(common, report == reported_.end() ? own_.oldest : report->second);
     }
     return std::max({common, performed, own_.oldest});

@@ -33,8 +33,8 @@ message<schema::Pvalue> decisions::next(slot_number slot_out) {
 
 void decisions::skip_to(slot_number slot_out) {
   auto end = all_.lower_bound(slot_out);
-  for (auto each = all_.begin(); each != end; ++each)
-    subtract_bytes(each->second);
+  for (auto position = all_.begin(); position != end; ++position)
+    subtract_bytes(position->second);
   all_.erase(all_.begin(), end);
 }
 

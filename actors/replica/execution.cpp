@@ -20,9 +20,9 @@ constexpr const char* restore_hint =
   " (if this stops every replica, use synod-ctl restore --fail-slot to create a cluster in which the command has failed)";
 
 /// Copies a reply, which drops the unreachable bytes that a command wrote before it failed.
-message<schema::Reply> compact_copy(schema::Reply::Reader x) {
+message<schema::Reply> compact_copy(schema::Reply::Reader result) {
   builder<schema::Reply> clean;
-  reply{*clean}.copy(x);
+  reply{*clean}.copy(result);
   return clean.finish();
 }
 
@@ -51,20 +51,20 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
   rules_ = batch.getRules();
-  fails_ = batch.getFails();
+  fails_ = batch.getFailed();
   auto requests = batch.getRequests();
   check_invariant(requests.size() <= max_requests, "batch", "slot {} has {} requests", slot_out, requests.size());
   std::vector<outcome> outcomes;
   outcomes.reserve(requests.size());
   auto id = slot_out * max_requests;
-  for (auto x : requests) {
-    if (x.isOpen()) {
-      open(x.getOpen(), id, outcomes);
-    } else if (x.isConfiguration()) {
-      perform_configuration(x.getConfiguration());
+  for (auto request : requests) {
+    if (request.isOpen()) {
+      open(request.getOpen(), id, outcomes);
+    } else if (request.isConfiguration()) {
+      perform_configuration(request.getConfiguration());
       outcomes.push_back({outcome::kind::configured});
     } else {
-      perform_commands(x.getCommands(), to, outcomes);
+      perform_commands(request.getCommands(), to, outcomes);
     }
     ++id;
   }
@@ -113,17 +113,17 @@ void execution::perform_commands(schema::Commands::Reader commands, replies& to,
   auto keep_results = sessions.keeps_results(session);
   auto cid = first + skip;
   if (!to.wanted(session)) {
-    for_each(commands.getOperations(), skip, [&](auto& each) {
-      apply(session, cid++, keep_results, each, reply{});
+    for_each(commands.getOperations(), skip, [&](auto& op) {
+      apply(session, cid++, keep_results, op, reply{});
       return true;
     });
   } else {
-    response_writer<commands_format> answers{{session, first}, skip, count - skip, to};
-    for_each(commands.getOperations(), skip, [&](auto& each) {
-      apply(session, cid++, keep_results, each, answers.next());
+    reply_packer<commands_format> replies{{session, first}, skip, count - skip, to};
+    for_each(commands.getOperations(), skip, [&](auto& op) {
+      apply(session, cid++, keep_results, op, replies.next());
       return true;
     });
-    answers.finish();
+    replies.finish();
   }
   outcomes.push_back({outcome::kind::performed, session, first + count});
   if (!sessions.known(session)) // A command has closed the session.
@@ -142,10 +142,10 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
     prefetched_.clear();
     for (auto texts = size_t{0}; texts < max_read_ahead_arguments && count < ahead_.size() && (more = from.next(ahead_[count]));
          ++count) {
-      auto& each = ahead_[count];
-      texts += each.texts().size();
-      if (each.what() == operation::kind::command)
-        prefetched_.push_back(each.texts());
+      auto& op = ahead_[count];
+      texts += op.texts().size();
+      if (op.what() == operation::kind::command)
+        prefetched_.push_back(op.texts());
     }
     if (!prefetched_.empty() && !fails_)
       state_.machine->prefetch(prefetched_);
@@ -158,73 +158,73 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
   }
 }
 
-void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply answer) {
+void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply output) {
   if (!state_.sessions.advance(session, state_.log_time)) // An earlier command of this request closed the session.
-    return answer.error("ERR the session has ended");
+    return output.error("ERR the session has ended");
   ++performed_;
   if (!keep_result)
-    return apply_operation(session, requested, answer);
+    return apply_operation(session, requested, output);
   // A result that is too large to keep is built only if a client waits here. All replicas measure it, so they keep the same
   // results.
-  reply_budget budget{answer.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
+  reply_budget budget{output.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
   builder<schema::Reply> built;
   auto failed_before = state_.commands_failed;
   apply_operation(session, requested, reply{*built, budget});
   if (budget.exceeded())
-    return answer.error(commands_format::too_large);
+    return output.error(commands_format::too_large);
   auto result = state_.commands_failed == failed_before ? built.finish() : compact_copy(built->asReader());
-  answer.copy(*result);
+  output.copy(*result);
   if (budget.taken() <= session_table::result_limit_bytes)
     state_.sessions.keep(session, cid, std::move(result));
 }
 
-void execution::apply_operation(uint64_t session, const operation& requested, reply answer) {
+void execution::apply_operation(uint64_t session, const operation& requested, reply result) {
   switch (requested.what()) {
     case operation::kind::command:
-      return apply_command(requested.texts(), answer);
+      return apply_command(requested.texts(), result);
     case operation::kind::transaction:
-      return apply_transaction(requested, answer);
+      return apply_transaction(requested, result);
     case operation::kind::close:
-      answer.status("OK");
+      result.status("OK");
       return state_.sessions.close(session);
     case operation::kind::keep_alive:
-      return answer.status("OK");
+      return result.status("OK");
     case operation::kind::versions:
-      return write_versions(requested.texts(), answer);
+      return write_versions(requested.texts(), result);
   }
 }
 
-void execution::write_versions(arguments keys, reply answer) const {
-  answer.array(keys.size());
+void execution::write_versions(arguments keys, reply result) const {
+  result.array(keys.size());
   for (size_t i = 0; i < keys.size(); ++i)
-    answer.element(i).integer(static_cast<int64_t>(state_.machine->version(keys[i])));
+    result.element(i).integer(static_cast<int64_t>(state_.machine->version(keys[i])));
 }
 
 /// Applies all commands of the transaction, or none if a watched key has changed.
-void execution::apply_transaction(const operation& requested, reply answer) {
+void execution::apply_transaction(const operation& requested, reply result) {
   for (auto& [key, version] : requested.watched())
     if (state_.machine->version(key) != version)
-      return answer.no_array();
-  answer.array(requested.commands());
+      return result.no_array();
+  result.array(requested.commands());
   for (size_t i = 0; i < requested.commands(); ++i)
-    apply_command(requested.command(i), answer.element(i));
+    apply_command(requested.command(i), result.element(i));
 }
 
-void execution::apply_command(arguments command, reply answer) {
+void execution::apply_command(arguments command, reply result) {
   if (fails_) {
     ++state_.commands_failed;
-    return answer.error(command_failed_error);
+    return result.error(command_failed_error);
   }
   if (auto error = commands_.look_up(command).error) // Gateways check this too, but other clients may not.
-    return answer.error(*error);
-  if (!succeeds(command, answer, [&] { state_.machine->apply(command, answer); }))
+    return result.error(*error);
+  if (!succeeds(command, result, [&] { state_.machine->apply(command, result); }))
     ++state_.commands_failed;
 }
 
 /// Runs `perform`. Returns false, and replaces the reply by an error, if the command throws.
 template <class Perform>
-bool execution::succeeds(arguments command, reply answer, Perform perform) const {
-  auto taken = answer.taken();
+bool execution::succeeds(arguments command, reply result, Perform perform) const {
+  auto taken = result.taken();
   auto describe = [&](const std::string& why) {
     return fmt::format("slot {}: command '{}' has thrown: {}", slot_out(), excerpt(command[0]), why);
   };
@@ -236,7 +236,7 @@ bool execution::succeeds(arguments command, reply answer, Perform perform) const
   } catch (const std::system_error& why) {
     throw std::runtime_error{describe(why.what()) + restore_hint};
   } catch (const std::exception& why) {
-    answer.replace_by_error(command_failed_error, taken);
+    result.replace_by_error(command_failed_error, taken);
     if (on_failed)
       on_failed(describe(why.what()));
   } catch (...) {
@@ -245,48 +245,48 @@ bool execution::succeeds(arguments command, reply answer, Perform perform) const
   return false;
 }
 
-unsigned execution::answer(schema::Query::Reader asked, unsigned first, reply_sink<query_format>& sink) {
-  auto count = asked.getOperations().getCount();
+unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink) {
+  auto count = query.getOperations().getCount();
   auto whole = false;
-  auto& each = ahead_.front(); // Reuse its buffer.
-  for (operation_reader all{asked.getOperations()}; all.next(each);)
-    whole |= each.what() == operation::kind::versions;
-  response_writer<query_format> answers{{asked.getNumber()}, first, count - first, sink};
+  auto& op = ahead_.front(); // Reuse its buffer.
+  for (operation_reader all{query.getOperations()}; all.next(op);)
+    whole |= op.what() == operation::kind::versions;
+  reply_packer<query_format> replies{{query.getNumber()}, first, count - first, sink};
   auto i = first;
-  for_each(asked.getOperations(), first, [&](auto& next) {
-    if (answers.at_boundary() && !whole) {
-      answers.finish();
+  for_each(query.getOperations(), first, [&](auto& next) {
+    if (replies.at_boundary() && !whole) {
+      replies.finish();
       if (!sink.can_send())
         return false;
     }
-    answer_operation(next, answers.next());
+    answer_operation(next, replies.next());
     ++i;
     return true;
   });
-  answers.finish();
+  replies.finish();
   reads_ += i - first;
   return i;
 }
 
-void execution::answer_operation(const operation& requested, reply answer) const {
+void execution::answer_operation(const operation& requested, reply result) const {
   if (requested.what() == operation::kind::command) {
     if (auto error = commands_.look_up(requested.texts()).error)
-      answer.error(*error);
+      result.error(*error);
     else
-      succeeds(requested.texts(), answer, [&] { state_.machine->query(requested.texts(), answer); });
+      succeeds(requested.texts(), result, [&] { state_.machine->query(requested.texts(), result); });
   } else if (requested.what() == operation::kind::versions) {
-    write_versions(requested.texts(), answer);
+    write_versions(requested.texts(), result);
   } else {
-    answer.error("ERR only single commands can be read");
+    result.error("ERR only single commands can be read");
   }
 }
 
-bool execution::is_performed(schema::Request::Reader asked) const {
-  if (asked.isOpen())
-    return state_.sessions.opened_by(asked.getOpen().getNumber()).has_value();
-  if (asked.isConfiguration())
-    return asked.getConfiguration().getNumber() <= state_.members.latest().number();
-  auto commands = asked.getCommands();
+bool execution::is_performed(schema::Request::Reader request) const {
+  if (request.isOpen())
+    return state_.sessions.opened_by(request.getOpen().getNumber()).has_value();
+  if (request.isConfiguration())
+    return request.getConfiguration().getNumber() <= state_.members.latest().number();
+  auto commands = request.getCommands();
   auto last = commands.getFirstCid() + commands.getOperations().getCount() - 1;
   return state_.sessions.turn_of(commands.getSession(), last) == session_table::turn::performed;
 }

@@ -1,7 +1,7 @@
 // The replicated state, and the code that applies decided batches to it.
 #pragma once
 
-#include "synod/actors/replica/response_writer.hpp"
+#include "synod/actors/replica/reply_packer.hpp"
 #include "synod/actors/replica/sessions.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/state_machine.hpp"
@@ -69,9 +69,10 @@ public:
   /// Performs the batch that is decided for slot_out (R2, R3) and increments slot_out. Returns the outcomes in request order.
   virtual std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
 
-  /// Answers a query's operations from index `first` on, while flow control allows. Returns the index of the first unanswered
-  /// operation. A query that reads key versions is answered completely, so that versions and values come from the same state.
-  unsigned answer(schema::Query::Reader asked, unsigned first, reply_sink<query_format>& sink);
+  /// Answers a query's operations from index `first` on, while flow control allows. Returns the index of the first
+  /// unanswered operation. A query that reads key versions is answered completely, so that versions and values come from the same
+  /// state.
+  unsigned answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink);
 
   /// Returns the version of the rules of the last batch, or 0 after a start or a leader's no-op.
   uint16_t rules() const { return rules_; }
@@ -87,7 +88,7 @@ public:
   const configurations& members() const { return state_.members; }
 
   /// Returns whether the whole request was already performed, so that proposing it again would waste a slot.
-  bool is_performed(schema::Request::Reader asked) const;
+  bool is_performed(schema::Request::Reader request) const;
 
   /// Called with a description of each command that throws.
   std::function<void(const std::string& text)> on_failed;
@@ -102,14 +103,14 @@ private:
   void perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes);
   template <class Use>
   void for_each(schema::Operations::Reader all, unsigned first, Use use);
-  void apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply answer);
-  void apply_operation(uint64_t session, const operation& requested, reply answer);
-  void apply_transaction(const operation& requested, reply answer);
-  void apply_command(arguments command, reply answer);
+  void apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply result);
+  void apply_operation(uint64_t session, const operation& requested, reply result);
+  void apply_transaction(const operation& requested, reply result);
+  void apply_command(arguments command, reply result);
   template <class Perform>
-  bool succeeds(arguments command, reply answer, Perform perform) const;
-  void write_versions(arguments keys, reply answer) const;
-  void answer_operation(const operation& requested, reply answer) const;
+  bool succeeds(arguments command, reply result, Perform perform) const;
+  void write_versions(arguments keys, reply result) const;
+  void answer_operation(const operation& requested, reply result) const;
 
   replicated_state state_;
   command_table<> commands_;                                   // of the state machine

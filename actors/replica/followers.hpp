@@ -28,7 +28,7 @@ public:
 
   /// Adds a follower or updates its window. Returns true if it was added; call `forget` when it terminates.
   bool follow(const follower& handle, uint64_t window_bytes) {
-    auto known = std::find_if(all_.begin(), all_.end(), [&](auto& each) { return each.handle == handle; });
+    auto known = std::find_if(all_.begin(), all_.end(), [&](auto& follower) { return follower.handle == handle; });
     auto fresh = known == all_.end();
     if (fresh && all_.size() == max_followers)
       return false;
@@ -40,11 +40,11 @@ public:
   }
 
   bool has(const follower& handle) const {
-    return std::any_of(all_.begin(), all_.end(), [&](auto& each) { return each.handle == handle; });
+    return std::any_of(all_.begin(), all_.end(), [&](auto& follower) { return follower.handle == handle; });
   }
 
   void forget(const caf::actor_addr& ended) {
-    std::erase_if(all_, [&](auto& each) { return each.handle->address() == ended; });
+    std::erase_if(all_, [&](auto& follower) { return follower.handle->address() == ended; });
   }
 
   /// Calls `send(follower, ack_offset)` for each follower whose window allows `bytes` more. Returns the number of skipped
@@ -52,9 +52,9 @@ public:
   template <class Send>
   size_t next(uint64_t bytes, time_point now, Send send) {
     size_t skipped = 0;
-    for (auto& each : all_)
-      if (clients_.fits_window(each.handle, bytes, each.window_bytes, now))
-        send(each.handle, clients_.sent(each.handle, bytes, now).ack_offset);
+    for (auto& follower : all_)
+      if (clients_.fits_window(follower.handle, bytes, follower.window_bytes, now))
+        send(follower.handle, clients_.sent(follower.handle, bytes, now).ack_offset);
       else
         ++skipped;
     return skipped;

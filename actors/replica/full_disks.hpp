@@ -18,8 +18,8 @@ public:
 
   void on_report(capnp::List<uint32_t>::Reader nodes, time_point now) {
     nodes_.clear();
-    for (auto each : nodes)
-      nodes_.insert(each);
+    for (auto node : nodes)
+      nodes_.insert(node);
     until_ = now + report_lifetime;
   }
 
@@ -29,8 +29,8 @@ public:
   template <class NameOf>
   std::string explanation(NameOf name_of) const {
     std::string names;
-    for (auto each : nodes_)
-      names += (names.empty() ? "" : ", ") + name_of(each);
+    for (auto node : nodes_)
+      names += (names.empty() ? "" : ", ") + name_of(node);
     return "the disks of too many nodes are full (" + names + "): writes are refused until space is freed; reads still work";
   }
 

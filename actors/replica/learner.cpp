@@ -6,8 +6,8 @@ namespace synod {
 
 void learner::begin(slot_number first) {
   first_ = first;
-  for (auto& [acceptor, each] : reports_)
-    each.ballots.erase(each.ballots.begin(), each.ballots.lower_bound(first_));
+  for (auto& [acceptor, report] : reports_)
+    report.ballots.erase(report.ballots.begin(), report.ballots.lower_bound(first_));
   values_.erase(values_.begin(), values_.lower_bound(first_));
 }
 
@@ -21,9 +21,9 @@ bool learner::needs_ballots(node_id acceptor) const {
   return found == reports_.end() || found->second.next_slot <= first_;
 }
 
-bool learner::is_inconclusive(const node_set& asked) const {
+bool learner::is_inconclusive(const node_set& nodes) const {
   std::map<ballot, node_set> accepted;
-  for (auto node : asked) {
+  for (auto node : nodes) {
     if (needs_ballots(node))
       return false;
     auto& ballots = reports_.find(node)->second.ballots;
@@ -31,16 +31,16 @@ bool learner::is_inconclusive(const node_set& asked) const {
       accepted[found->second].insert(node);
   }
   return std::none_of(accepted.begin(), accepted.end(),
-                      [&](auto& x) { return members_.quorum(phase::accept, first_).satisfied_by(x.second); });
+                      [&](auto& entry) { return members_.quorum(phase::accept, first_).satisfied_by(entry.second); });
 }
 
-void learner::on_learned(const message<schema::Learned>& answer) {
-  auto& from = reports_[answer->getAcceptor()];
-  from.next_slot = std::max(from.next_slot, answer->getNextSlot());
-  for (auto x : answer->getAccepted())
-    if (x.getSlot() >= first_)
-      from.ballots[x.getSlot()] = ballot_of(x.getBallot());
-  for (auto encoded : answer->getPvalues())
+void learner::on_learned(const message<schema::Learned>& learned) {
+  auto& from = reports_[learned->getAcceptor()];
+  from.next_slot = std::max(from.next_slot, learned->getNextSlot());
+  for (auto vote : learned->getAccepted())
+    if (vote.getSlot() >= first_)
+      from.ballots[vote.getSlot()] = ballot_of(vote.getBallot());
+  for (auto encoded : learned->getPvalues())
     if (auto pvalue = message<schema::Pvalue>::from(words_of(encoded)); pvalue && (*pvalue)->getSlot() >= first_)
       values_.insert_or_assign((*pvalue)->getSlot(), *pvalue);
 }
@@ -53,8 +53,8 @@ std::vector<message<schema::Pvalue>> learner::chosen() const {
     auto& [slot, pvalue] = *next;
     auto under = ballot_of(pvalue->getBallot());
     node_set same;
-    for (auto& [acceptor, each] : reports_)
-      if (auto found = each.ballots.find(slot); found != each.ballots.end() && found->second == under)
+    for (auto& [acceptor, report] : reports_)
+      if (auto found = report.ballots.find(slot); found != report.ballots.end() && found->second == under)
         same.insert(acceptor);
     if (members_.quorum(phase::accept, slot).satisfied_by(same))
       chosen.push_back(pvalue);

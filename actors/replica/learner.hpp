@@ -28,11 +28,11 @@ public:
   /// Returns true if the acceptor has not reported on the first wanted slot.
   bool needs_ballots(node_id acceptor) const;
 
-  /// Returns true if all of `asked` have reported on the first wanted slot, and no quorum accepted it under one ballot. Asking
+  /// Returns true if all of `nodes` have reported on the first wanted slot, and no quorum accepted it under one ballot. Asking
   /// them again would not help.
-  bool is_inconclusive(const node_set& asked) const;
+  bool is_inconclusive(const node_set& nodes) const;
 
-  void on_learned(const message<schema::Learned>& answer);
+  void on_learned(const message<schema::Learned>& learned);
   /// Returns the wanted pvalues that are known to be chosen, in slot order. Stops after WINDOW slots, because the configuration
   /// of later slots is unknown.
   std::vector<message<schema::Pvalue>> chosen() const;

@@ -1,8 +1,8 @@
 // Records when recent slots were received and performed, for `synod-ctl explain`.
 #pragma once
 
-#include "synod/actors/role/internal/explained.hpp"
 #include "synod/actors/role/internal/recent_slots.hpp"
+#include "synod/actors/role/internal/slot_description.hpp"
 
 #include <vector>
 
@@ -14,34 +14,34 @@ class performed_history {
 public:
   /// Records the arrival of the first decision for `slot`.
   void received(slot_number slot, int64_t now_ms) {
-    if (auto* x = slots_.at(slot); x && x->received_ms == 0)
-      x->received_ms = now_ms;
+    if (auto* times = slots_.at(slot); times && times->received_ms == 0)
+      times->received_ms = now_ms;
   }
   void performed(const message<schema::Pvalue>& decided, int64_t now_ms) {
-    auto* x = slots_.at(decided->getSlot());
-    if (!x)
+    auto* times = slots_.at(decided->getSlot());
+    if (!times)
       return;
-    x->under = ballot_of(decided->getBallot());
-    x->proposer = decided->getProposer();
-    x->requests = decided->getValue().getRequests().size();
-    x->bytes = decided.size_bytes();
-    x->performed_ms = now_ms;
+    times->under = ballot_of(decided->getBallot());
+    times->proposer = decided->getProposer();
+    times->requests = decided->getValue().getRequests().size();
+    times->bytes = decided.size_bytes();
+    times->performed_ms = now_ms;
   }
 
   std::vector<status_entry> entries(slot_number slot) const {
-    auto* x = slots_.find(slot);
-    if (!x)
+    auto* times = slots_.find(slot);
+    if (!times)
       return {};
     std::vector<status_entry> all;
-    if (x->received_ms != 0)
-      add(all, "decision heard at ms", x->received_ms);
-    if (x->performed_ms == 0)
+    if (times->received_ms != 0)
+      add(all, "decision received at ms", times->received_ms);
+    if (times->performed_ms == 0)
       return all;
-    add(all, "performed at ms", x->performed_ms);
-    add(all, "ballot", to_string(x->under));
-    add(all, "proposer", int64_t{x->proposer});
-    add(all, "requests", int64_t{x->requests});
-    add(all, "bytes", static_cast<int64_t>(x->bytes));
+    add(all, "performed at ms", times->performed_ms);
+    add(all, "ballot", to_string(times->under));
+    add(all, "proposer", int64_t{times->proposer});
+    add(all, "requests", int64_t{times->requests});
+    add(all, "bytes", static_cast<int64_t>(times->bytes));
     return all;
   }
 

@@ -79,8 +79,8 @@ std::vector<proposer::request> proposer::take_batch(time_point now) {
 /// Builds the pvalue for slot_in. An empty batch only advances log time or fills a slot.
 message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, const replica_view& current) const {
   auto bytes = pvalue_bytes;
-  for (auto& each : batch)
-    bytes += each.size_bytes() + pointer_bytes;
+  for (auto& request : batch)
+    bytes += request.size_bytes() + pointer_bytes;
   builder<schema::Pvalue> pvalue{bytes};
   write(current.active, pvalue->initBallot()); // Saves the leader from copying the message to set its ballot.
   pvalue->setSlot(slot_in_);
@@ -107,18 +107,18 @@ void proposer::sent(slot_number slot, time_point now) {
 template <class Predicate>
 std::vector<message<schema::Pvalue>> proposer::select_proposals(Predicate matches) const {
   std::vector<message<schema::Pvalue>> found;
-  for (auto& [slot, x] : proposals_)
-    if (matches(x))
-      found.push_back(x.pvalue);
+  for (auto& [slot, proposal] : proposals_)
+    if (matches(proposal))
+      found.push_back(proposal.pvalue);
   return found;
 }
 
 std::vector<message<schema::Pvalue>> proposer::unsent() const {
-  return select_proposals([](auto& x) { return !x.sent; });
+  return select_proposals([](auto& pending) { return !pending.sent; });
 }
 
 std::vector<message<schema::Pvalue>> proposer::due(time_point now) const {
-  return select_proposals([now](auto& x) { return x.retry.due(now); });
+  return select_proposals([now](auto& pending) { return pending.retry.due(now); });
 }
 
 void proposer::on_decided(const message<schema::Pvalue>& decided, time_point now) {

@@ -18,11 +18,11 @@ void append(std::vector<read_rounds::read>& all, std::vector<read_rounds::read> 
 read_rounds::read_rounds(configurations members, node_id here, size_t limit_bytes)
   : members_{std::move(members)}, here_{here}, limit_bytes_{limit_bytes} {}
 
-bool read_rounds::add(const message<schema::Query>& asked, const client& from) {
-  if (bytes_ + asked.size_bytes() > (holds(from) ? limit_bytes_ / 2 : limit_bytes_))
+bool read_rounds::add(const message<schema::Query>& query, const client& from) {
+  if (bytes_ + query.size_bytes() > (holds(from) ? limit_bytes_ / 2 : limit_bytes_))
     return false;
-  bytes_ += asked.size_bytes();
-  waiting_.push_back({asked, from, 0});
+  bytes_ += query.size_bytes();
+  waiting_.push_back({query, from, 0});
   return true;
 }
 
@@ -58,9 +58,9 @@ node_set read_rounds::to_ask(const node_set& connected, slot_number slot_out, ti
   if (rounds_.empty() || !retry_.due(now))
     return {};
   retry_.tried(now);
-  for (auto each : connected)
-    if (!rounds_.front().replied.contains(each))
-      slow_.insert(each);
+  for (auto node : connected)
+    if (!rounds_.front().replied.contains(node))
+      slow_.insert(node);
   return connected;
 }
 
@@ -68,13 +68,14 @@ node_set read_rounds::to_ask(const node_set& connected, slot_number slot_out, ti
 node_set read_rounds::thrifty_quorum(const node_set& connected, slot_number slot_out) const {
   std::vector<node_id> order{connected.begin(), connected.end()};
   std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), here_), order.end());
-  std::stable_partition(order.begin(), order.end(), [this](auto each) { return !slow_.contains(each); });
+  std::stable_partition(order.begin(), order.end(), [this](auto acceptor) { return !slow_.contains(acceptor); });
   auto members = members_.acceptors(slot_out, configurations::no_end);
-  node_set asked;
-  for (auto each = order.begin(); each != order.end() && !members_.promised(slot_out, configurations::no_end, asked); ++each)
-    if (members.contains(*each))
-      asked.insert(*each);
-  return asked;
+  node_set nodes;
+  for (auto acceptor = order.begin(); acceptor != order.end() && !members_.promised(slot_out, configurations::no_end, nodes);
+       ++acceptor)
+    if (members.contains(*acceptor))
+      nodes.insert(*acceptor);
+  return nodes;
 }
 
 // -- answers ----------------------------------------------------------------------
@@ -85,10 +86,10 @@ bool read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highe
   auto in_time = !rounds_.empty() && rounds_.front().number <= round;
   if (in_time)
     slow_.erase(acceptor);
-  for (auto& each : rounds_)
-    if (each.number <= round && round <= round_) {
-      each.replied.insert(acceptor);
-      each.highest = std::max(each.highest, highest);
+  for (auto& waiting_round : rounds_)
+    if (waiting_round.number <= round && round <= round_) {
+      waiting_round.replied.insert(acceptor);
+      waiting_round.highest = std::max(waiting_round.highest, highest);
     }
   while (!rounds_.empty() && complete(rounds_.front(), slot_out))
     index_first(now);
@@ -124,11 +125,11 @@ void read_rounds::index(slot_number highest, std::vector<read> reads) {
 
 /// Removes and returns the queries of all rounds in flight, then the waiting ones. The rounds continue, to detect slow acceptors.
 std::vector<read_rounds::read> read_rounds::take_asked() {
-  if (std::all_of(rounds_.begin(), rounds_.end(), [](auto& x) { return x.reads.empty(); }))
+  if (std::all_of(rounds_.begin(), rounds_.end(), [](auto& round) { return round.reads.empty(); }))
     return std::exchange(waiting_, {});
   std::vector<read> all;
-  for (auto& each : rounds_)
-    append(all, std::exchange(each.reads, {}));
+  for (auto& round : rounds_)
+    append(all, std::exchange(round.reads, {}));
   append(all, std::exchange(waiting_, {}));
   return all;
 }
@@ -137,8 +138,8 @@ std::vector<read_rounds::read> read_rounds::take_asked() {
 /// repeated too, or a client could see older data than before.
 void read_rounds::ask_again() {
   std::vector<read> all;
-  for (auto& each : indexed_)
-    append(all, std::move(each.reads));
+  for (auto& entry : indexed_)
+    append(all, std::move(entry.reads));
   append(all, take_asked());
   indexed_.clear();
   rounds_.clear();
@@ -163,9 +164,9 @@ std::optional<read_rounds::read> read_rounds::take(slot_number slot_out) {
 }
 
 void read_rounds::done(const read& query) {
-  check_invariant(bytes_ >= query.asked.size_bytes(), "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
-                  query.asked.size_bytes());
-  bytes_ -= query.asked.size_bytes();
+  check_invariant(bytes_ >= query.content.size_bytes(), "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
+                  query.content.size_bytes());
+  bytes_ -= query.content.size_bytes();
 }
 
 void read_rounds::hold(read query) {
@@ -195,11 +196,11 @@ std::optional<read_rounds::read> read_rounds::take_held(const client& from) {
 }
 
 void read_rounds::forget(const caf::actor_addr& ended) {
-  std::erase_if(held_, [&](auto& each) {
-    auto ends = each.first->address() == ended;
+  std::erase_if(held_, [&](auto& entry) {
+    auto ends = entry.first->address() == ended;
     if (ends)
-      for (auto& x : each.second)
-        done(x);
+      for (auto& waiting : entry.second)
+        done(waiting);
     return ends;
   });
 }

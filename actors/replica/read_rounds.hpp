@@ -18,7 +18,7 @@ namespace synod {
 /// 1. Waiting. One round serves all waiting queries. It starts when none is in flight, or `max_wait` after the last one.
 /// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After a timeout, all acceptors are asked.
 /// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
-/// 4. Held, only if flow control blocks the answer. The held queries of a client stay in order.
+/// 4. Held, only if flow control blocks the reply. The held queries of a client stay in order.
 ///
 /// While the local leader holds a lease, it provides the read index and no round is needed.
 ///
@@ -31,7 +31,7 @@ public:
   static constexpr std::chrono::microseconds max_wait{1000}; ///< the longest batching delay before a round starts
 
   struct read {
-    message<schema::Query> asked;
+    message<schema::Query> content;
     client from;
     unsigned first = 0; ///< index of the first unanswered operation
   };
@@ -42,7 +42,7 @@ public:
   void reconfigure(const configurations& members) { members_ = members; }
 
   /// Adds a query. Returns false if it would exceed the byte limit.
-  bool add(const message<schema::Query>& asked, const client& from);
+  bool add(const message<schema::Query>& query, const client& from);
 
   /// Starts or retries a round if one is due. Returns the acceptors that should receive AskHighest with the number `round()`.
   /// Call after `add` and `on_highest`, at `next_round_time`, and periodically.

@@ -37,34 +37,34 @@ replica::behavior_type replica::make_behavior() {
     if (auto line = failure_log_.line(text, clock().now()))
       environment_->log().error("replica: {}", *line);
   };
-  set_down_handler([this](const caf::down_msg& x) { on_down(x); });
+  set_down_handler([this](const caf::down_msg& down) { on_down(down); });
   delayed_send(this, tick_interval, tick_atom_v);
   if (auto& members = execution_->members(); !members.empty()) {
     configured_ = members.latest().number();
     snapshots_.want(*configured_ > 0 ? members.latest_from() : 0);
   }
   return {
-    [this](const peer& x) { on_peer(x); },
+    [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return explain(slot); },
-    [this](const request& x) { on_request(x); },
-    [this](forward_atom, const request& x, uint64_t ack_offset) {
+    [this](const request& request) { on_request(request); },
+    [this](forward_atom, const request& request, uint64_t ack_offset) {
       note_ack_offset(ack_offset);
-      on_forward(x);
+      on_forward(request);
     },
-    [this](const message<schema::Query>& x) { on_query(x); },
+    [this](const message<schema::Query>& query) { on_query(query); },
     [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
       note_ack_offset(ack_offset);
       on_decision(pvalue);
     },
     [this](const message<schema::Leading>& leading) { on_leading(leading); },
     [this](const message<schema::Received>& received) { on_received(received); },
-    [this](const message<schema::Highest>& answer) { on_highest(answer); },
+    [this](const message<schema::Highest>& highest) { on_highest(highest); },
     [this](const message<schema::Leased>& lease) { on_leased(lease); },
-    [this](const message<schema::Learned>& answer) { on_learned(answer); },
-    [this](const message<schema::AskSnapshot>& asked) { on_ask_snapshot(asked); },
+    [this](const message<schema::Learned>& learned) { on_learned(learned); },
+    [this](const message<schema::AskSnapshot>& request) { on_ask_snapshot(request); },
     [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
-    [](const io_completed& x) { x.then(x.failure); },
+    [](const io_completed& completion) { completion.then(completion.failure); },
     [this](wake_atom) {
       propose();
       serve_reads();
@@ -92,31 +92,32 @@ void replica::on_exit() {
 // -- the paper's handlers (figure 1) ------------------------------------------
 
 // request: add it to `requests`, then propose.
-void replica::on_request(const request& asked) {
-  if (asked->isConfiguration())
-    return on_configuration(asked);
+void replica::on_request(const request& request) {
+  if (request->isConfiguration())
+    return on_configuration(request);
   auto client = current_sender();
   if (!client)
-    return report_request(event_kind::ignored, asked, "it has no sender");
-  if (asked->isCommands() && (asked->getCommands().getOperations().getCount() == 0 || asked->getCommands().getSession() == 0))
-    return report_request(event_kind::ignored, asked, "it has no commands or no session");
-  if (answer_if_performed(asked, client))
+    return report_request(event_kind::ignored, request, "it has no sender");
+  if (request->isCommands()
+      && (request->getCommands().getOperations().getCount() == 0 || request->getCommands().getSession() == 0))
+    return report_request(event_kind::ignored, request, "it has no commands or no session");
+  if (answer_if_performed(request, client))
     return;
-  if (redirect_if_lagging(asked, client))
-    return report_request(event_kind::refused, asked, "this replica is lagging, so new sessions should use another one");
+  if (redirect_if_lagging(request, client))
+    return report_request(event_kind::refused, request, "this replica is lagging, so new sessions should use another one");
   // The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
-  auto obstacle = cannot_accept_now(asked, client);
+  auto obstacle = cannot_accept_now(request, client);
   auto queued_before = requests_.queued();
-  auto added = requests_.add(asked, client, !obstacle, next_cids_known());
+  auto added = requests_.add(request, client, !obstacle, next_cids_known());
   if (added == request_table::outcome::repeated)
-    return on_repeated(asked, client);
+    return on_repeated(request, client);
   if (added == request_table::outcome::refused)
-    return refuse(asked, client, obstacle.value_or(requests_.refusal_reason()));
+    return refuse(request, client, obstacle.value_or(requests_.refusal_reason()));
   auto is_early = requests_.queued() == queued_before;
   send_requests(); // Calls propose(), or forwards to the replica that proposes.
   if (events_.enabled())
     if (auto reason = is_early ? "an earlier request of its session is missing" : cannot_send_requests_now())
-      report_request(event_kind::delayed, asked, *reason);
+      report_request(event_kind::delayed, request, *reason);
 }
 
 // propose(): while slot_in < slot_out + WINDOW, move a batch from `requests` to `proposals` and send it to the leader.
@@ -170,13 +171,13 @@ void replica::perform_decided() {
 
 // perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
 void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
-  response_sink to{*this};
+  command_sink to{*this};
   update_requests(execution_->perform(decided, to), decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
   snapshots_.performed(decided.size_bytes());
-  auto skipped = followers_.next(decided.size_bytes(), now, [&](auto& each, uint64_t ack_offset) {
-    send(caf::actor_cast<follower_actor>(each), decision_atom_v, decided, ack_offset);
+  auto skipped = followers_.next(decided.size_bytes(), now, [&](auto& size_byte, uint64_t ack_offset) {
+    send(caf::actor_cast<follower_actor>(size_byte), decision_atom_v, decided, ack_offset);
   });
   if (skipped > 0)
     events_.ignored("decision for followers", "their windows are full", {{"slot", decided->getSlot()}, {"followers", skipped}});
@@ -209,14 +210,14 @@ void replica::wake_at(time_point when) {
 void replica::send_proposals(const std::vector<message<schema::Pvalue>>& pvalues) {
   auto* leader = leader_to_ask();
   auto now = clock().now();
-  for (auto& each : pvalues) {
+  for (auto& pvalue : pvalues) {
     uint64_t ack_offset = 0;
     auto local = leader && leader->node == options_.node; // A local message only passes a pointer.
-    if (!leader || (!local && !leader->flow->admit(each.size_bytes(), now, ack_offset)))
+    if (!leader || (!local && !leader->flow->admit(pvalue.size_bytes(), now, ack_offset)))
       return events_.delayed("propose", leader ? "the leader has too many unacknowledged bytes" : "no leader is connected",
-                             {{"slot", each->getSlot()}});
-    send(leader->handle, propose_atom_v, each, ack_offset);
-    proposer_.sent(each->getSlot(), now);
+                             {{"slot", pvalue->getSlot()}});
+    send(leader->handle, propose_atom_v, pvalue, ack_offset);
+    proposer_.sent(pvalue->getSlot(), now);
   }
 }
 

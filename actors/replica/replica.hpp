@@ -48,7 +48,7 @@ namespace synod {
 ///                   snapshot_copy      fetches a snapshot from another replica
 ///                   snapshot_serving   serves snapshots to other replicas and for backups
 ///     clients       clients            flow control for replies
-///                   response_writer    splits replies into messages
+///                   reply_packer       splits replies into messages
 ///                   followers          subscribers to decisions
 ///                   full_disks         refuses writes while the acceptors lack disk space
 ///     diagnostics   performed_history  when recent slots were received and performed
@@ -110,19 +110,19 @@ public:
 private:
   using request = message<schema::Request>;
   using time_point = caf::actor_clock::time_point;
-  class answer_sink;
+  class query_sink;
 
   /// Sends replies to commands to the client that waits for them.
-  class response_sink : public execution::replies {
+  class command_sink : public execution::replies {
   public:
-    explicit response_sink(replica& self, caf::strong_actor_ptr client = nullptr) : self_{self}, client_{std::move(client)} {}
+    explicit command_sink(replica& self, caf::strong_actor_ptr client = nullptr) : self_{self}, client_{std::move(client)} {}
 
     bool wanted(uint64_t session) override {
       client_ = self_.requests_.client_of(session);
       return client_ != nullptr;
     }
-    bool can_send() override { return self_.clients_.can_send_responses(client_); }
-    void send(builder<schema::Responses>& part) override { self_.send_to_client(client_, part); }
+    bool can_send() override { return self_.clients_.can_send_command_replies(client_); }
+    void send(builder<schema::CommandReplies>& part) override { self_.send_to_client(client_, part); }
 
   private:
     replica& self_;
@@ -134,7 +134,7 @@ private:
 
   // -- the paper's handlers (figure 1)
 
-  void on_request(const request& asked);
+  void on_request(const request& request);
   void propose();
   void on_decision(const message<schema::Pvalue>& pvalue);
   void perform_decided();
@@ -165,29 +165,29 @@ private:
 
   // -- repeated, refused and forwarded requests
 
-  void on_configuration(const request& asked);
-  void on_forward(const request& asked);
+  void on_configuration(const request& request);
+  void on_forward(const request& request);
   /// Returns why a new request must be refused, or `nullopt`. The reasons are full disks, an oversized request, and a client with
   /// too many unacknowledged replies. `request_table` has further limits.
-  std::optional<std::string_view> cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client);
-  void on_repeated(const request& asked, const caf::strong_actor_ptr& client);
+  std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client);
+  void on_repeated(const request& request, const caf::strong_actor_ptr& client);
   bool next_cids_known() const;
   void send_requests();
-  bool forward(const request& asked);
-  bool redirect_if_lagging(const request& asked, const caf::strong_actor_ptr& client);
-  bool answer_if_performed(const request& asked, const caf::strong_actor_ptr& client);
-  void refuse(const request& asked, const caf::strong_actor_ptr& client, std::string_view reason);
+  bool forward(const request& request);
+  bool redirect_if_lagging(const request& request, const caf::strong_actor_ptr& client);
+  bool answer_if_performed(const request& request, const caf::strong_actor_ptr& client);
+  void refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason);
   /// Builds the reply to an open request. `session` is 0 if the session table is full.
   static message<schema::Opened> opened_reply(uint64_t number, uint64_t session);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
   void resend_requests();
   std::optional<std::string_view> cannot_send_requests_now() const;
-  void report_request(event_kind kind, const request& asked, std::string_view reason, const char* subject = "request") const;
+  void report_request(event_kind kind, const request& request, std::string_view reason, const char* subject = "request") const;
 
   // -- reads
 
   void on_query(const message<schema::Query>& query);
-  void on_highest(const message<schema::Highest>& answer);
+  void on_highest(const message<schema::Highest>& highest);
   void on_leased(const message<schema::Leased>& lease);
   void report_lease_expiry();
   void refuse_query(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason);
@@ -198,7 +198,7 @@ private:
 
   // -- catching up
 
-  void on_learned(const message<schema::Learned>& answer);
+  void on_learned(const message<schema::Learned>& learned);
   /// Returns the slot_out that this replica has to reach.
   slot_number target() const { return catch_up_.target(decisions_.all(), reads_.waits_for()); }
   slot_number missing_slots() const { return target() - std::min(target(), slot_out()); }
@@ -206,7 +206,7 @@ private:
 
   // -- snapshots
 
-  void on_ask_snapshot(const message<schema::AskSnapshot>& asked);
+  void on_ask_snapshot(const message<schema::AskSnapshot>& request);
   void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
   void take_snapshot();
   void submit(disk_work work, std::function<void(const caf::error&)> then = {});

@@ -15,27 +15,27 @@ void replica::ask(const catch_up::plan& plan) {
   } else if (plan.leader && missing_slots() > 0) {
     events_.delayed("DecideAgain", "no leader is connected", {{"slot_out", slot_out()}});
   }
-  for (auto& each : plan.acceptors)
-    if (auto* to = acceptors_.find(each.acceptor)) {
+  for (auto& acceptor : plan.acceptors)
+    if (auto* to = acceptors_.find(acceptor.acceptor)) {
       builder<schema::Learn> learn;
       learn->setFirstSlot(slot_out());
-      learn->setWithValues(each.with_values);
-      learn->setAckOffset(each.ack_offset);
+      learn->setWithValues(acceptor.with_values);
+      learn->setAckOffset(acceptor.ack_offset);
       send(to->handle, learn.finish());
-      if (each.with_values && events_.enabled())
+      if (acceptor.with_values && events_.enabled())
         events_.changed("catching up by Learn", missing_slots() > 0 ? "decisions are missing" : "it has just started",
-                        {{"values_from", node_ref{each.acceptor}}, {"slot_out", slot_out()}, {"target", target()}});
+                        {{"values_from", node_ref{acceptor.acceptor}}, {"slot_out", slot_out()}, {"target", target()}});
     }
 }
 
 /// A reply may contain more values than `decisions_` can store, so they are performed in between.
-void replica::on_learned(const message<schema::Learned>& answer) {
+void replica::on_learned(const message<schema::Learned>& learned) {
   auto before = slot_out();
   auto from = before;
-  if (events_.enabled() && answer->getAccepted().size() > 0 && answer->getNextSlot() <= before)
+  if (events_.enabled() && learned->getAccepted().size() > 0 && learned->getNextSlot() <= before)
     events_.ignored("learned pvalues", "their slots were already performed",
-                    {{"acceptor", node_ref{answer->getAcceptor()}}, {"slot_out", before}});
-  for (auto chosen = catch_up_.on_learned(answer); !chosen.empty();) {
+                    {{"acceptor", node_ref{learned->getAcceptor()}}, {"slot_out", before}});
+  for (auto chosen = catch_up_.on_learned(learned); !chosen.empty();) {
     for (auto& pvalue : chosen) {
       if (decisions_.has(slot_out()) && !decisions_.can_store(pvalue, slot_out()))
         perform_decided();

@@ -88,8 +88,8 @@ void replica::on_tick() {
   send_acks(*this, acks_, options_.node);
   perform_decided();
   serve_reads();
-  for (auto& each : reads_.holding())
-    serve_held(each);
+  for (auto& query : reads_.holding())
+    serve_held(query);
   requests_.send_again(proposes(), next_cids_known(), now);
   if (proposes())
     send_proposals(proposer_.due(now));
@@ -154,7 +154,7 @@ std::string replica::name_of(node_id node) const {
 }
 
 message<schema::RoleStatus> replica::status() const {
-  auto number = [](uint64_t x) { return static_cast<int64_t>(x); };
+  auto number = [](uint64_t value) { return static_cast<int64_t>(value); };
   auto performed = execution_->commands_performed();
   auto collisions = proposer_.collisions();
   return role_status("replica",
@@ -169,12 +169,12 @@ message<schema::RoleStatus> replica::status() const {
                       {"commands failed", number(execution_->state().commands_failed)},
                       {"slot collisions", number(collisions)},
                       {"collisions per 10000 commands", performed ? number(collisions * 10000 / performed) : int64_t{0}},
-                      {"refuses for want of room", std::string{full_.refuses_writes(clock().now()) ? "yes" : "no"}},
+                      {"refuses writes", std::string{full_.refuses_writes(clock().now()) ? "yes" : "no"}},
                       {"sessions", number(execution_->sessions().size())},
                       {"requests waiting", number(requests_.queued())},
-                      {"bytes outstanding", number(requests_.client_bytes())},
-                      {"most bytes owed to a peer", number(max_unacknowledged_bytes())},
-                      {"most bytes owed to a client", number(max_unacknowledged_client_bytes())},
+                      {"outstanding bytes", number(requests_.client_bytes())},
+                      {"max unacknowledged peer bytes", number(max_unacknowledged_bytes())},
+                      {"max unacknowledged client bytes", number(max_unacknowledged_client_bytes())},
                       {"reads", number(execution_->reads())},
                       {"read rounds", number(reads_.round())},
                       {"leased read rounds", number(reads_.leased_rounds())},
@@ -182,10 +182,10 @@ message<schema::RoleStatus> replica::status() const {
                       {"snapshots taken", number(snapshots_.taken())},
                       {"snapshot bytes", number(snapshots_.bytes())},
                       {"snapshot bytes held", number(snapshots_.held_bytes())},
-                      {"longest stop for a snapshot us", snapshots_.max_stall().count()},
+                      {"max snapshot pause us", snapshots_.max_stall().count()},
                       {"snapshot bytes fetched", number(copy_.fetched_bytes())},
                       {"snapshot bytes to fetch", number(copy_.bytes())},
-                      {"snapshots fetched without catching up", number(copy_.repeated_installs())},
+                      {"repeated snapshot installs", number(copy_.repeated_installs())},
                       {"decision time us", proposer_.decision_time().count()},
                       {"log time", execution_->state().log_time}});
 }

@@ -4,11 +4,11 @@
 namespace synod {
 
 /// Sends the answers to a query to its client.
-class replica::answer_sink : public reply_sink<query_format> {
+class replica::query_sink : public reply_sink<query_format> {
 public:
-  answer_sink(replica& self, const caf::strong_actor_ptr& client) : self_{self}, client_{client} {}
-  bool can_send() override { return self_.clients_.can_send_answers(client_, self_.clock().now()); }
-  void send(builder<schema::Answers>& part) override { self_.send_to_client(client_, part); }
+  query_sink(replica& self, const caf::strong_actor_ptr& client) : self_{self}, client_{client} {}
+  bool can_send() override { return self_.clients_.can_send_query_replies(client_, self_.clock().now()); }
+  void send(builder<schema::QueryReplies>& part) override { self_.send_to_client(client_, part); }
 
 private:
   replica& self_;
@@ -31,16 +31,16 @@ void replica::refuse_query(uint64_t number, const caf::strong_actor_ptr& client,
   if (!clients_.can_send_refusals(client))
     return events_.ignored("Query", "flow control allows no reply to this client", {{"number", number}});
   events_.refused("Query", reason, {{"number", number}, {"waiting_bytes", reads_.bytes()}});
-  builder<schema::Answers> answer;
-  answer->setNumber(number);
-  answer->setRefused(true);
-  send_to_client(client, answer);
+  builder<schema::QueryReplies> reply;
+  reply->setNumber(number);
+  reply->setRefused(true);
+  send_to_client(client, reply);
 }
 
-void replica::on_highest(const message<schema::Highest>& answer) {
-  if (!reads_.on_highest(answer->getAcceptor(), answer->getRound(), answer->getSlot(), slot_out(), clock().now()))
+void replica::on_highest(const message<schema::Highest>& highest) {
+  if (!reads_.on_highest(highest->getAcceptor(), highest->getRound(), highest->getSlot(), slot_out(), clock().now()))
     events_.ignored("Highest", "its round is not in flight",
-                    {{"acceptor", node_ref{answer->getAcceptor()}}, {"round", answer->getRound()}});
+                    {{"acceptor", node_ref{highest->getAcceptor()}}, {"round", highest->getRound()}});
   serve_reads();
 }
 
@@ -77,13 +77,13 @@ void replica::serve_reads() {
   auto ask = [this, now] {
     if (reads_.may_be_leased())
       reads_.use_lease(environment_->boot_clock());
-    auto asked = reads_.to_ask(connected_acceptors_, slot_out(), now);
-    if (asked.empty())
+    auto request = reads_.to_ask(connected_acceptors_, slot_out(), now);
+    if (request.empty())
       return;
     builder<schema::AskHighest> ask_highest;
     ask_highest->setRound(reads_.round());
     auto built = ask_highest.finish();
-    for (auto node : asked)
+    for (auto node : request)
       if (auto* to = acceptors_.find(node))
         send(to->handle, built);
   };
@@ -96,20 +96,20 @@ void replica::serve_reads() {
 }
 
 void replica::answer(read_rounds::read query) {
-  answer_sink sink{*this, query.from};
-  query.first = execution_->answer(*query.asked, query.first, sink);
-  query.first < query.asked->getOperations().getCount() ? hold(std::move(query)) : reads_.done(query);
+  query_sink sink{*this, query.from};
+  query.first = execution_->answer(*query.content, query.first, sink);
+  query.first < query.content->getOperations().getCount() ? hold(std::move(query)) : reads_.done(query);
 }
 
 void replica::hold(read_rounds::read query) {
   events_.delayed("Query", "the client must acknowledge earlier replies first",
-                  {{"number", query.asked->getNumber()}, {"answered", query.first}});
+                  {{"number", query.content->getNumber()}, {"answered", query.first}});
   reads_.hold(std::move(query));
 }
 
 /// Answers a client's held queries while flow control allows.
 void replica::serve_held(const caf::strong_actor_ptr& client) {
-  while (clients_.can_send_answers(client, clock().now())) {
+  while (clients_.can_send_query_replies(client, clock().now())) {
     auto next = reads_.take_held(client);
     if (!next)
       return;

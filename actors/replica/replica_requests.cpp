@@ -6,152 +6,152 @@ namespace synod {
 namespace {
 
 /// Repeats the transport's size checks, because requests from the same process bypass the transport.
-bool is_too_large(const message<schema::Request>& asked) {
-  return asked.size_bytes() > request_limit_bytes
-         || (asked->isCommands() && asked->getCommands().getOperations().getCount() > max_operations);
+bool is_too_large(const message<schema::Request>& request) {
+  return request.size_bytes() > request_limit_bytes
+         || (request->isCommands() && request->getCommands().getOperations().getCount() > max_operations);
 }
 
 } // namespace
 
 // -- repeated and refused requests --------------------------------------------
 
-std::optional<std::string_view> replica::cannot_accept_now(const request& asked, const caf::strong_actor_ptr& client) {
+std::optional<std::string_view> replica::cannot_accept_now(const request& request, const caf::strong_actor_ptr& client) {
   if (full_.refuses_writes(clock().now()))
     return "the disks of too many acceptors are full";
-  if (is_too_large(asked))
+  if (is_too_large(request))
     return "it is too large";
-  if (!clients_.can_send_responses(client))
+  if (!clients_.can_send_command_replies(client))
     return "the client has too many unacknowledged bytes";
   return std::nullopt;
 }
 
 /// A request that is already in the table is answered once, to the client that sent it last.
-void replica::on_repeated(const request& asked, const caf::strong_actor_ptr& client) {
-  if (asked->isOpen() && full_.refuses_writes(clock().now()))
-    return refuse(asked, client, "disks have become full since the first attempt");
-  report_request(event_kind::ignored, asked, "it is already in progress");
+void replica::on_repeated(const request& request, const caf::strong_actor_ptr& client) {
+  if (request->isOpen() && full_.refuses_writes(clock().now()))
+    return refuse(request, client, "disks have become full since the first attempt");
+  report_request(event_kind::ignored, request, "it is already in progress");
 }
 
 /// Returns true if the request was already performed, and then replies with the kept results. Clients repeat requests when they
 /// switch replicas.
-bool replica::answer_if_performed(const request& asked, const caf::strong_actor_ptr& client) {
-  if (!execution_->is_performed(*asked))
+bool replica::answer_if_performed(const request& request, const caf::strong_actor_ptr& client) {
+  if (!execution_->is_performed(*request))
     return false;
   auto& sessions = execution_->sessions();
-  if (asked->isOpen()) {
-    auto number = asked->getOpen().getNumber();
+  if (request->isOpen()) {
+    auto number = request->getOpen().getNumber();
     send(caf::actor_cast<client_actor>(client), opened_reply(number, *sessions.opened_by(number)));
     return true;
   }
   if (!clients_.can_send_refusals(client)) {
-    report_request(event_kind::ignored, asked, "it was already performed, and flow control allows no reply to this client");
+    report_request(event_kind::ignored, request, "it was already performed, and flow control allows no reply to this client");
     return true;
   }
-  auto commands = asked->getCommands();
+  auto commands = request->getCommands();
   auto session = commands.getSession(), first = commands.getFirstCid();
   auto count = commands.getOperations().getCount();
-  response_sink to{*this, client};
-  response_writer<commands_format> answers{{session, first}, 0, count, to};
+  command_sink to{*this, client};
+  reply_packer<commands_format> replies{{session, first}, 0, count, to};
   for (unsigned i = 0; i < count; ++i) {
-    auto answer = answers.next();
+    auto reply = replies.next();
     if (auto kept = sessions.result(session, first + i))
-      answer.copy(*kept);
+      reply.copy(*kept);
     else
-      answer.error("ERR the command was performed, its result is no longer kept");
+      reply.error("ERR the command was performed, its result is no longer kept");
   }
-  answers.finish();
+  replies.finish();
   return true;
 }
 
 /// Redirects a new session to another replica while this one is lagging, because its replies would be late. Returns true if it
 /// did.
-bool replica::redirect_if_lagging(const request& asked, const caf::strong_actor_ptr& client) {
+bool replica::redirect_if_lagging(const request& request, const caf::strong_actor_ptr& client) {
   auto lags = copy_.wanted() || copy_.catching_up() || catch_up_.is_lagging(clock().now());
-  if (!asked->isOpen() || replicas_.empty() || !lags)
+  if (!request->isOpen() || replicas_.empty() || !lags)
     return false;
-  builder<schema::Opened> answer;
-  answer->setNumber(asked->getOpen().getNumber());
-  answer->setBehind();
-  send(caf::actor_cast<client_actor>(client), answer.finish());
+  builder<schema::Opened> reply;
+  reply->setNumber(request->getOpen().getNumber());
+  reply->setLagging();
+  send(caf::actor_cast<client_actor>(client), reply.finish());
   return true;
 }
 
 message<schema::Opened> replica::opened_reply(uint64_t number, uint64_t session) {
-  builder<schema::Opened> answer;
-  answer->setNumber(number);
-  session != 0 ? answer->setSession(session) : answer->setTooMany();
-  return answer.finish();
+  builder<schema::Opened> reply;
+  reply->setNumber(number);
+  session != 0 ? reply->setSession(session) : reply->setTooMany();
+  return reply.finish();
 }
 
 void replica::send_session_ended(uint64_t session, const caf::strong_actor_ptr& client) {
   events_.refused("request", "its session has ended", {{"session", session}});
-  builder<schema::Responses> answer;
-  answer->setSession(session);
-  answer->setSessionEnded(true);
-  send_to_client(client, answer);
+  builder<schema::CommandReplies> reply;
+  reply->setSession(session);
+  reply->setSessionEnded(true);
+  send_to_client(client, reply);
 }
 
-void replica::refuse(const request& asked, const caf::strong_actor_ptr& client, std::string_view reason) {
+void replica::refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason) {
   if (!clients_.can_send_refusals(client))
-    return report_request(event_kind::ignored, asked, "flow control allows no reply to this client");
-  report_request(event_kind::refused, asked, reason);
+    return report_request(event_kind::ignored, request, "flow control allows no reply to this client");
+  report_request(event_kind::refused, request, reason);
   std::string why;
   if (full_.refuses_writes(clock().now()))
     why = full_.explanation([this](node_id node) { return name_of(node); });
-  if (asked->isOpen()) {
-    builder<schema::Opened> answer;
-    answer->setNumber(asked->getOpen().getNumber());
-    answer->setRefused();
-    answer->setWhy(why);
-    return send(caf::actor_cast<client_actor>(client), answer.finish());
+  if (request->isOpen()) {
+    builder<schema::Opened> reply;
+    reply->setNumber(request->getOpen().getNumber());
+    reply->setRefused();
+    reply->setReason(why);
+    return send(caf::actor_cast<client_actor>(client), reply.finish());
   }
-  builder<schema::Responses> answer;
-  answer->setSession(asked->getCommands().getSession());
-  answer->setFirstCid(asked->getCommands().getFirstCid());
-  answer->setRefused(true);
-  answer->setWhy(why);
-  send_to_client(client, answer);
+  builder<schema::CommandReplies> reply;
+  reply->setSession(request->getCommands().getSession());
+  reply->setFirstCid(request->getCommands().getFirstCid());
+  reply->setRefused(true);
+  reply->setReason(why);
+  send_to_client(client, reply);
 }
 
 /// Reports that a request was ignored, refused or delayed, with the fields that identify it.
-void replica::report_request(event_kind kind, const request& asked, std::string_view reason, const char* subject) const {
+void replica::report_request(event_kind kind, const request& request, std::string_view reason, const char* subject) const {
   if (!events_.enabled())
     return;
   auto report = [&](event_reporter::fields fields) { events_.report(kind, subject, reason, fields); };
-  if (asked->isCommands())
-    report({{"session", asked->getCommands().getSession()},
-            {"cid", asked->getCommands().getFirstCid()},
-            {"bytes", asked.size_bytes()}});
-  else if (asked->isOpen())
-    report({{"session_request", asked->getOpen().getNumber()}});
-  else if (asked->isConfiguration())
-    report({{"configuration", asked->getConfiguration().getNumber()}});
+  if (request->isCommands())
+    report({{"session", request->getCommands().getSession()},
+            {"cid", request->getCommands().getFirstCid()},
+            {"bytes", request.size_bytes()}});
+  else if (request->isOpen())
+    report({{"session_request", request->getOpen().getNumber()}});
+  else if (request->isConfiguration())
+    report({{"configuration", request->getConfiguration().getNumber()}});
 }
 
 // -- forwarding ---------------------------------------------------------------
 
 // The local node actor requests a reconfiguration. It repeats the request until it is decided, so it may be dropped here.
-void replica::on_configuration(const request& asked) {
+void replica::on_configuration(const request& request) {
   if (execution_->members().empty())
-    return report_request(event_kind::ignored, asked, "a joining replica needs a snapshot first");
-  if (execution_->is_performed(*asked))
-    return report_request(event_kind::ignored, asked, "the configuration was already decided");
+    return report_request(event_kind::ignored, request, "a joining replica needs a snapshot first");
+  if (execution_->is_performed(*request))
+    return report_request(event_kind::ignored, request, "the configuration was already decided");
   if (proposes())
-    on_forward(asked);
-  else if (!forward(asked))
-    report_request(event_kind::ignored, asked, "the proposing replica is unknown, disconnected or blocked by flow control");
+    on_forward(request);
+  else if (!forward(request))
+    report_request(event_kind::ignored, request, "the proposing replica is unknown, disconnected or blocked by flow control");
 }
 
 // A request that another replica has forwarded. That replica sends it again until it is performed, so it may be dropped here.
-void replica::on_forward(const request& asked) {
-  auto ignore = [&](std::string_view reason) { report_request(event_kind::ignored, asked, reason, "forwarded request"); };
+void replica::on_forward(const request& request) {
+  auto ignore = [&](std::string_view reason) { report_request(event_kind::ignored, request, reason, "forwarded request"); };
   if (!proposes())
     return ignore("this replica does not propose");
-  if (is_too_large(asked))
+  if (is_too_large(request))
     return ignore("it is too large");
-  if (execution_->is_performed(*asked))
+  if (execution_->is_performed(*request))
     return ignore("it was already performed");
-  if (auto added = requests_.add(asked, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
+  if (auto added = requests_.add(request, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
     ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
   propose();
 }
@@ -190,20 +190,20 @@ std::optional<std::string_view> replica::cannot_send_requests_now() const {
 }
 
 /// Returns false if the proposing replica is not connected or has too many unacknowledged bytes.
-bool replica::forward(const request& asked) {
+bool replica::forward(const request& request) {
   auto* to = active_ ? replicas_.find(active_->leader) : nullptr;
   uint64_t ack_offset = 0;
-  if (!to || !to->flow->admit(asked.size_bytes(), clock().now(), ack_offset))
+  if (!to || !to->flow->admit(request.size_bytes(), clock().now(), ack_offset))
     return false;
-  send(to->handle, forward_atom_v, asked, ack_offset);
+  send(to->handle, forward_atom_v, request, ack_offset);
   return true;
 }
 
 /// Sends all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
 void replica::resend_requests() {
-  for (auto& [asked, client] : requests_.queue_all(next_cids_known()))
-    if (!answer_if_performed(asked, client))
-      send_session_ended(asked->getCommands().getSession(), client);
+  for (auto& [request, client] : requests_.queue_all(next_cids_known()))
+    if (!answer_if_performed(request, client))
+      send_session_ended(request->getCommands().getSession(), client);
   send_requests();
 }
 

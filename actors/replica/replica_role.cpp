@@ -33,8 +33,8 @@ caf::expected<restored_snapshots> restored_state(const role_context& context, co
                                  log_progress(here, "replica: restoring its snapshot"));
   if (!restored)
     return restored;
-  for (auto& each : restored->problems)
-    here.log().error("replica: {}", each);
+  for (auto& problem : restored->problems)
+    here.log().error("replica: {}", problem);
   auto& found = restored->found;
   auto is_alone = context.self.config->members().latest().replicas().size() == 1;
   if (!restored->problems.empty() && found.kept.empty() && is_alone)

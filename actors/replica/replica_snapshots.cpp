@@ -82,22 +82,22 @@ void replica::report_durable() {
 
 // -- serving snapshots --------------------------------------------------------
 
-void replica::on_ask_snapshot(const message<schema::AskSnapshot>& asked) {
+void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
   auto& from = current_sender();
   if (!from)
     return events_.ignored("AskSnapshot", "it has no sender");
   auto* latest = snapshots_.latest();
-  if (slot_out() > asked->getAbove() && (!latest || latest->slot_out <= asked->getAbove()))
-    snapshots_.want(asked->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
-  if (auto work = serving_.on_ask(from, *asked, snapshots_, clock().now()))
+  if (slot_out() > request->getAbove() && (!latest || latest->slot_out <= request->getAbove()))
+    snapshots_.want(request->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
+  if (auto work = serving_.on_ask(from, *request, snapshots_, clock().now()))
     return submit(std::move(*work), [this, from](auto& failure) {
       if (failure)
         events_.refused("AskSnapshot", "the snapshot file cannot be read");
       send(caf::actor_cast<replica_actor>(from), serving_.done(from, failure));
     });
   if (serving_.is_reading_for(from))
-    return events_.ignored("AskSnapshot", "a chunk is already being read for this sender", {{"offset", asked->getOffset()}});
-  events_.refused("AskSnapshot", serving_.refusal_reason(), {{"above", asked->getAbove()}, {"offset", asked->getOffset()}});
+    return events_.ignored("AskSnapshot", "a chunk is already being read for this sender", {{"offset", request->getOffset()}});
+  events_.refused("AskSnapshot", serving_.refusal_reason(), {{"above", request->getAbove()}, {"offset", request->getOffset()}});
   send(caf::actor_cast<replica_actor>(from), serving_.empty_reply());
 }
 

@@ -6,14 +6,14 @@
 
 namespace synod {
 
-request_table::series_key request_table::series_key_of(schema::Request::Reader asked) {
-  return {asked.which(), asked.isCommands() ? asked.getCommands().getSession()
-                         : asked.isOpen()   ? asked.getOpen().getNumber()
-                                            : 0};
+request_table::series_key request_table::series_key_of(schema::Request::Reader request) {
+  return {request.which(), request.isCommands() ? request.getCommands().getSession()
+                           : request.isOpen()   ? request.getOpen().getNumber()
+                                                : 0};
 }
 
-uint64_t request_table::end_cid(schema::Request::Reader asked) {
-  return first_cid(asked) + (asked.isCommands() ? asked.getCommands().getOperations().getCount() : 1);
+uint64_t request_table::end_cid(schema::Request::Reader request) {
+  return first_cid(request) + (request.isCommands() ? request.getCommands().getOperations().getCount() : 1);
 }
 
 request_table::entry* request_table::find(const request_key& key) {
@@ -26,10 +26,10 @@ request_table::entry* request_table::find(const request_key& key) {
 
 // -- adding -------------------------------------------------------------------
 
-request_table::outcome request_table::add(const request& asked, const client& from, bool may_take, bool next_cids_known) {
-  auto key = series_key_of(*asked);
-  auto first = first_cid(*asked);
-  auto size = asked.size_bytes();
+request_table::outcome request_table::add(const request& request, const client& from, bool may_take, bool next_cids_known) {
+  auto key = series_key_of(*request);
+  auto first = first_cid(*request);
+  auto size = request.size_bytes();
   may_take &= (from ? client_bytes_ : queued_bytes_) + size <= limit_bytes_;
   if ((!from && !may_take) || (all_.size() >= max_series && !all_.contains(key)))
     return refuse(may_take ? "too many sessions have waiting requests" : "too many bytes of requests are waiting");
@@ -40,7 +40,7 @@ request_table::outcome request_table::add(const request& asked, const client& fr
     auto becomes_own = from && !known->second.is_own;
     if (becomes_own && may_take) {
       known->second.is_own = true;
-      client_bytes_ += known->second.asked.size_bytes();
+      client_bytes_ += known->second.content.size_bytes();
     }
     if (!becomes_own || may_take)
       return outcome::repeated;
@@ -52,7 +52,7 @@ request_table::outcome request_table::add(const request& asked, const client& fr
   group.refused = 0;
   bytes_ += size;
   client_bytes_ += from ? size : 0;
-  auto added = group.entries.emplace(first, entry{asked, from != nullptr}).first;
+  auto added = group.entries.emplace(first, entry{request, from != nullptr}).first;
   queue_from(key, group, added, next_cids_known);
   if (from || added->second.stage != state::early)
     return outcome::taken;
@@ -71,7 +71,7 @@ request_table::outcome request_table::refuse(const char* reason) {
 bool request_table::is_next(const series_key& key, const series& group, entry_iterator position, bool next_cids_known) const {
   if (position != group.entries.begin()) {
     auto& before = std::prev(position)->second;
-    return before.stage != state::early && end_cid(*before.asked) >= position->first;
+    return before.stage != state::early && end_cid(*before.content) >= position->first;
   }
   return key.first != schema::Request::COMMANDS || !next_cids_known
          || performed_.sessions().turn_of(key.second, position->first) != session_table::turn::too_early;
@@ -88,14 +88,14 @@ void request_table::queue(const request_key& key, entry& stored, int64_t positio
   stored.slot = 0;
   stored.position = position;
   queue_.emplace(position, key);
-  queued_bytes_ += stored.asked.size_bytes();
+  queued_bytes_ += stored.content.size_bytes();
 }
 
 /// Removes a request from the queue, or from its proposal.
 void request_table::set_early(entry& stored) {
   if (stored.stage == state::queued) {
     queue_.erase(stored.position);
-    queued_bytes_ -= stored.asked.size_bytes();
+    queued_bytes_ -= stored.content.size_bytes();
   }
   stored.stage = state::early;
   stored.slot = 0;
@@ -104,7 +104,7 @@ void request_table::set_early(entry& stored) {
 // -- the queue ----------------------------------------------------------------
 
 const request_table::request* request_table::next() {
-  return queue_.empty() ? nullptr : &find(queue_.begin()->second)->asked;
+  return queue_.empty() ? nullptr : &find(queue_.begin()->second)->content;
 }
 
 request_table::request request_table::take(slot_number slot, time_point now) {
@@ -112,11 +112,11 @@ request_table::request request_table::take(slot_number slot, time_point now) {
   auto& group = all_.at(key);
   if (first == group.entries.begin()->first) // The retry timer runs for the oldest request.
     group.retry.tried(now);
-  auto& x = group.entries.at(first);
-  set_early(x);
-  x.stage = state::sent;
-  x.slot = slot;
-  return x.asked;
+  auto& waiting = group.entries.at(first);
+  set_early(waiting);
+  waiting.stage = state::sent;
+  waiting.slot = slot;
+  return waiting.content;
 }
 
 void request_table::send_again(bool proposes, bool next_cids_known, time_point now) {
@@ -125,9 +125,9 @@ void request_table::send_again(bool proposes, bool next_cids_known, time_point n
   for (auto& [key, group] : all_) {
     if (group.entries.empty() || !group.from || !group.retry.due(now))
       continue;
-    for (auto& [first, x] : group.entries)
-      if (x.stage == state::sent && !proposes)
-        set_early(x);
+    for (auto& [first, waiting] : group.entries)
+      if (waiting.stage == state::sent && !proposes)
+        set_early(waiting);
     queue_from(key, group, group.entries.begin(), next_cids_known);
   }
 }
@@ -139,15 +139,15 @@ std::vector<std::pair<request_table::request, request_table::client>> request_ta
     auto is_session = key.first == schema::Request::COMMANDS;
     // A session that is opened in a later slot does not exist yet.
     auto ended = is_session && !sessions.known(key.second) && key.second / max_requests < performed_.slot_out();
-    for (auto x = group.entries.begin(); x != group.entries.end();) {
-      auto each = x++;
-      auto done = ended || performed_.is_performed(*each->second.asked);
-      if (done && each->second.is_own)
-        performed.emplace_back(each->second.asked, group.from);
-      if (done || !each->second.is_own)
-        erase(group, each);
+    for (auto item = group.entries.begin(); item != group.entries.end();) {
+      auto position = item++;
+      auto done = ended || performed_.is_performed(*position->second.content);
+      if (done && position->second.is_own)
+        performed.emplace_back(position->second.content, group.from);
+      if (done || !position->second.is_own)
+        erase(group, position);
       else
-        set_early(each->second);
+        set_early(position->second);
     }
     if (is_session && sessions.next_cid(key.second) > group.refused)
       group.refused = 0;
@@ -163,8 +163,8 @@ void request_table::on_lost(const message<schema::Pvalue>& proposal) {
   auto requests = proposal->getValue().getRequests();
   for (auto i = requests.size(); i-- > 0;) {
     request_key which{series_key_of(requests[i]), first_cid(requests[i])};
-    if (auto* x = find(which); x && x->slot == proposal->getSlot())
-      queue(which, *x, queue_.empty() ? 0 : queue_.begin()->first - 1);
+    if (auto* waiting = find(which); waiting && waiting->slot == proposal->getSlot())
+      queue(which, *waiting, queue_.empty() ? 0 : queue_.begin()->first - 1);
   }
 }
 
@@ -176,7 +176,7 @@ void request_table::on_performed(uint64_t session, uint64_t next_cid, time_point
   if (next_cid > group.refused) // The refused request was performed through another replica.
     group.refused = 0;
   auto before = group.entries.size();
-  while (!group.entries.empty() && end_cid(*group.entries.begin()->second.asked) <= next_cid)
+  while (!group.entries.empty() && end_cid(*group.entries.begin()->second.content) <= next_cid)
     erase(group, group.entries.begin());
   if (group.entries.size() < before) {
     group.retry.reset();
@@ -193,18 +193,18 @@ void request_table::on_too_early(uint64_t session, uint64_t cid, slot_number slo
   if (mine == all_.end())
     return;
   auto& [key, group] = *mine;
-  auto x = group.entries.find(cid);
-  if (x == group.entries.end() || x->second.slot != slot)
+  auto position = group.entries.find(cid);
+  if (position == group.entries.end() || position->second.slot != slot)
     return;
-  set_early(x->second);
-  queue_from(key, group, x, true);
-  if (x->second.stage == state::early && !x->second.is_own)
-    erase(group, x);
+  set_early(position->second);
+  queue_from(key, group, position, true);
+  if (position->second.stage == state::early && !position->second.is_own)
+    erase(group, position);
 }
 
 void request_table::erase(series& group, entry_iterator position) {
   set_early(position->second);
-  auto size = position->second.asked.size_bytes();
+  auto size = position->second.content.size_bytes();
   check_invariant(bytes_ >= size, "bytes of requests", "byte count underflow: counted={} removed={}", bytes_, size);
   bytes_ -= size;
   client_bytes_ -= position->second.is_own ? size : 0;
@@ -231,9 +231,9 @@ request_table::client request_table::client_of(uint64_t session) const {
 void request_table::forget_unknown() {
   auto& sessions = performed_.sessions();
   if (all_.size() > sessions.size())
-    std::erase_if(all_, [&](auto& x) {
-      return x.second.entries.empty()
-             && (!x.second.from || x.first.first != schema::Request::COMMANDS || !sessions.known(x.first.second));
+    std::erase_if(all_, [&](auto& entry) {
+      return entry.second.entries.empty()
+             && (!entry.second.from || entry.first.first != schema::Request::COMMANDS || !sessions.known(entry.first.second));
     });
 }
 

@@ -44,7 +44,7 @@ public:
 
   /// Adds a request of a client, or a forwarded one (`from` is null), which is dropped if it is early. `may_take` is false if
   /// there is another reason to refuse new requests.
-  outcome add(const request& asked, const client& from, bool may_take, bool next_cids_known);
+  outcome add(const request& request, const client& from, bool may_take, bool next_cids_known);
   /// Returns why `add` last refused a request. Valid only if that call had `may_take` set.
   const char* refusal_reason() const { return refusal_reason_; }
 
@@ -94,7 +94,7 @@ private:
   using series_key = std::pair<schema::Request::Which, uint64_t>;
   enum class state { early, queued, sent };
   struct entry {
-    request asked;
+    request content;
     bool is_own = false; // sent by a client of this replica
     state stage = state::early;
     slot_number slot = 0; // of its proposal
@@ -113,9 +113,11 @@ private:
   static constexpr std::chrono::milliseconds last_pause{5000};
   static constexpr size_t max_series = 2 * session_table::limit;
 
-  static series_key series_key_of(schema::Request::Reader asked);
-  static uint64_t first_cid(schema::Request::Reader asked) { return asked.isCommands() ? asked.getCommands().getFirstCid() : 0; }
-  static uint64_t end_cid(schema::Request::Reader asked);
+  static series_key series_key_of(schema::Request::Reader request);
+  static uint64_t first_cid(schema::Request::Reader request) {
+    return request.isCommands() ? request.getCommands().getFirstCid() : 0;
+  }
+  static uint64_t end_cid(schema::Request::Reader request);
   outcome refuse(const char* reason);
   entry* find(const request_key& key);
   bool is_next(const series_key& key, const series& group, entry_iterator position, bool next_cids_known) const;

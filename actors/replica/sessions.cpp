@@ -9,10 +9,10 @@ std::optional<uint64_t> session_table::open(uint64_t number, uint64_t id, bool k
     return known;
   if (sessions_.size() >= limit)
     return std::nullopt;
-  auto& x = sessions_[id];
-  x.number = number;
-  x.keep_results = keep_results;
-  x.used = now;
+  auto& opened = sessions_[id];
+  opened.number = number;
+  opened.keep_results = keep_results;
+  opened.used = now;
   by_number_[number] = id;
   return id;
 }
@@ -80,14 +80,14 @@ void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> resul
   auto found = sessions_.find(id);
   if (found == sessions_.end())
     return;
-  auto& x = found->second;
-  before_change(id, x);
-  x.results_bytes += held_bytes(result);
+  auto& session = found->second;
+  before_change(id, session);
+  session.results_bytes += held_bytes(result);
   all_results_bytes_ += held_bytes(result);
-  x.results.emplace_back(cid, std::move(result));
-  while ((x.results_bytes > results_limit_bytes && x.results.size() > 1)
-         || (all_results_bytes_ > all_results_limit_ && !x.results.empty()))
-    forget_first_result(x);
+  session.results.emplace_back(cid, std::move(result));
+  while ((session.results_bytes > results_limit_bytes && session.results.size() > 1)
+         || (all_results_bytes_ > all_results_limit_ && !session.results.empty()))
+    forget_first_result(session);
 }
 
 message<schema::Reply> session_table::result(uint64_t id, uint64_t cid) const {
@@ -95,7 +95,8 @@ message<schema::Reply> session_table::result(uint64_t id, uint64_t cid) const {
   if (found == sessions_.end())
     return {};
   auto& results = found->second.results;
-  auto kept = std::lower_bound(results.begin(), results.end(), cid, [](auto& x, uint64_t wanted) { return x.first < wanted; });
+  auto kept =
+    std::lower_bound(results.begin(), results.end(), cid, [](auto& result, uint64_t wanted) { return result.first < wanted; });
   return kept != results.end() && kept->first == cid ? kept->second : message<schema::Reply>{};
 }
 
@@ -109,11 +110,11 @@ void session_table::expire(int64_t now) {
   if (now - expired_at_ < lifetime_ms_ / 100)
     return;
   expired_at_ = now;
-  std::erase_if(sessions_, [&](auto& x) {
-    auto ends = now - x.second.used > lifetime_ms_;
+  std::erase_if(sessions_, [&](auto& entry) {
+    auto ends = now - entry.second.used > lifetime_ms_;
     if (ends) {
-      before_change(x.first, x.second);
-      forget(x.second);
+      before_change(entry.first, entry.second);
+      forget(entry.second);
     }
     return ends;
   });

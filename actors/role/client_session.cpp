@@ -54,13 +54,13 @@ void client_session::on_opened(const message<schema::Opened>& opened, time_point
   if (open_number_ == 0 || opened->getNumber() != open_number_)
     return events_.ignored("opened", "it answers an earlier request", {{"session_request", opened->getNumber()}});
   if (!opened->isSession())
-    events_.delayed("opening a session", opened->isTooMany()  ? "there are too many sessions"
-                                         : opened->isBehind() ? "the replica is lagging"
-                                                              : "the replica refused it");
+    events_.delayed("opening a session", opened->isTooMany()   ? "there are too many sessions"
+                                         : opened->isLagging() ? "the replica is lagging"
+                                                               : "the replica refused it");
   if (opened->isTooMany())
     return fail_unsent(session_failure::too_many_sessions, {}, to);
-  if (opened->isRefused() && opened->getWhy().size() > 0) // Without a reason, the refusal is temporary.
-    return fail_unsent(session_failure::refused, opened->getWhy().cStr(), to);
+  if (opened->isRefused() && opened->getReason().size() > 0) // Without a reason, the refusal is temporary.
+    return fail_unsent(session_failure::refused, opened->getReason().cStr(), to);
   if (!opened->isSession())
     return;
   if (opened->getSession() == 0)
@@ -74,33 +74,33 @@ void client_session::on_opened(const message<schema::Opened>& opened, time_point
 
 void client_session::fail_unsent(session_failure failure, std::string_view why, recipient& to) {
   unsent_.clear();
-  for (auto& each : std::exchange(submissions_, {}))
-    if (each.origin.connection != 0)
-      to.fail(each.origin, failure, why);
+  for (auto& submitted : std::exchange(submissions_, {}))
+    if (submitted.origin.connection != 0)
+      to.fail(submitted.origin, failure, why);
 }
 
-bool client_session::on_responses(const message<schema::Responses>& responses, time_point now, recipient& to) {
-  if (session_ == 0 || responses->getSession() != session_) {
-    events_.ignored("responses", "they belong to an earlier session", {{"session", responses->getSession()}});
+bool client_session::on_command_replies(const message<schema::CommandReplies>& incoming, time_point now, recipient& to) {
+  if (session_ == 0 || incoming->getSession() != session_) {
+    events_.ignored("responses", "they belong to an earlier session", {{"session", incoming->getSession()}});
     return true;
   }
-  auto replies = responses->getReplies();
-  auto first = responses->getFirstCid();
-  auto answered = std::min<uint64_t>(responses->getAnswered(), replies.size());
-  if (responses->getRefused() && options_.keep_results) {
+  auto replies = incoming->getReplies();
+  auto first = incoming->getFirstCid();
+  auto answered = std::min<uint64_t>(incoming->getReplyCount(), replies.size());
+  if (incoming->getRefused() && options_.keep_results) {
     events_.delayed("request", "the replica refused it, so it will be sent again", {{"cid", first}});
     if (!std::exchange(refused_, true))
       request_pauses_.tried(now);
     return true;
   }
   auto in_order = first <= first_waiting_cid_ && answered <= next_cid_ - std::min(first, next_cid_);
-  if (!in_order && options_.keep_results && !responses->getSessionEnded()) {
+  if (!in_order && options_.keep_results && !incoming->getSessionEnded()) {
     events_.ignored("responses", "they are out of order", {{"cid", first}, {"expected_cid", first_waiting_cid_}});
     return true; // From the previous replica. The current one will send all replies.
   }
-  if (responses->getSessionEnded() || responses->getRefused() || !in_order) {
-    auto refused_from = responses->getRefused() && first >= first_waiting_cid_ ? first : UINT64_MAX;
-    lose_session(to, refused_from, responses->getWhy().cStr());
+  if (incoming->getSessionEnded() || incoming->getRefused() || !in_order) {
+    auto refused_from = incoming->getRefused() && first >= first_waiting_cid_ ? first : UINT64_MAX;
+    lose_session(to, refused_from, incoming->getReason().cStr());
     return false;
   }
   request_pauses_.reset();
@@ -167,13 +167,13 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
 }
 
 /// Replies arrive in the order of the operations, possibly in several messages.
-void client_session::on_answers(const message<schema::Answers>& answers, time_point now, recipient& to) {
-  auto found = queries_.find(answers->getNumber());
+void client_session::on_query_replies(const message<schema::QueryReplies>& incoming, time_point now, recipient& to) {
+  auto found = queries_.find(incoming->getNumber());
   if (found == queries_.end())
     return events_.ignored("answers", "their query was answered, has failed, or was sent again",
-                           {{"query", answers->getNumber()}});
-  auto& x = found->second;
-  if (answers->getRefused()) {
+                           {{"query", incoming->getNumber()}});
+  auto& query = found->second;
+  if (incoming->getRefused()) {
     if (!options_.keep_results)
       return fail_query(found, session_failure::read_refused, to);
     events_.delayed("query", "the replica refused it, so it will be sent again", {{"query", found->first}});
@@ -183,27 +183,27 @@ void client_session::on_answers(const message<schema::Answers>& answers, time_po
     return;
   }
   read_pauses_.reset();
-  auto replies = answers->getReplies();
-  auto first = answers->getFirst();
-  if (first > x.received)
+  auto replies = incoming->getReplies();
+  auto first = incoming->getFirst();
+  if (first > query.received)
     return events_.ignored("answers", "earlier answers were lost, so the query will time out", {{"query", found->first}});
-  x.received = std::max(x.received, first + std::min(answers->getAnswered(), replies.size()));
-  if (answers->getAnswered() > 0 && x.received <= x.answered)
+  query.received = std::max(query.received, first + std::min(incoming->getReplyCount(), replies.size()));
+  if (incoming->getReplyCount() > 0 && query.received <= query.answered)
     events_.ignored("answers", "their operations were already answered", {{"query", found->first}});
-  while (x.answered < x.received && x.complete < x.submissions.size()) {
-    auto& next = x.submissions[x.complete];
+  while (query.answered < query.received && query.complete < query.submissions.size()) {
+    auto& next = query.submissions[query.complete];
     auto origin = next.next();
-    x.complete += ++next.answered == next.operations;
-    to.deliver(origin, replies[x.answered++ - first]);
+    query.complete += ++next.answered == next.operations;
+    to.deliver(origin, replies[query.answered++ - first]);
   }
-  if (x.complete == x.submissions.size())
+  if (query.complete == query.submissions.size())
     remove_query(found);
 }
 
 void client_session::fail_query(query_map::iterator position, session_failure failure, recipient& to) {
-  auto& x = position->second;
-  for (; x.complete < x.submissions.size(); ++x.complete)
-    to.fail(x.submissions[x.complete].origin, failure, {});
+  auto& query = position->second;
+  for (; query.complete < query.submissions.size(); ++query.complete)
+    to.fail(query.submissions[query.complete].origin, failure, {});
   remove_query(position);
 }
 
@@ -227,20 +227,20 @@ void client_session::lose_replica(recipient& to) {
   next_sent_ = 0;
 }
 
-/// Gives all queries new numbers, because a late answer of the lost replica may be older than answers of the next one. An
+/// Gives all queries new numbers, because a late reply of the lost replica may be older than answers of the next one. An
 /// incomplete submission starts over, because all its replies must come from the same state.
 void client_session::renumber_queries() {
   queries_to_send_.clear();
   refused_reads_.clear();
   query_bytes_ = 0;
-  for (auto& [number, x] : std::exchange(queries_, {})) {
-    builder<schema::Query> again{x.request.size_bytes()};
+  for (auto& [number, query] : std::exchange(queries_, {})) {
+    builder<schema::Query> again{query.request.size_bytes()};
     again->setNumber(next_query_);
-    again->setOperations(x.request->getOperations());
-    queries_to_send_.push_back(add_query(again.finish(), std::move(x.submissions)));
+    again->setOperations(query.request->getOperations());
+    queries_to_send_.push_back(add_query(again.finish(), std::move(query.submissions)));
     auto& next = queries_.rbegin()->second;
-    next.complete = x.complete;
-    next.answered = x.answered - std::exchange(next.submissions[x.complete].answered, 0);
+    next.complete = query.complete;
+    next.answered = query.answered - std::exchange(next.submissions[query.complete].answered, 0);
   }
 }
 
@@ -269,8 +269,8 @@ void client_session::end(recipient& to) {
     to.fail(submissions_.front().origin, session_failure::session_lost, {});
   while (!queries_.empty())
     fail_query(queries_.begin(), session_failure::not_read, to);
-  for (auto& each : std::exchange(read_submissions_, {}))
-    to.fail(each.origin, session_failure::not_read, {});
+  for (auto& submitted : std::exchange(read_submissions_, {}))
+    to.fail(submitted.origin, session_failure::not_read, {});
   fail_unsent(session_failure::not_sent, {}, to);
   unsent_reads_.clear();
   sent_.clear();
@@ -319,17 +319,17 @@ void client_session::expire_operations(time_point now, recipient& to) {
 /// The reads of a query time out together, at the last deadline. Unsent reads time out together, at the first deadline.
 void client_session::expire_reads(time_point now, recipient& to) {
   for (auto i = queries_.begin(); i != queries_.end();) {
-    auto each = i++;
-    if (each->second.submissions.back().deadline > now)
+    auto position = i++;
+    if (position->second.submissions.back().deadline > now)
       continue;
-    timed_out_ += each->second.submissions.size() - each->second.complete;
-    fail_query(each, session_failure::not_read, to);
+    timed_out_ += position->second.submissions.size() - position->second.complete;
+    fail_query(position, session_failure::not_read, to);
   }
   if (read_submissions_.empty() || read_submissions_.front().deadline > now)
     return;
   timed_out_ += read_submissions_.size();
-  for (auto& each : std::exchange(read_submissions_, {}))
-    to.fail(each.origin, session_failure::not_read, {});
+  for (auto& submitted : std::exchange(read_submissions_, {}))
+    to.fail(submitted.origin, session_failure::not_read, {});
   unsent_reads_.clear();
 }
 

@@ -123,8 +123,8 @@ public:
 
   void on_opened(const message<schema::Opened>& opened, time_point now, recipient& to);
   /// Returns false if the session is lost. Another one will be opened.
-  bool on_responses(const message<schema::Responses>& responses, time_point now, recipient& to);
-  void on_answers(const message<schema::Answers>& answers, time_point now, recipient& to);
+  bool on_command_replies(const message<schema::CommandReplies>& replies, time_point now, recipient& to);
+  void on_query_replies(const message<schema::QueryReplies>& replies, time_point now, recipient& to);
 
   /// Starts producing messages. Call it when a replica is reachable.
   void begin() { has_replica_ = true; }

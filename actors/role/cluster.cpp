@@ -57,9 +57,9 @@ node_id id_of_name(const std::string& name) {
 
 node_set cluster::nodes_with(const std::string& role) const {
   node_set found;
-  for (auto& each : nodes)
-    if (each.has(role))
-      found.insert(each.id);
+  for (auto& node : nodes)
+    if (node.has(role))
+      found.insert(node.id);
   return found;
 }
 
@@ -67,8 +67,8 @@ configurations cluster::members() const {
   if (!decided.empty())
     return decided;
   std::vector<member> all;
-  for (auto& each : nodes) {
-    all.push_back({each.id, each.name, each.address.host, each.address.port, each.roles, 0});
+  for (auto& node : nodes) {
+    all.push_back({node.id, node.name, node.address.host, node.address.port, node.roles, 0});
     std::sort(all.back().roles.begin(), all.back().roles.end());
   }
   std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.id < b.id; }); // Ignore the order in the file.
@@ -76,12 +76,12 @@ configurations cluster::members() const {
 }
 
 const node_description* cluster::find(node_id id) const {
-  auto found = std::find_if(nodes.begin(), nodes.end(), [&](auto& x) { return x.id == id; });
+  auto found = std::find_if(nodes.begin(), nodes.end(), [&](auto& node) { return node.id == id; });
   return found == nodes.end() ? nullptr : &*found;
 }
 
 const node_description* cluster::find(const std::string& node) const {
-  auto found = std::find_if(nodes.begin(), nodes.end(), [&](auto& x) { return x.name == node; });
+  auto found = std::find_if(nodes.begin(), nodes.end(), [&](auto& candidate) { return candidate.name == node; });
   return found == nodes.end() ? nullptr : &*found;
 }
 

@@ -38,9 +38,9 @@ void install_error_handlers(caf::scheduled_actor& self, std::function<void(const
   self.set_default_handler([](caf::scheduled_actor*, caf::message_view&) -> caf::result<caf::message> { return caf::message{}; });
   // Such an error means that a receiver could not handle a message. This role does not depend on that message.
   self.set_error_handler([](caf::scheduled_actor*, caf::error&) {});
-  self.set_exit_handler([](caf::scheduled_actor* by, caf::exit_msg& x) {
-    if (x.source == by->address()) // CAF uses the receiver's address as the source of an anonymous exit message.
-      by->quit(x.reason);
+  self.set_exit_handler([](caf::scheduled_actor* by, caf::exit_msg& exit_message) {
+    if (exit_message.source == by->address()) // CAF uses the receiver's address as the source of an anonymous exit message.
+      by->quit(exit_message.reason);
   });
   stop_on_exception(self, std::move(fatal));
 }

@@ -42,7 +42,7 @@ public:
     return ack_offset > received_.load(std::memory_order_relaxed) && ack_offset <= sent_.load(std::memory_order_relaxed);
   }
 
-  /// Records an acknowledgement. Returns true, once, if `admit` has rejected a message and there is credit again. The caller
+  /// Records an acknowledgement. Returns true, once, if `admit` has refused a message and there is credit again. The caller
   /// should then resume sending.
   bool received(uint64_t ack_offset) {
     if (awaits(ack_offset)) {
@@ -83,7 +83,7 @@ class pending_acks {
 public:
   /// Records the ack offset of a received message.
   void note(const caf::strong_actor_ptr& sender, uint64_t ack_offset) {
-    auto known = std::find_if(acks_.begin(), acks_.end(), [&](auto& x) { return x.sender.compare(sender) == 0; });
+    auto known = std::find_if(acks_.begin(), acks_.end(), [&](auto& ack) { return ack.sender.compare(sender) == 0; });
     if (known == acks_.end())
       known = acks_.insert(known, {caf::actor_cast<caf::actor_addr>(sender)});
     bytes_ += ack_offset > known->last ? ack_offset - known->last : 0;
@@ -93,7 +93,7 @@ public:
   }
 
   bool empty() const {
-    return std::none_of(acks_.begin(), acks_.end(), [](auto& x) { return x.due; });
+    return std::none_of(acks_.begin(), acks_.end(), [](auto& ack) { return ack.due; });
   }
   /// Returns whether so many bytes have arrived that the acknowledgements should not wait for the next tick.
   bool urgent() const { return bytes_ >= urgent_bytes; }
@@ -102,10 +102,10 @@ public:
   std::vector<std::pair<caf::strong_actor_ptr, uint64_t>> take() {
     bytes_ = 0;
     std::vector<std::pair<caf::strong_actor_ptr, uint64_t>> taken;
-    std::erase_if(acks_, [&](auto& x) {
-      auto sender = caf::actor_cast<caf::strong_actor_ptr>(x.sender);
-      if (sender && std::exchange(x.due, false))
-        taken.emplace_back(sender, x.highest);
+    std::erase_if(acks_, [&](auto& ack) {
+      auto sender = caf::actor_cast<caf::strong_actor_ptr>(ack.sender);
+      if (sender && std::exchange(ack.due, false))
+        taken.emplace_back(sender, ack.highest);
       return !sender;
     });
     return taken;

@@ -25,16 +25,16 @@ operation_buffer::part operation_buffer::next_message(size_t max_count) const {
   part all{size(), {packed_.count() - taken_.count, bytes()}};
   if (all.size.bytes <= full_bytes && all.size.count <= std::min(full_count, max_count))
     return all;
-  part x;
-  for (auto i = taken_submissions_; i < submissions_.size(); ++i, ++x.submissions) {
+  part part;
+  for (auto i = taken_submissions_; i < submissions_.size(); ++i, ++part.submissions) {
     auto& next = submissions_[i];
-    auto fits = x.size.bytes + next.bytes <= full_bytes && x.size.count + next.count <= std::min(full_count, max_count);
-    if (x.submissions > 0 && !fits)
+    auto fits = part.size.bytes + next.bytes <= full_bytes && part.size.count + next.count <= std::min(full_count, max_count);
+    if (part.submissions > 0 && !fits)
       break;
-    x.size.bytes += next.bytes;
-    x.size.count += next.count;
+    part.size.bytes += next.bytes;
+    part.size.count += next.count;
   }
-  return x;
+  return part;
 }
 
 /// Compacts the buffer once half of it is consumed, because a busy buffer may never become empty.
@@ -53,22 +53,22 @@ void operation_buffer::take(const part& prefix) {
 }
 
 message<schema::Request> operation_buffer::take_request(uint64_t session, uint64_t first_cid, size_t max_count) {
-  auto x = next_message(max_count);
-  builder<schema::Request> built{message_bytes + x.size.bytes};
+  auto part = next_message(max_count);
+  builder<schema::Request> built{message_bytes + part.size.bytes};
   auto commands = built->initCommands();
   commands.setSession(session);
   commands.setFirstCid(first_cid);
-  packed_.write(commands.initOperations(), x.size, taken_);
-  take(x);
+  packed_.write(commands.initOperations(), part.size, taken_);
+  take(part);
   return built.finish();
 }
 
 message<schema::Query> operation_buffer::take_query(uint64_t number) {
-  auto x = next_message(full_count);
-  builder<schema::Query> built{message_bytes + x.size.bytes};
+  auto part = next_message(full_count);
+  builder<schema::Query> built{message_bytes + part.size.bytes};
   built->setNumber(number);
-  packed_.write(built->initOperations(), x.size, taken_);
-  take(x);
+  packed_.write(built->initOperations(), part.size, taken_);
+  take(part);
   return built.finish();
 }
 

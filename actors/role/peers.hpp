@@ -56,7 +56,7 @@ public:
 
   /// Returns the node's entry, or null if the peer is unreachable.
   const entry* find(node_id node) const {
-    auto found = std::find_if(begin(), end(), [&](auto& x) { return x.node == node; });
+    auto found = std::find_if(begin(), end(), [&](auto& peer_entry) { return peer_entry.node == node; });
     return found == end() ? nullptr : &*found;
   }
   /// Returns the node's handle, or a null handle if the peer is unreachable.
@@ -65,14 +65,15 @@ public:
     return found ? found->handle : Handle{};
   }
   bool has(const caf::strong_actor_ptr& handle) const {
-    return std::any_of(begin(), end(), [&](auto& x) { return caf::actor_cast<caf::strong_actor_ptr>(x.handle) == handle; });
+    return std::any_of(begin(), end(),
+                       [&](auto& peer_entry) { return caf::actor_cast<caf::strong_actor_ptr>(peer_entry.handle) == handle; });
   }
 
   /// Returns the nodes of all reachable peers.
   node_set nodes() const {
     node_set all;
-    for (auto& each : entries_)
-      all.insert(each.node);
+    for (auto& entry : entries_)
+      all.insert(entry.node);
     return all;
   }
 
@@ -91,8 +92,8 @@ public:
   /// Returns the maximum over all peers.
   uint64_t max_unacknowledged_bytes() const {
     uint64_t max_bytes = 0;
-    for (auto& each : entries_)
-      max_bytes = std::max(max_bytes, each.flow->unacknowledged_bytes());
+    for (auto& entry : entries_)
+      max_bytes = std::max(max_bytes, entry.flow->unacknowledged_bytes());
     return max_bytes;
   }
 

@@ -45,8 +45,8 @@ public:
   /// Registers Synod's message types and those of `add_messages`, before an actor system is created.
   void add_messages_to(caf::actor_system_config& config) const {
     register_message_types(config);
-    for (auto& each : message_types_)
-      each(config);
+    for (auto& message_type : message_types_)
+      message_type(config);
   }
 
   /// Lets cluster files name unregistered roles and state machines, whose options are then not checked. This is for tools that

@@ -140,7 +140,7 @@ class snapshot_source {
 public:
   virtual ~snapshot_source() = default;
   /// Returns the next chunk in the state machine's own format, or an empty view at the end. The view is valid until the next
-  /// call. Aim for chunks of `snapshot_piece_bytes`.
+  /// call. Aim for chunks of `snapshot_chunk_bytes`.
   virtual std::string_view next() = 0;
   /// Returns the memory used to preserve data that has changed since the snapshot started. The replica abandons the snapshot if
   /// this grows too large.
@@ -148,7 +148,7 @@ public:
 };
 
 /// The recommended size of a snapshot chunk. Commands wait while a chunk is produced.
-constexpr size_t snapshot_piece_bytes = 256u << 10;
+constexpr size_t snapshot_chunk_bytes = 256u << 10;
 
 /// The replicated application state. It must be deterministic: the outcome of `apply` may depend only on the state, the arguments
 /// and the log time. Clocks, addresses and hash table order differ between hosts. One thread at a time uses the object.
@@ -179,10 +179,10 @@ public:
   ///
   /// If this throws a `std::exception`, the client gets an error, `what()` is logged, and earlier changes remain. A command must
   /// therefore throw on all replicas or on none. `std::bad_alloc` and `std::system_error` stop the process.
-  virtual void apply(arguments command, reply answer) = 0;
+  virtual void apply(arguments command, reply result) = 0;
 
   /// Answers a command of kind `read` from the current state. Exceptions are handled as for `apply`.
-  virtual void query(arguments command, reply answer) const = 0;
+  virtual void query(arguments command, reply result) const = 0;
 
   /// Returns the version of a key, for WATCH. The version must change whenever the key changes, even if the key is created and
   /// deleted again. The default returns `no_versions` for every key, which makes gateways refuse WATCH.

@@ -58,7 +58,7 @@ std::optional<std::string> user_table::add(const std::string& line) {
   std::vector<std::string> hashes;
   for (std::string word; words >> word;)
     hashes.push_back(lower_case(word));
-  auto is_hash = [](auto& x) { return x.size() == hash_digits && x.find_first_not_of("0123456789abcdef") == x.npos; };
+  auto is_hash = [](auto& item) { return item.size() == hash_digits && item.find_first_not_of("0123456789abcdef") == item.npos; };
   if (hashes.empty() || !std::all_of(hashes.begin(), hashes.end(), is_hash))
     return "expected NAME RIGHTS HASH, where HASH is the 64 hexadecimal digits that synod-ctl hash-password prints";
   if (!users_.try_emplace(name, entry{*rights, std::move(hashes)}).second)
@@ -75,8 +75,8 @@ std::optional<login> user_table::authenticate(std::string_view user, const std::
   if (named == users_.end())
     return std::nullopt;
   auto matches = false;
-  for (auto& each : named->second.hashes)
-    matches |= equal_in_constant_time(each, password_hash);
+  for (auto& hashe : named->second.hashes)
+    matches |= equal_in_constant_time(hashe, password_hash);
   return matches ? std::optional{login{named->first, password_hash, named->second.rights}} : std::nullopt;
 }
 

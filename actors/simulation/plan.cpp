@@ -31,7 +31,7 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"torn", "any subset of the unsynced writes survives a power cut"},
     {"stall", "a disk is temporarily slow"},
     {"disk-error", "a write or a sync fails"},
-    {"lost-disk", "a host restarts with an empty disk, so its peers reject it"},
+    {"lost-disk", "a host restarts with an empty disk, so its peers refuse it"},
     {"clock", "one wall clock at a time jumps and drifts"},
     {"slow-node", "every step of a node is slow"},
     {"pause", "processes are paused and resumed"},
@@ -56,7 +56,8 @@ std::optional<std::string> parse_faults(const std::string& text, fault_set& chos
       (name == "all") != out ? chosen.set() : chosen.reset();
       continue;
     }
-    auto found = std::find_if(fault_descriptions().begin(), fault_descriptions().end(), [&](auto& x) { return name == x.name; });
+    auto found = std::find_if(fault_descriptions().begin(), fault_descriptions().end(),
+                              [&](auto& description) { return name == description.name; });
     if (found == fault_descriptions().end())
       return "unknown fault '" + name + "'";
     chosen.set(static_cast<size_t>(found - fault_descriptions().begin()), !out);
@@ -80,9 +81,9 @@ std::vector<std::vector<std::string>> draw_layout(random_stream& random, unsigne
   auto kind = random.below(10);
   if (kind < 6) { // Every role on every node, with gateways or without.
     nodes.assign(acceptors, {"replica", "leader", "acceptor"});
-    for (auto& each : nodes)
+    for (auto& node : nodes)
       if (kind > 0)
-        each.push_back("gateway");
+        node.push_back("gateway");
   } else if (kind < 8) { // Dedicated acceptor nodes; replicas share nodes with leaders.
     nodes.assign(acceptors, {"acceptor"});
     for (auto i = random.between(2, 3); i > 0; --i)
@@ -110,18 +111,18 @@ std::vector<uint64_t> draw_ids(random_stream& random, size_t count) {
 /// Adds a role to at least one node.
 void assign_role(random_stream random, const std::string& role, std::vector<std::vector<std::string>>& nodes) {
   nodes[random.below(nodes.size())].push_back(role);
-  for (auto& each : nodes)
-    if (each.back() != role && random.below(3) == 0)
-      each.push_back(role);
+  for (auto& node : nodes)
+    if (node.back() != role && random.below(3) == 0)
+      node.push_back(role);
 }
 
-std::string write_cluster(random_stream& random, const plan& x, const std::vector<std::vector<std::string>>& nodes) {
+std::string write_cluster(random_stream& random, const plan& plan, const std::vector<std::vector<std::string>>& nodes) {
   std::string text = "cluster = \"simulated\"\n";
   auto add_option = [&](const char* what, auto value, const char* unit = "") {
     auto quote = *unit ? "\"" : "";
     text += fmt::format("{} = {}{}{}{}\n", what, quote, value, unit, quote);
   };
-  auto duel = x.has(fault::duel);
+  auto duel = plan.has(fault::duel);
   text += "\n[replica]\n";
   auto window = random.of<int>({1, 2, 4, 16, 64, 256});
   add_option("window", window);
@@ -130,7 +131,7 @@ std::string write_cluster(random_stream& random, const plan& x, const std::vecto
   constexpr int min_in_flight = 16;
   add_option("batch-count", std::max(random.of<int>({1, 2, 8, 64, 4096}), min_in_flight / window));
   add_option("session-lifetime", random.of<int>({20, 3600, 3600, 3600, 3600}), "s");
-  random_stream snapshots{x.options.seed, "snapshots"};
+  random_stream snapshots{plan.options.seed, "snapshots"};
   add_option("snapshot-after", snapshots.of<int>({4, 16, 64, 65536}), "KiB");
   add_option("snapshot-rate", snapshots.of<int>({64, 1024, 65536}), "KiB");
   add_option("snapshot-chunk", snapshots.of<int>({1, 4, 256}), "KiB");
@@ -138,28 +139,28 @@ std::string write_cluster(random_stream& random, const plan& x, const std::vecto
   add_option("ping-interval", duel ? 20 : 100, "ms");
   add_option("min-timeout", duel ? random.between(40, 100) : 500, "ms");
   add_option("max-timeout", duel ? 1000 : 5000, "ms");
-  random_stream leases{x.options.seed, "leases"};
+  random_stream leases{plan.options.seed, "leases"};
   if (auto lease = leases.of<int>({0, 0, 0, 200, 1000, 5000}); lease > 0) {
     add_option("lease", lease, "ms");
     add_option("lease-clock-drift", leases.of<int>({1000, 10'000, 100'000, 300'000}));
   }
   text += "\n[acceptor]\n";
   add_option("segment-size", 64, "KiB");
-  add_option("disk-reserve", random_stream{x.options.seed, "disk reserve"}.of<int>({0, 64, 256}), "KiB");
+  add_option("disk-reserve", random_stream{plan.options.seed, "disk reserve"}.of<int>({0, 64, 256}), "KiB");
   add_option("cache-size", random.of<int>({0, 4, 64, 65536}), "KiB");
   add_option("piece-size", random.of<int>({4, 64, 1024}), "KiB");
   text += "\n[gateway]\n";
   add_option("request-timeout", random.of<int>({1000, 5000}), "ms");
   auto ids = draw_ids(random, nodes.size());
-  if (auto* user = x.options.user_workload) {
+  if (auto* user = plan.options.user_workload) {
     text += fmt::format("\n[state-machine]\nname = \"{}\"\n", user->machine);
     for (auto& [name, value] : user->options)
       text += fmt::format("{} = {}\n", name, value);
   }
   for (size_t i = 0; i < nodes.size(); ++i) {
     std::string roles;
-    for (auto& each : nodes[i])
-      roles += (roles.empty() ? "\"" : ", \"") + each + "\"";
+    for (auto& node : nodes[i])
+      roles += (roles.empty() ? "\"" : ", \"") + node + "\"";
     text += fmt::format("\n[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nroles = [{}]\n", static_cast<char>('a' + i),
                         7001 + i, roles);
     if (!ids.empty())
@@ -171,12 +172,12 @@ std::string write_cluster(random_stream& random, const plan& x, const std::vecto
 }
 
 /// Sets some limits below the minimum that a cluster file allows, so that the small simulated load reaches them.
-void make_limits_small(random_stream random, plan& x, std::map<std::string, option_values>& options) {
+void make_limits_small(random_stream random, plan& plan, std::map<std::string, option_values>& options) {
   auto set = [&](const char* role, const char* name, int64_t bytes) {
     options[role].set(name, bytes);
-    x.cluster_file += fmt::format("\n# set without validation: [{}] {} = {}", role, name, bytes);
+    plan.cluster_file += fmt::format("\n# set without validation: [{}] {} = {}", role, name, bytes);
   };
-  auto max_request = 1024 + int64_t{9} * x.large_value_bytes; // three operations with three values each, or a user's request
+  auto max_request = 1024 + int64_t{9} * plan.large_value_bytes; // three operations with three values each, or a user's request
   if (random.below(3) == 0)
     set("replica", "waiting-limit", random.between(max_request, 4 * max_request));
   if (random.below(3) == 0) {
@@ -185,9 +186,9 @@ void make_limits_small(random_stream random, plan& x, std::map<std::string, opti
   }
   if (random.below(3) == 0)
     set("gateway", "unread-limit", random.between(2 * max_request, 8 * max_request));
-  auto piece = random.below(3) == 0 ? random.between(256, 4096) : 0;
-  if (piece > 0 && x.latency < milliseconds{1}) // With high latency, tiny chunks make catching up exceed the liveness limit.
-    set("acceptor", "piece-size", piece);
+  auto chunk = random.below(3) == 0 ? random.between(256, 4096) : 0;
+  if (chunk > 0 && plan.latency < milliseconds{1}) // With high latency, tiny chunks make catching up exceed the liveness limit.
+    set("acceptor", "piece-size", chunk);
   if (random.below(3) == 0)
     for (auto role : {"leader", "replica"})
       set(role, "peer-limit", max_request + random.between(4096, 65536));
@@ -203,9 +204,9 @@ std::vector<uint32_t> draw_spared(random_stream random, const cluster& config) {
   auto with = [&](const std::vector<uint32_t>& nodes, const char* role) {
     return static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), [&](auto i) { return config.nodes[i].has(role); }));
   };
-  for (auto each : order) {
+  for (auto index : order) {
     auto fewer = spared;
-    std::erase(fewer, each);
+    std::erase(fewer, index);
     if (2 * with(fewer, "acceptor") > config.nodes_with("acceptor").size() && with(fewer, "leader") > 0
         && with(fewer, "replica") > 0)
       spared = fewer;
@@ -216,62 +217,62 @@ std::vector<uint32_t> draw_spared(random_stream random, const cluster& config) {
 } // namespace
 
 plan draw(const run_options& options, const registry& known) {
-  plan x;
-  x.options = options;
+  plan plan;
+  plan.options = options;
   random_stream shape{options.seed, "shape"};
   for (size_t i = 0; i < fault_count; ++i)
     // Each fault has its own stream, so that disabling one does not affect the others.
-    x.faults.set(i, options.faults.test(i)
-                      && (!options.draws_faults || random_stream{options.seed, "has fault", i}.chance(450'000)));
+    plan.faults.set(i, options.faults.test(i)
+                         && (!options.draws_faults || random_stream{options.seed, "has fault", i}.chance(450'000)));
   auto drawn_nodes = static_cast<unsigned>(shape.of<int>({3, 3, 3, 5, 7}));
   auto layout = draw_layout(shape, options.nodes.value_or(drawn_nodes));
-  if (x.has(fault::members)) {
+  if (plan.has(fault::members)) {
     random_stream more{options.seed, "joiners"};
     for (auto count = more.between(1, 4); count > 0; --count) {
-      x.joiners.push_back(static_cast<uint32_t>(layout.size()));
+      plan.joiners.push_back(static_cast<uint32_t>(layout.size()));
       layout.push_back({"replica", "leader", "acceptor"});
       if (more.below(2) == 0)
         layout.back().push_back("gateway");
     }
-    x.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
+    plan.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
   }
   if (options.user_workload)
     for (auto& role : options.user_workload->roles)
       assign_role(random_stream{options.seed, "user's role " + role}, role, layout);
-  x.cluster_file = write_cluster(shape, x, layout);
-  auto config = parse_cluster(x.cluster_file, "simulated cluster", known);
+  plan.cluster_file = write_cluster(shape, plan, layout);
+  auto config = parse_cluster(plan.cluster_file, "simulated cluster", known);
   if (!config) { // The generated text or the user's options are invalid.
-    std::fputs((text_of(config.error()) + "\n" + x.cluster_file).c_str(), stderr);
+    std::fputs((text_of(config.error()) + "\n" + plan.cluster_file).c_str(), stderr);
     std::abort();
   }
   random_stream load{options.seed, "load"};
   auto drawn_clients = static_cast<unsigned>(load.between(1, 12));
-  x.clients = options.clients.value_or(drawn_clients);
-  x.latency = load.below(5) == 0 ? duration{milliseconds{load.between(2, 30)}} : duration{microseconds{load.between(20, 500)}};
-  x.jitter = x.latency / load.between(1, 8);
+  plan.clients = options.clients.value_or(drawn_clients);
+  plan.latency = load.below(5) == 0 ? duration{milliseconds{load.between(2, 30)}} : duration{microseconds{load.between(20, 500)}};
+  plan.jitter = plan.latency / load.between(1, 8);
   // The pause grows with the number of clients, which limits the total to about a hundred requests per second.
-  x.think = milliseconds{load.of<int>({50, 100, 200, 400}) + 10 * x.clients};
-  x.client_timeout = milliseconds{load.of<int>({300, 1000, 3000})};
-  x.groups = static_cast<unsigned>(load.between(1, 5));
-  x.pipeline = static_cast<unsigned>(load.of<int>({1, 1, 2, 4}));
-  x.reads_percent = static_cast<unsigned>(load.between(10, 70));
-  x.large_value_bytes = static_cast<unsigned>(load.of<int>({0, 0, 300, 3000}));
-  x.socket_buffer_bytes = random_stream{options.seed, "sockets"}.of<size_t>({64u << 10, 64u << 10, 1024, 100});
+  plan.think = milliseconds{load.of<int>({50, 100, 200, 400}) + 10 * plan.clients};
+  plan.client_timeout = milliseconds{load.of<int>({300, 1000, 3000})};
+  plan.groups = static_cast<unsigned>(load.between(1, 5));
+  plan.pipeline = static_cast<unsigned>(load.of<int>({1, 1, 2, 4}));
+  plan.reads_percent = static_cast<unsigned>(load.between(10, 70));
+  plan.large_value_bytes = static_cast<unsigned>(load.of<int>({0, 0, 300, 3000}));
+  plan.socket_buffer_bytes = random_stream{options.seed, "sockets"}.of<size_t>({64u << 10, 64u << 10, 1024, 100});
   if (options.user_workload)
-    x.groups = 1; // Any command may touch any key.
-  make_limits_small(random_stream{options.seed, "limits"}, x, config->role_options);
+    plan.groups = 1; // Any command may touch any key.
+  make_limits_small(random_stream{options.seed, "limits"}, plan, config->role_options);
   if (random_stream spare{options.seed, "spared"}; spare.below(3) == 0)
-    x.spared = draw_spared(spare, *config);
-  if (x.has(fault::members))
-    x.spared.clear(); // Any node may be removed.
+    plan.spared = draw_spared(spare, *config);
+  if (plan.has(fault::members))
+    plan.spared.clear(); // Any node may be removed.
   if (random_stream width{options.seed, "width"}; width.below(3) == 0)
-    x.bytes_per_second = width.of<uint64_t>({1'000'000, 10'000'000});
+    plan.bytes_per_second = width.of<uint64_t>({1'000'000, 10'000'000});
   auto initial = *config;
   std::erase_if(initial.nodes,
-                [&](auto& each) { return x.joins(static_cast<uint32_t>(config->find(each.id) - config->nodes.data())); });
-  x.initial_config = std::make_shared<const cluster>(std::move(initial));
-  x.config = std::make_shared<const cluster>(std::move(*config));
-  return x;
+                [&](auto& node) { return plan.joins(static_cast<uint32_t>(config->find(node.id) - config->nodes.data())); });
+  plan.initial_config = std::make_shared<const cluster>(std::move(initial));
+  plan.config = std::make_shared<const cluster>(std::move(*config));
+  return plan;
 }
 
 } // namespace synod::simulation

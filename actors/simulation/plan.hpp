@@ -31,7 +31,7 @@ enum class fault : uint8_t {
   torn,        ///< any subset of the unsynced writes survives a power cut
   stall,       ///< a disk is temporarily slow
   disk_error,  ///< a write or a sync fails
-  lost_disk,   ///< a host restarts with an empty disk, so its peers reject it
+  lost_disk,   ///< a host restarts with an empty disk, so its peers refuse it
   clock,       ///< one wall clock at a time jumps and drifts
   slow_node,   ///< every step of a node is slow
   pause,       ///< processes are paused and resumed
@@ -97,7 +97,7 @@ struct plan {
   unsigned large_value_bytes = 0; ///< maximum padding added to some values
   size_t socket_buffer_bytes = 0; ///< bytes that can be sent to a client that does not read
 
-  bool has(fault x) const { return faults.test(static_cast<size_t>(x)); }
+  bool has(fault kind) const { return faults.test(static_cast<size_t>(kind)); }
   bool joins(uint32_t node) const { return std::find(joiners.begin(), joiners.end(), node) != joiners.end(); }
   bool spares(uint32_t node) const { return std::find(spared.begin(), spared.end(), node) != spared.end(); }
 };

@@ -25,16 +25,16 @@ struct report_line {
   outcome result;
 };
 
-report_line line_of(uint64_t seed, const run_result& x) {
+report_line line_of(uint64_t seed, const run_result& result) {
   report_line line;
   line.seed = seed;
-  line.result.what = x.broken ? outcome::kind::broken : outcome::kind::passed;
-  line.result.numbers = x.numbers;
-  if (x.broken)
-    std::strncpy(line.result.invariant, x.broken->invariant.c_str(), sizeof line.result.invariant - 1);
-  line.result.faults = x.faults.to_ulong();
-  line.result.clients = x.clients;
-  line.result.acceptors = x.acceptors;
+  line.result.what = result.broken ? outcome::kind::broken : outcome::kind::passed;
+  line.result.numbers = result.numbers;
+  if (result.broken)
+    std::strncpy(line.result.invariant, result.broken->invariant.c_str(), sizeof line.result.invariant - 1);
+  line.result.faults = result.faults.to_ulong();
+  line.result.clients = result.clients;
+  line.result.acceptors = result.acceptors;
   return line;
 }
 
@@ -43,10 +43,10 @@ void send_report(int pipe, const report_line& line) {
     ::_exit(1); // The parent has closed the pipe.
 }
 
-void print_failure(const run_options& options, const run_result& x) {
-  print_to(stdout, "seed {} breaks {}: {}\n\nThe last events:\n", options.seed, x.broken->invariant, x.broken->text);
-  for (auto& each : x.last)
-    print_to(stdout, "{}\n", each);
+void print_failure(const run_options& options, const run_result& result) {
+  print_to(stdout, "seed {} breaks {}: {}\n\nThe last events:\n", options.seed, result.broken->invariant, result.broken->text);
+  for (auto& line : result.last)
+    print_to(stdout, "{}\n", line);
   std::fflush(stdout);
 }
 
@@ -159,8 +159,8 @@ public:
   std::optional<failure> wait() {
     while (!workers_.empty()) {
       std::vector<pollfd> waits;
-      for (auto& each : workers_)
-        waits.push_back({each.process->pipe(), POLLIN, 0});
+      for (auto& worker : workers_)
+        waits.push_back({worker.process->pipe(), POLLIN, 0});
       ::poll(waits.data(), waits.size(), 1000);
       for (size_t i = workers_.size(); i-- > 0;) {
         if (waits[i].revents != 0) {

@@ -39,8 +39,8 @@ std::optional<failure> run_all(const run_options& options, uint64_t runs, unsign
 
 /// Like `fmt::print`, but leaves write errors in the stream instead of throwing.
 template <class... Ts>
-void print_to(std::FILE* to, fmt::format_string<Ts...> text, Ts&&... xs) {
-  std::fputs(fmt::format(text, std::forward<Ts>(xs)...).c_str(), to);
+void print_to(std::FILE* to, fmt::format_string<Ts...> text, Ts&&... values) {
+  std::fputs(fmt::format(text, std::forward<Ts>(values)...).c_str(), to);
 }
 
 } // namespace synod::simulation

@@ -40,8 +40,8 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
   app.set_version_flag("--version", release_version);
   std::string footer = "Faults:\n";
-  for (auto& each : fault_descriptions())
-    footer += fmt::format("  {:12} {}\n", each.name, each.help);
+  for (auto& description : fault_descriptions())
+    footer += fmt::format("  {:12} {}\n", description.name, description.help);
   footer += "\nExit status: 0 all runs passed, 1 a run failed (a minimized command to repeat it is printed), 2 invalid options.";
   app.footer(footer);
   if (auto problem = parse_command_line(app, argc, argv))

@@ -97,8 +97,8 @@ public:
           checks_->check_roles(i);
     });
     std::vector<simulated_host*> hosts;
-    for (auto& each : hosts_)
-      hosts.push_back(each.get());
+    for (auto& host : hosts_)
+      hosts.push_back(host.get());
     nemesis_ = std::make_unique<nemesis>(context_, hosts, all.size());
   }
 
@@ -115,10 +115,10 @@ public:
       random_stream which{plan_.options.seed, "who is asked", context_.processes};
       return reachable.empty() ? std::nullopt : std::optional{reachable[which.below(reachable.size())]->members().all()};
     };
-    for (auto& each : hosts_)
-      time_.after(random.between(milliseconds{0}, milliseconds{300}), [&each] {
-        if (!each->runs())
-          each->start();
+    for (auto& host : hosts_)
+      time_.after(random.between(milliseconds{0}, milliseconds{300}), [&host] {
+        if (!host->runs())
+          host->start();
       });
     for (uint32_t i = 0; i < clients_.size(); ++i) {
       network_->on_start(static_cast<uint32_t>(hosts_.size()) + i);
@@ -129,20 +129,20 @@ public:
     run_until(plan_.options.virtual_time, [] { return false; });
     steady_->finish();
     nemesis_->stop();
-    for (auto& each : clients_)
-      each->finish();
+    for (auto& client : clients_)
+      client->finish();
     wait_until_idle("operations are still pending");
     check_reads_after_restart();
-    for (auto& each : clients_)
-      each->send_final_operations();
+    for (auto& client : clients_)
+      client->send_final_operations();
     wait_until_idle("the last operations are still pending");
     check_convergence();
     if (!checks_->broken())
       check_histories(histories_, *checks_, plan_.options.user_workload, undecided_);
-    for (auto& each : hosts_)
-      each->stop(simulated_host::stop_mode::quiet);
-    for (auto& each : clients_)
-      each->end_process();
+    for (auto& host : hosts_)
+      host->stop(simulated_host::stop_mode::quiet);
+    for (auto& client : clients_)
+      client->end_process();
     if (time_.running() > 0)
       checks_->fail("bounds", fmt::format("{} actors outlive their processes", time_.running()));
     return result();
@@ -150,8 +150,9 @@ public:
 
 private:
   template <class Client, class... Ts>
-  Client* add(Ts&&... xs) {
-    auto made = std::make_unique<Client>(context_, static_cast<uint32_t>(clients_.size()), histories_, std::forward<Ts>(xs)...);
+  Client* add(Ts&&... values) {
+    auto made =
+      std::make_unique<Client>(context_, static_cast<uint32_t>(clients_.size()), histories_, std::forward<Ts>(values)...);
     auto* added = made.get();
     clients_.push_back(std::move(made));
     return added;
@@ -183,7 +184,7 @@ private:
   }
 
   bool idle() const {
-    return std::all_of(clients_.begin(), clients_.end(), [](auto& x) { return x->describe_pending().empty(); });
+    return std::all_of(clients_.begin(), clients_.end(), [](auto& client) { return client->describe_pending().empty(); });
   }
 
   void wait_until_idle(const char* what) {
@@ -191,10 +192,10 @@ private:
     auto is_idle = run_until(begin + liveness_limit, [&] { return idle(); });
     if (is_idle || checks_->broken())
       return;
-    for (auto& each : clients_)
-      if (!each->describe_pending().empty())
+    for (auto& client : clients_)
+      if (!client->describe_pending().empty())
         return checks_->fail("liveness", fmt::format("{} {} s after the faults have ended: {}", what, liveness_limit.count(),
-                                                     each->describe_pending()));
+                                                     client->describe_pending()));
   }
 
   /// Kills all nodes and restarts a majority. Each restarted replica must answer a read before any client writes, because a write
@@ -207,7 +208,7 @@ private:
     auto members = latest().latest();
     auto nodes = some_majority(members);
     nemesis_->restart(nodes);
-    std::erase_if(nodes, [&](auto each) { return !members.replicas().contains(hosts_[each]->id()); });
+    std::erase_if(nodes, [&](auto node) { return !members.replicas().contains(hosts_[node]->id()); });
     steady_->start_final_reads(nodes);
     auto performed = slots_performed();
     while (!run_until(time_.now() + liveness_limit, [this] { return steady_->describe_pending().empty(); })) {
@@ -231,7 +232,7 @@ private:
 
   slot_number slots_performed() const {
     return std::accumulate(hosts_.begin(), hosts_.end(), slot_number{0},
-                           [](auto sum, auto& x) { return sum + x->slot_out().value_or(0); });
+                           [](auto sum, auto& host) { return sum + host->slot_out().value_or(0); });
   }
 
   const configurations& latest() const {
@@ -242,7 +243,9 @@ private:
   /// Returns whether enough replicas durably hold all slots of earlier configurations.
   bool is_settled() const {
     auto& members = latest().latest();
-    auto holds = [&](auto& x) { return members.replicas().contains(x->id()) && x->durable_below() >= latest().latest_from(); };
+    auto holds = [&](auto& entry) {
+      return members.replicas().contains(entry->id()) && entry->durable_below() >= latest().latest_from();
+    };
     return members.number() == 0
            || static_cast<size_t>(std::count_if(hosts_.begin(), hosts_.end(), holds)) >= members.durable_needed();
   }
@@ -266,46 +269,46 @@ private:
   /// Waits until all replicas have caught up and all removed nodes have left, then checks the final state.
   void check_convergence() {
     auto converged = [&] {
-      return std::all_of(hosts_.begin(), hosts_.end(), [&](auto& x) {
-        auto caught_up = x->slot_out().value_or(checks_->expected().slot_out()) == checks_->expected().slot_out();
-        return x->has_lost_its_disk() || x->has_left() || (caught_up && !x->members().was_removed(x->id()));
+      return std::all_of(hosts_.begin(), hosts_.end(), [&](auto& host) {
+        auto caught_up = host->slot_out().value_or(checks_->expected().slot_out()) == checks_->expected().slot_out();
+        return host->has_lost_its_disk() || host->has_left() || (caught_up && !host->members().was_removed(host->id()));
       });
     };
     run_until(time_.now() + liveness_limit, converged);
-    for (auto& each : hosts_)
-      if (each->members().was_removed(each->id()) && !each->has_left() && !each->has_lost_its_disk())
-        checks_->fail("members", fmt::format("node {} was removed but has not left", each->name()));
+    for (auto& host : hosts_)
+      if (host->members().was_removed(host->id()) && !host->has_left() && !host->has_lost_its_disk())
+        checks_->fail("members", fmt::format("node {} was removed but has not left", host->name()));
     if (!checks_->broken())
       checks_->check_end();
   }
 
   run_result result() const {
-    run_result x;
-    x.broken = checks_->broken();
-    x.last = trace_.last();
-    x.faults = plan_.faults;
-    x.clients = plan_.clients;
-    x.acceptors = static_cast<unsigned>(plan_.initial_config->nodes_with("acceptor").size());
+    run_result result;
+    result.broken = checks_->broken();
+    result.last = trace_.last();
+    result.faults = plan_.faults;
+    result.clients = plan_.clients;
+    result.acceptors = static_cast<unsigned>(plan_.initial_config->nodes_with("acceptor").size());
     auto virtual_ms = std::chrono::duration_cast<milliseconds>(time_.now()).count();
-    x.numbers = {1,
-                 static_cast<uint64_t>(virtual_ms),
-                 time_.steps(),
-                 network_->messages(),
-                 histories_.operations,
-                 histories_.unknown,
-                 checks_->chosen(),
-                 nemesis_->faults(),
-                 0,
-                 0,
-                 static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(steady_->longest()).count()),
-                 undecided_,
-                 0};
-    for (auto& each : hosts_) {
-      x.numbers.starts += each->starts();
-      x.numbers.cuts += each->cuts();
-      x.numbers.leased_rounds += each->leased_rounds();
+    result.numbers = {1,
+                      static_cast<uint64_t>(virtual_ms),
+                      time_.steps(),
+                      network_->messages(),
+                      histories_.operations,
+                      histories_.unknown,
+                      checks_->chosen(),
+                      nemesis_->faults(),
+                      0,
+                      0,
+                      static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(steady_->longest()).count()),
+                      undecided_,
+                      0};
+    for (auto& host : hosts_) {
+      result.numbers.starts += host->starts();
+      result.numbers.cuts += host->cuts();
+      result.numbers.leased_rounds += host->leased_rounds();
     }
-    return x;
+    return result;
   }
 
   plan plan_;

@@ -13,23 +13,23 @@ run_options shrink(const run_options& failing, const outcome& first, const regis
   };
   if (first.what == outcome::kind::broken) {
     // Use the failed run's faults and clients instead of drawing them, and drop the time after the violation.
-    try_with([&](auto& x) {
-      x.faults = fault_set{first.faults};
-      x.draws_faults = false;
-      x.clients = first.clients;
+    try_with([&](auto& options) {
+      options.faults = fault_set{first.faults};
+      options.draws_faults = false;
+      options.clients = first.clients;
     });
     auto seconds = std::chrono::seconds{first.numbers.virtual_ms / 1000 + 1};
     if (seconds < best.virtual_time)
-      try_with([&](auto& x) { x.virtual_time = seconds; });
+      try_with([&](auto& options) { options.virtual_time = seconds; });
     if (first.acceptors > 3)
-      try_with([&](auto& x) { x.nodes = 3; });
+      try_with([&](auto& options) { options.nodes = 3; });
   }
   for (size_t i = 0; i < fault_count; ++i)
     if (best.faults.test(i))
-      try_with([&](auto& x) { x.faults.reset(i); });
+      try_with([&](auto& options) { options.faults.reset(i); });
   for (unsigned clients : {1u, 2u, 3u, 5u, 8u})
     if (clients < best.clients.value_or(13))
-      try_with([&](auto& x) { x.clients = clients; });
+      try_with([&](auto& options) { options.clients = clients; });
   return best;
 }
 

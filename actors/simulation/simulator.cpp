@@ -18,27 +18,30 @@ namespace {
 double processor_seconds() {
   rusage used{};
   ::getrusage(RUSAGE_CHILDREN, &used);
-  auto seconds = [](timeval x) { return static_cast<double>(x.tv_sec) + static_cast<double>(x.tv_usec) / 1e6; };
+  auto seconds = [](timeval time) { return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6; };
   return seconds(used.ru_utime) + seconds(used.ru_stime);
 }
 
-void print_numbers(const run_options& options, const run_statistics& x) {
+void print_numbers(const run_options& options, const run_statistics& statistics) {
   auto cpu = processor_seconds();
-  auto virtual_seconds = static_cast<double>(x.virtual_ms) / 1000;
-  print_to(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", x.runs, options.seed, options.seed + x.runs - 1);
+  auto virtual_seconds = static_cast<double>(statistics.virtual_ms) / 1000;
+  print_to(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", statistics.runs, options.seed,
+           options.seed + statistics.runs - 1);
   print_to(stdout, "{:.0f} virtual seconds in {:.1f} s of processor time: {:.0f} per second\n", virtual_seconds, cpu,
            virtual_seconds / cpu);
   print_to(stdout,
            "{} operations of clients ({} with an unknown outcome), {} slots, {} messages between roles, {} steps of actors\n",
-           x.operations, x.unknown, x.slots, x.messages, x.steps);
-  print_to(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", x.fault_events, x.starts, x.cuts);
-  if (x.leased_rounds > 0)
-    print_to(stdout, "{} read rounds were answered under a lease\n", x.leased_rounds);
-  if (x.max_wait_ms > 0)
-    print_to(stdout, "during faults, a healthy majority answered within {:.1f} s\n", static_cast<double>(x.max_wait_ms) / 1000);
-  if (x.undecided > 0)
+           statistics.operations, statistics.unknown, statistics.slots, statistics.messages, statistics.steps);
+  print_to(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", statistics.fault_events,
+           statistics.starts, statistics.cuts);
+  if (statistics.leased_rounds > 0)
+    print_to(stdout, "{} read rounds were answered under a lease\n", statistics.leased_rounds);
+  if (statistics.max_wait_ms > 0)
+    print_to(stdout, "during faults, a healthy majority answered within {:.1f} s\n",
+             static_cast<double>(statistics.max_wait_ms) / 1000);
+  if (statistics.undecided > 0)
     print_to(stdout, "the linearizability search reached its step limit for {} histories; they passed all other checks\n",
-             x.undecided);
+             statistics.undecided);
 }
 
 int report(const run_options& options, const failure& failed, const registry& known) {

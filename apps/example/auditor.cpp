@@ -27,7 +27,7 @@ public:
   behavior_type make_behavior() override {
     delayed_send(this, tick_interval, synod::tick_atom_v);
     return {
-      [this](const synod::peer& x) { on_peer(x); },
+      [this](const synod::peer& change) { on_peer(change); },
       [this](synod::status_atom) { return status(); },
       [this](synod::decision_atom, const synod::message<synod::schema::Pvalue>& decided, uint64_t ack_offset) {
         acks_.note(current_sender(), ack_offset);
@@ -46,11 +46,11 @@ public:
   }
 
 private:
-  void on_peer(const synod::peer& x) {
-    if (x.role != "replica" || !x.handle)
+  void on_peer(const synod::peer& change) {
+    if (change.role != "replica" || !change.handle)
       return;
-    auto replica = caf::actor_cast<synod::replica_actor>(x.handle);
-    replicas_[x.node] = replica;
+    auto replica = caf::actor_cast<synod::replica_actor>(change.handle);
+    replicas_[change.node] = replica;
     send(replica, synod::follow_atom_v, window_bytes);
   }
 

@@ -23,35 +23,35 @@ public:
     return all;
   }
 
-  void apply(synod::arguments command, synod::reply answer) override {
+  void apply(synod::arguments command, synod::reply result) override {
     auto amount = number(command.back());
     if (!amount || *amount < 0 || *amount > max_amount_)
-      return query(command, answer);
+      return query(command, result);
     if (command.size() == 3) {
       auto fresh = accounts_.try_emplace(std::string{command[1]}, *amount).second;
-      return fresh ? answer.status("OK") : answer.error("ERR the account exists");
+      return fresh ? result.status("OK") : result.error("ERR the account exists");
     }
     auto from = accounts_.find(command[1]), to = accounts_.find(command[2]);
     if (from == accounts_.end() || to == accounts_.end())
-      return answer.error("ERR no such account");
+      return result.error("ERR no such account");
     if (from->second < *amount)
-      return answer.error("ERR not enough money");
+      return result.error("ERR not enough money");
     from->second -= *amount;
     to->second += *amount;
-    answer.integer(from->second);
+    result.integer(from->second);
   }
 
-  void query(synod::arguments command, synod::reply answer) const override {
+  void query(synod::arguments command, synod::reply result) const override {
     if (command.size() == 1) {
       int64_t total = 0;
       for (auto& [name, amount] : accounts_)
         total += amount;
-      return answer.integer(total);
+      return result.integer(total);
     }
     if (command.size() != 2)
-      return answer.error("ERR the amount is not a number from 0 to " + std::to_string(max_amount_));
+      return result.error("ERR the amount is not a number from 0 to " + std::to_string(max_amount_));
     auto found = accounts_.find(command[1]);
-    found == accounts_.end() ? answer.nil() : answer.integer(found->second);
+    found == accounts_.end() ? result.nil() : result.integer(found->second);
   }
 
   void snapshot(const std::function<void(std::string_view)>& write) const override {
@@ -61,12 +61,12 @@ public:
 
   std::optional<std::string> restore(const std::function<std::string()>& read) override {
     accounts_.clear();
-    for (auto piece = read(); !piece.empty(); piece = read()) {
-      auto space = piece.find(' ');
-      auto amount = number(std::string_view{piece}.substr(0, space));
+    for (auto chunk = read(); !chunk.empty(); chunk = read()) {
+      auto space = chunk.find(' ');
+      auto amount = number(std::string_view{chunk}.substr(0, space));
       if (space == std::string::npos || !amount)
         return "an account is not AMOUNT NAME";
-      accounts_[piece.substr(space + 1)] = *amount;
+      accounts_[chunk.substr(space + 1)] = *amount;
     }
     return std::nullopt;
   }

@@ -19,8 +19,8 @@ struct statement_order {
 };
 
 template <class Inspector>
-typename Inspector::result_type inspect(Inspector& f, statement_order& x) {
-  return f(caf::meta::type_name("statement_order"), x.accounts, x.time_limit, x.printer);
+typename Inspector::result_type inspect(Inspector& f, statement_order& order) {
+  return f(caf::meta::type_name("statement_order"), order.accounts, order.time_limit, order.printer);
 }
 
 } // namespace bank
@@ -92,7 +92,7 @@ public:
     set_down_handler([this](const caf::down_msg&) { clerk_ = nullptr; });
     send(this, synod::tick_atom_v);
     return {
-      [this](const synod::peer& x) { on_peer(x); },
+      [this](const synod::peer& change) { on_peer(change); },
       [this](synod::status_atom) {
         return synod::role_status("head-office", {{"clerks", clerks_}, {"statements", statements_}});
       },
@@ -101,11 +101,11 @@ public:
   }
 
 private:
-  void on_peer(const synod::peer& x) {
-    if (x.role == "branch" && x.handle)
-      branches_.insert(x.node);
-    else if (x.role == "branch")
-      branches_.erase(x.node);
+  void on_peer(const synod::peer& change) {
+    if (change.role == "branch" && change.handle)
+      branches_.insert(change.node);
+    else if (change.role == "branch")
+      branches_.erase(change.node);
   }
 
   void tick_later() { delayed_send(this, 500ms, synod::tick_atom_v); }

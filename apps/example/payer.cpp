@@ -21,7 +21,7 @@ struct order {
   std::chrono::milliseconds interval;
 };
 
-/// Pays the same amount at each interval. The client retries until it gets an answer, and each payment is performed once.
+/// Pays the same amount at each interval. The client retries until it gets a reply, and each payment is performed once.
 class payer : public payer_actor::base {
 public:
   payer(caf::actor_config& config, synod::environment_ptr environment, synod::client::options with, order what)
@@ -32,7 +32,7 @@ public:
   behavior_type make_behavior() override {
     delayed_send(this, order_.interval, synod::tick_atom_v);
     return {
-      [this](const synod::peer& x) { send(client_, x); },
+      [this](const synod::peer& change) { send(client_, change); },
       [this](synod::status_atom) { return status(); },
       [this](synod::tick_atom) { pay(); },
     };
@@ -63,7 +63,7 @@ private:
   synod::session_actor client_;
   int64_t paid_ = 0;
   int64_t refused_ = 0; // by the bank
-  int64_t unknown_ = 0; // the session expired before the answer arrived
+  int64_t unknown_ = 0; // the session expired before the reply arrived
 };
 
 } // namespace

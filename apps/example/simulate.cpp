@@ -8,7 +8,7 @@
 
 namespace {
 
-using synod::simulation::asked_command;
+using synod::simulation::issued_command;
 using synod::simulation::random_stream;
 
 constexpr const char* accounts[] = {"anna", "bert", "cleo", "dora", "emil"};
@@ -29,13 +29,13 @@ std::vector<std::string> next(random_stream& random, uint32_t) {
 }
 
 /// The total must equal the opening amounts. A BANK.OPEN without a reply may or may not have been performed.
-std::optional<std::string> check(const synod::state_machine& bank, std::span<const asked_command> all) {
+std::optional<std::string> check(const synod::state_machine& bank, std::span<const issued_command> all) {
   int64_t min_total = 0, max_total = 0, total = 0;
-  for (auto& x : all)
-    if (x.command[0] == "BANK.OPEN") {
-      auto amount = std::stoll(x.command[2]);
-      min_total += x.reply == "OK" ? amount : 0;
-      max_total += x.reply == "OK" || !x.reply ? amount : 0;
+  for (auto& command : all)
+    if (command.command[0] == "BANK.OPEN") {
+      auto amount = std::stoll(command.command[2]);
+      min_total += command.reply == "OK" ? amount : 0;
+      max_total += command.reply == "OK" || !command.reply ? amount : 0;
     }
   bank.snapshot([&](std::string_view account) { total += std::stoll(std::string{account}); });
   if (total < min_total || total > max_total)

@@ -21,7 +21,7 @@ std::string text_of(const caf::error& why) {
 
 struct actor_bridge::inbox {
   std::mutex mutex;
-  std::vector<std::pair<uint64_t, caf::message>> responses;
+  std::vector<std::pair<uint64_t, caf::message>> replies;
   uv_async_t* wake = nullptr; // null after `close`
 };
 
@@ -36,7 +36,7 @@ public:
     if (watch_ && (number & 1) == 0 && content.match_elements<message<schema::Replies>>())
       watch_->answered(what->sender ? what->sender->id() : 0, content.get_as<message<schema::Replies>>(0)->getReplies().size());
     std::lock_guard guard{into_->mutex};
-    into_->responses.emplace_back(number, std::move(content));
+    into_->replies.emplace_back(number, std::move(content));
     if (into_->wake)
       uv_async_send(into_->wake);
   }
@@ -74,20 +74,20 @@ uint64_t actor_bridge::ask(client_connection& by, const session_actor& to, bool 
 }
 
 void actor_bridge::on_wake() {
-  std::vector<std::pair<uint64_t, caf::message>> responses;
+  std::vector<std::pair<uint64_t, caf::message>> replies;
   {
     std::lock_guard guard{inbox_->mutex};
-    responses.swap(inbox_->responses);
+    replies.swap(inbox_->replies);
   }
   std::vector<client_connection*> free;
-  for (auto& [number, content] : responses)
+  for (auto& [number, content] : replies)
     if (auto found = pending_.extract(number)) {
-      found.mapped()->on_answer(number, content);
+      found.mapped()->on_reply(number, content);
       if (std::find(free.begin(), free.end(), found.mapped()) == free.end())
         free.push_back(found.mapped());
     }
-  for (auto* each : free)
-    each->on_capacity();
+  for (auto* connection : free)
+    connection->on_capacity();
 }
 
 // -- a connection -------------------------------------------------------------------
@@ -97,12 +97,12 @@ void client_connection::connect() {
   owner_.on_connected(*this);
 }
 
-void client_connection::append(const command& x, clock::time_point due) {
-  if (x.read)
-    reads_.operations.command({"GET", x.key});
+void client_connection::append(const command& command, clock::time_point due) {
+  if (command.read)
+    reads_.operations.command({"GET", command.key});
   else
-    writes_.operations.command({"SET", x.key, x.value});
-  (x.read ? reads_ : writes_).due.push_back(due);
+    writes_.operations.command({"SET", command.key, command.value});
+  (command.read ? reads_ : writes_).due.push_back(due);
   ++in_flight_;
 }
 
@@ -121,13 +121,13 @@ void client_connection::send(bool read, batch& what) {
 
 std::deque<connection::sent> client_connection::unanswered() const {
   std::deque<sent> all;
-  for (auto& [number, each] : pending_)
-    for (auto due : each.due)
-      all.push_back({each.read, due});
+  for (auto& [number, pending] : pending_)
+    for (auto due : pending.due)
+      all.push_back({pending.read, due});
   return all;
 }
 
-void client_connection::on_answer(uint64_t number, const caf::message& content) {
+void client_connection::on_reply(uint64_t number, const caf::message& content) {
   auto found = pending_.extract(number);
   if (!found)
     return;

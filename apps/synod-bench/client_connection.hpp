@@ -26,7 +26,7 @@ public:
   actor_bridge(const actor_bridge&) = delete;
   actor_bridge& operator=(const actor_bridge&) = delete;
 
-  /// Sends a request. Returns its number, which `client_connection::on_answer` receives with the response.
+  /// Sends a request. Returns its number, which `client_connection::on_reply` receives with the reply.
   uint64_t ask(client_connection& by, const session_actor& to, bool read, const operation_writer& operations);
   /// Closes the libuv handle, so that the loop can stop. Later responses are not delivered.
   void close();
@@ -51,13 +51,13 @@ public:
 
   void connect() override;
   bool connected() const override { return connected_; }
-  void append(const command& x, clock::time_point due) override;
+  void append(const command& command, clock::time_point due) override;
   void flush() override;
   size_t in_flight() const override { return in_flight_; }
   std::deque<sent> unanswered() const override;
   void close() override { connected_ = false; }
 
-  void on_answer(uint64_t number, const caf::message& content);
+  void on_reply(uint64_t number, const caf::message& content);
   void on_capacity() { owner_.on_capacity(*this); }
 
 private:

@@ -49,10 +49,10 @@ uint64_t key_distribution::draw(std::mt19937_64& random) const {
   return rank * step_ % count_;
 }
 
-command_source::command_source(const options& x)
-  : options_{x}, random_{x.seed}, keys_{x.keys, x.skew}, bytes_(x.max_value_bytes + more_bytes, ' ') {
-  for (auto& each : bytes_)
-    each = static_cast<char>('!' + random_() % 94);
+command_source::command_source(const options& opts)
+  : options_{opts}, random_{opts.seed}, keys_{opts.keys, opts.skew}, bytes_(opts.max_value_bytes + more_bytes, ' ') {
+  for (auto& byte : bytes_)
+    byte = static_cast<char>('!' + random_() % 94);
 }
 
 command command_source::next() {

@@ -38,7 +38,7 @@ struct command {
 /// Draws random commands. The same options and seed give the same sequence. The options must outlive the source.
 class command_source {
 public:
-  explicit command_source(const options& x);
+  explicit command_source(const options& opts);
 
   command next();
   /// Returns a SET for the key with this number, for --fill.

@@ -24,11 +24,11 @@ public:
   public:
     virtual ~owner() = default;
     /// Called after the first connect and after each reconnect.
-    virtual void on_connected(connection& x) = 0;
+    virtual void on_connected(connection& conn) = 0;
     /// Called for each reply. `error` is the text of an error reply.
     virtual void on_answered(bool read, clock::time_point due, const std::optional<std::string>& error) = 0;
     /// Called after all received replies were reported. The pipeline may have capacity for more commands.
-    virtual void on_capacity(connection& x) = 0;
+    virtual void on_capacity(connection& conn) = 0;
     /// An established connection was lost. The connection reconnects after a pause.
     virtual void on_lost(const std::string& why, const std::deque<sent>& unanswered) = 0;
     /// Connecting failed. The connection retries after a pause.
@@ -42,7 +42,7 @@ public:
   virtual void connect() = 0;
   virtual bool connected() const = 0;
   /// Queues a command for the next `flush`. Its latency is measured from `due`.
-  virtual void append(const command& x, clock::time_point due) = 0;
+  virtual void append(const command& command, clock::time_point due) = 0;
   virtual void flush() = 0;
   virtual size_t in_flight() const = 0;
   /// Returns the commands in flight.

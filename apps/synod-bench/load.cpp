@@ -32,8 +32,8 @@ constexpr size_t read_bytes = 64u << 10;
 constexpr uint32_t max_fill_pipeline = 64;
 constexpr size_t fill_bytes = 1u << 20; // in flight on each connection
 
-double microseconds(load::clock::duration x) {
-  return std::chrono::duration<double, std::micro>(x).count();
+double microseconds(load::clock::duration length) {
+  return std::chrono::duration<double, std::micro>(length).count();
 }
 
 /// Returns the first word of an error, with unprintable bytes replaced.
@@ -49,10 +49,10 @@ std::string kind_of(std::string_view error) {
 
 // -- setup and phases -------------------------------------------------------------
 
-load::load(const options& x, progress on_progress) : load{x, std::move(on_progress), {}} {}
+load::load(const options& opts, progress on_progress) : load{opts, std::move(on_progress), {}} {}
 
-load::load(const options& x, progress on_progress, transport through)
-  : options_{x}, on_progress_{std::move(on_progress)}, transport_{std::move(through)}, commands_{x}, buffer_(read_bytes) {
+load::load(const options& opts, progress on_progress, transport through)
+  : options_{opts}, on_progress_{std::move(on_progress)}, transport_{std::move(through)}, commands_{opts}, buffer_(read_bytes) {
   uv_loop_init(&loop_);
   if (!transport_.make)
     transport_.make = to_targets();
@@ -73,11 +73,11 @@ load::~load() {
 
 /// Resolves the addresses of the targets.
 caf::error load::resolve() {
-  for (auto& each : options_.targets) {
+  for (auto& target : options_.targets) {
     addrinfo hints{}, *found = nullptr;
     hints.ai_socktype = SOCK_STREAM;
-    if (auto failure = ::getaddrinfo(each.host.c_str(), each.port.c_str(), &hints, &found); failure != 0)
-      return runtime_failure(each.name() + ": " + ::gai_strerror(failure));
+    if (auto failure = ::getaddrinfo(target.host.c_str(), target.port.c_str(), &hints, &found); failure != 0)
+      return runtime_failure(target.name() + ": " + ::gai_strerror(failure));
     auto& address = addresses_.emplace_back();
     std::memcpy(&address, found->ai_addr, found->ai_addrlen);
     ::freeaddrinfo(found);
@@ -95,11 +95,11 @@ caf::error load::run() {
   uv_poll_init(&loop_, &due_poll_, due_timer_);
   timer_.data = due_poll_.data = this;
   for (size_t i = 0; auto number : {SIGINT, SIGTERM}) {
-    auto& each = signals_[i++];
-    uv_signal_init(&loop_, &each);
-    each.data = this;
+    auto& handle = signals_[i++];
+    uv_signal_init(&loop_, &handle);
+    handle.data = this;
     uv_signal_start(
-      &each, [](uv_signal_t* signal, int) { static_cast<load*>(signal->data)->stop(); }, number);
+      &handle, [](uv_signal_t* signal, int) { static_cast<load*>(signal->data)->stop(); }, number);
   }
   uv_timer_start(
     &timer_, [](uv_timer_t* timer) { static_cast<load*>(timer->data)->on_tick(); }, tick_interval.count(), tick_interval.count());
@@ -118,10 +118,10 @@ caf::error load::run() {
   uv_run(&loop_, UV_RUN_DEFAULT);
   end_measurement();
   transport_.on_finished();
-  for (auto& each : connections_) {
-    for (auto [read, due] : each->unanswered())
+  for (auto& connection : connections_) {
+    for (auto [read, due] : connection->unanswered())
       note_lost(read, due, "(not answered)");
-    each->close();
+    connection->close();
   }
   uv_walk(
     &loop_,
@@ -183,17 +183,17 @@ void load::begin(phase next) {
     return end_if_done();
   if (has_rate())
     return send_due();
-  for (auto& each : connections_)
-    on_capacity(*each);
+  for (auto& connection : connections_)
+    on_capacity(*connection);
 }
 
-void load::on_connected(connection& x) {
+void load::on_connected(connection& conn) {
   last_progress_ = clock::now();
   if (phase_ == phase::connecting
-      && std::all_of(connections_.begin(), connections_.end(), [](auto& each) { return each->connected(); })
+      && std::all_of(connections_.begin(), connections_.end(), [](auto& connection) { return connection->connected(); })
       && connections_.size() == options_.clients)
     return begin(options_.fill ? phase::filling : phase_after_fill());
-  on_capacity(x);
+  on_capacity(conn);
 }
 
 // -- sending ----------------------------------------------------------------------
@@ -222,23 +222,23 @@ bool load::append_next(connection& on, clock::time_point due) {
 }
 
 /// Without a rate, a connection sends a full pipeline after all its earlier commands were answered.
-void load::on_capacity(connection& x) {
-  if (!x.connected())
+void load::on_capacity(connection& conn) {
+  if (!conn.connected())
     return;
   auto now = clock::now();
   if (has_rate()) {
-    send_due(x, now);
+    send_due(conn, now);
     if (due_at(sent_) > now)
       wait_for_due(now);
     return;
   }
-  if (x.in_flight() > 0)
+  if (conn.in_flight() > 0)
     return;
   auto fill_pipeline = std::clamp<size_t>(fill_bytes / (options_.max_value_bytes + 1), 1, max_fill_pipeline);
   auto limit = phase_ == phase::filling ? static_cast<uint32_t>(fill_pipeline) : options_.pipeline;
-  for (uint32_t i = 0; i < limit && append_next(x, now); ++i)
+  for (uint32_t i = 0; i < limit && append_next(conn, now); ++i)
     ;
-  x.flush();
+  conn.flush();
 }
 
 /// With a rate: returns when the command with this number is due.
@@ -253,11 +253,11 @@ void load::send_due() {
   if (!has_rate())
     return;
   auto now = clock::now();
-  for (size_t asked = 0; asked < connections_.size() && due_at(sent_) <= now; ++asked) {
-    auto& x = *connections_[next_free_];
+  for (size_t number = 0; number < connections_.size() && due_at(sent_) <= now; ++number) {
+    auto& connection = *connections_[next_free_];
     next_free_ = (next_free_ + 1) % connections_.size();
-    if (x.connected())
-      send_due(x, now);
+    if (connection.connected())
+      send_due(connection, now);
   }
   if (due_at(sent_) > now)
     wait_for_due(now);

@@ -41,8 +41,8 @@ public:
     std::function<void()> on_finished = [] {};            ///< closes the transport's own libuv handles after the run
   };
 
-  load(const options& x, progress on_progress);
-  load(const options& x, progress on_progress, transport through);
+  load(const options& opts, progress on_progress);
+  load(const options& opts, progress on_progress, transport through);
   ~load();
 
   /// Runs all phases. A failed run may still have results.
@@ -61,9 +61,9 @@ private:
   void send_due(connection& on, clock::time_point now);
   bool append_next(connection& on, clock::time_point due);
   // connection::owner
-  void on_connected(connection& x) override;
+  void on_connected(connection& conn) override;
   void on_answered(bool read, clock::time_point due, const std::optional<std::string>& error) override;
-  void on_capacity(connection& x) override;
+  void on_capacity(connection& conn) override;
   void on_lost(const std::string& why, const std::deque<sent>& unanswered) override;
   void on_unreachable(const std::string& why) override;
   void fail(const std::string& why) override;

@@ -119,11 +119,11 @@ void raise_descriptor_limit() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-bool write_histogram(const std::string& file, const synod::bench::latencies& x) {
-  if (x.count() == 0)
+bool write_histogram(const std::string& file, const synod::bench::latencies& histogram) {
+  if (histogram.count() == 0)
     return true;
   std::ofstream out{file};
-  out << synod::bench::percentiles_text(x) << std::flush;
+  out << synod::bench::percentiles_text(histogram) << std::flush;
   if (!out)
     std::cerr << "error: cannot write " << file << std::endl;
   return static_cast<bool>(out);
@@ -176,8 +176,8 @@ int run(const options& settings, const output& how) {
 
 /// Runs the load against a cluster in this process, and exits.
 int run_own(options settings, const output& how) {
-  for (auto each : {SIGINT, SIGTERM}) // The default action would leave the temporary directory on disk.
-    std::signal(each, [](int) { interrupted = 1; });
+  for (auto number : {SIGINT, SIGTERM}) // The default action would leave the temporary directory on disk.
+    std::signal(number, [](int) { interrupted = 1; });
   auto by_clients = settings.through == options::own::client;
   auto& cluster =
     *new synod::bench::own_cluster{{settings.nodes, settings.data_directory, by_clients ? settings.clients : 0, settings.staged}};
@@ -206,8 +206,8 @@ int run_own(options settings, const output& how) {
     synod::bench::load load{settings, progress_printer(progress, how.quiet), through};
     auto problem = load.run();
     progress.clear();
-    for (auto each : {SIGINT, SIGTERM})
-      std::signal(each, SIG_IGN);
+    for (auto number : {SIGINT, SIGTERM})
+      std::signal(number, SIG_IGN);
     status = print_results(settings, how, problem, load.measured(), cluster.watch() ? cluster.watch()->measured() : stages{});
     cluster.end();
   }
@@ -289,9 +289,9 @@ int main(int argc, char** argv) {
                                               : options::own::gateway;
   if (targets.empty() && in_process.empty())
     targets.push_back("127.0.0.1:7101");
-  for (auto& each : targets)
-    if (!parse_target(each, settings.targets.emplace_back()))
-      return synod::bad_arguments("--target=" + each + " is not HOST:PORT");
+  for (auto& target : targets)
+    if (!parse_target(target, settings.targets.emplace_back()))
+      return synod::bad_arguments("--target=" + target + " is not HOST:PORT");
   if (!parse_value_bytes(value_bytes, settings))
     return synod::bad_arguments(
       fmt::format("--value-bytes={} is invalid: expected a number or MIN-MAX, at most {}", value_bytes, options::max_value));

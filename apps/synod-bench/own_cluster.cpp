@@ -30,9 +30,9 @@ public:
 
   behavior_type make_behavior() override {
     return {
-      [this](const peer& x) {
-        for (auto& each : clients_)
-          send(each, x);
+      [this](const peer& change) {
+        for (auto& client : clients_)
+          send(client, change);
       },
       [this](status_atom) {
         return role_status(clients_name, {{"clients", static_cast<int64_t>(clients_.size())}});
@@ -40,8 +40,8 @@ public:
     };
   }
   void on_exit() override {
-    for (auto& each : clients_)
-      anon_send_exit(each, caf::exit_reason::user_shutdown);
+    for (auto& client : clients_)
+      anon_send_exit(client, caf::exit_reason::user_shutdown);
     clients_.clear();
   }
 
@@ -96,9 +96,9 @@ private:
 
 /// Spawns `Role` with an observer for its messages. Returns the handle in the form that a `role_definition` needs.
 template <class Role, class Observer, class... Ts>
-caf::expected<caf::actor> spawn_observed(const role_context& context, stages& watch, Observer observe, Ts&&... xs) {
+caf::expected<caf::actor> spawn_observed(const role_context& context, stages& watch, Observer observe, Ts&&... values) {
   return caf::actor_cast<caf::actor>(
-    context.environment->system().spawn<observed_role<Role, Observer>>(watch, std::move(observe), std::forward<Ts>(xs)...));
+    context.environment->system().spawn<observed_role<Role, Observer>>(watch, std::move(observe), std::forward<Ts>(values)...));
 }
 
 } // namespace
@@ -116,23 +116,23 @@ void own_cluster::watch_roles(registry& known) {
     auto before = restored_state(context, options);
     if (!before)
       return before.error();
-    auto observe = [node = context.self.node](stages& x, const caf::message& what, caf::actor_id, caf::actor_id from) {
-      x.to_replica(node, what, from);
+    auto observe = [node = context.self.node](stages& stages, const caf::message& what, caf::actor_id, caf::actor_id from) {
+      stages.to_replica(node, what, from);
     };
     return spawn_observed<replica>(
       context, watch, observe, context.environment,
       replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options);
   });
   change("leader", [&watch](const role_context& context) {
-    auto observe = [](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) { x.to_leader(what); };
+    auto observe = [](stages& stages, const caf::message& what, caf::actor_id, caf::actor_id) { stages.to_leader(what); };
     return spawn_observed<leader>(context, watch, observe, context.environment, leader_options(context));
   });
   change("acceptor", [&watch](const role_context& context) -> caf::expected<caf::actor> {
     auto before = acceptor_memory(context);
     if (!before)
       return before.error();
-    auto observe = [node = context.self.node](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) {
-      x.to_acceptor(node, what);
+    auto observe = [node = context.self.node](stages& stages, const caf::message& what, caf::actor_id, caf::actor_id) {
+      stages.to_acceptor(node, what);
     };
     return spawn_observed<acceptor>(context, watch, observe, std::move(*before), acceptor_options(context), context.environment);
   });
@@ -143,7 +143,7 @@ void own_cluster::watch_roles(registry& known) {
     if (!clients)
       return clients.error();
     auto watched = std::make_shared<watched_sockets>(*clients, watch);
-    auto observe = [](stages& x, const caf::message& what, caf::actor_id, caf::actor_id) { x.to_gateway(what); };
+    auto observe = [](stages& stages, const caf::message& what, caf::actor_id, caf::actor_id) { stages.to_gateway(what); };
     auto spawned = spawn_observed<synod::gateway>(context, watch, observe, context.environment, watched,
                                                   gateway_options(context, watched->port()));
     watched->start();
@@ -165,8 +165,8 @@ role_definition own_cluster::clients_role() {
             options.session.lifetime = context.self.config->options_of("replica").duration("session-lifetime");
             options.session.max_in_flight = max_operations;
             for (size_t i = 0; context.self.node == config_->nodes.front().id && i < options_.clients; ++i) {
-              auto observe = [](stages& x, const caf::message& what, caf::actor_id self, caf::actor_id) {
-                x.to_client(self, what);
+              auto observe = [](stages& stages, const caf::message& what, caf::actor_id self, caf::actor_id) {
+                stages.to_client(self, what);
               };
               clients.push_back(watch_ ? session_actor{system.spawn<observed_role<client, decltype(observe)>>(
                                   *watch_, observe, context.environment, options)}
@@ -182,10 +182,10 @@ caf::error own_cluster::start() {
   known_.add(clients_role());
   auto config = local_cluster(options_.nodes, 0, known_);
   std::vector<node_id> nodes;
-  for (auto& each : config.nodes) {
-    each.resp->port = 0;
-    each.roles.push_back(clients_name);
-    nodes.push_back(each.id);
+  for (auto& node : config.nodes) {
+    node.resp->port = 0;
+    node.roles.push_back(clients_name);
+    nodes.push_back(node.id);
   }
   if (options_.staged) {
     watch_.emplace(options_.clients > 0 ? "client" : "gateway", nodes, nodes.size() / 2 + 1, nodes.front());
@@ -202,9 +202,9 @@ caf::error own_cluster::start() {
   }
   running_ = new process{known_, config_, {"warn", false, [this] { delete_temporary(); }}};
   caf::error failure;
-  for (auto& each : config_->nodes)
+  for (auto& node : config_->nodes)
     if (!failure)
-      failure = running_->start(each, fs::path{where} / each.name, false);
+      failure = running_->start(node, fs::path{where} / node.name, false);
   if (!failure)
     failure = running_->introduce();
   if (!failure)

@@ -25,7 +25,7 @@ public:
     bool staged = false;        ///< stages are measured
   };
 
-  explicit own_cluster(options x) : options_{std::move(x)} {}
+  explicit own_cluster(options opts) : options_{std::move(opts)} {}
 
   /// Starts all nodes. Returns when their roles run, or the start has failed.
   caf::error start();

@@ -21,16 +21,16 @@ struct share {
 };
 constexpr share shares[] = {{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p99.9", 0.999}, {"max", 1}};
 
-double at(const latencies& x, share which) {
-  return (which.of == 1 ? x.max() : x.quantile(which.of)) / ms;
+double at(const latencies& histogram, share which) {
+  return (which.of == 1 ? histogram.max() : histogram.quantile(which.of)) / ms;
 }
 
 std::vector<std::pair<const char*, const latencies*>> kinds(const results& outcome) {
   std::vector<std::pair<const char*, const latencies*>> all;
-  for (auto [name, x] :
+  for (auto [name, histogram] :
        {std::pair{"writes", &outcome.writes}, std::pair{"reads", &outcome.reads}, std::pair{"failed", &outcome.failed}})
-    if (x->count() > 0)
-      all.emplace_back(name, x);
+    if (histogram->count() > 0)
+      all.emplace_back(name, histogram);
   return all;
 }
 
@@ -43,8 +43,8 @@ std::string targets(const options& settings) {
   if (settings.through != options::own::none)
     return fmt::format("{} nodes in this process, through {}", settings.nodes,
                        settings.through == options::own::client ? "client actors" : "a gateway");
-  for (auto& each : settings.targets)
-    all += (all.empty() ? "" : ", ") + each.name();
+  for (auto& target : settings.targets)
+    all += (all.empty() ? "" : ", ") + target.name();
   return all;
 }
 
@@ -63,25 +63,25 @@ std::string report_text(const options& settings, const results& outcome, const s
   auto out = std::back_inserter(text);
   auto lines = kinds(outcome);
   auto first_stage = lines.size();
-  for (auto& each : write_stages)
-    lines.emplace_back(each.name.c_str(), &each.times);
+  for (auto& write_stage : write_stages)
+    lines.emplace_back(write_stage.name.c_str(), &write_stage.times);
   int width = 8;
-  for (auto& [name, x] : lines)
+  for (auto& [name, histogram] : lines)
     width = std::max(width, static_cast<int>(std::strlen(name)));
   auto head = [&](const char* what) {
     fmt::format_to(out, "{:{}} {:>10} {:>9}", what, width, "count", "mean");
-    for (auto& each : shares)
-      fmt::format_to(out, " {:>9}", each.name);
+    for (auto& share : shares)
+      fmt::format_to(out, " {:>9}", share.name);
     text += '\n';
   };
   head("");
   for (size_t i = 0; i < lines.size(); ++i) {
     if (i == first_stage)
       head("stage");
-    auto& [name, x] = lines[i];
-    fmt::format_to(out, "{:{}} {:>10} {:>9.3f}", name, width, x->count(), x->mean() / ms);
-    for (auto& each : shares)
-      fmt::format_to(out, " {:>9.3f}", at(*x, each));
+    auto& [name, histogram] = lines[i];
+    fmt::format_to(out, "{:{}} {:>10} {:>9.3f}", name, width, histogram->count(), histogram->mean() / ms);
+    for (auto& share : shares)
+      fmt::format_to(out, " {:>9.3f}", at(*histogram, share));
     text += '\n';
   }
   for (auto& [kind, count] : outcome.errors)
@@ -117,29 +117,29 @@ nlohmann::ordered_json report_json(const options& settings, const results& outco
                              {"lost_connections", outcome.lost_connections},
                              {"errors", outcome.errors},
                              {"interrupted", outcome.interrupted}};
-  auto summary = [](const latencies& x) {
-    nlohmann::ordered_json each{{"count", x.count()}, {"mean", x.mean() / ms}};
+  auto summary = [](const latencies& histogram) {
+    nlohmann::ordered_json figures{{"count", histogram.count()}, {"mean", histogram.mean() / ms}};
     for (auto& step : shares)
-      each[step.name] = at(x, step);
-    return each;
+      figures[step.name] = at(histogram, step);
+    return figures;
   };
-  for (auto& [name, x] : kinds(outcome))
-    all[name] = summary(*x);
-  for (auto& each : write_stages)
-    all["stages"][each.name] = summary(each.times);
+  for (auto& [name, measured] : kinds(outcome))
+    all[name] = summary(*measured);
+  for (auto& write_stage : write_stages)
+    all["stages"][write_stage.name] = summary(write_stage.times);
   return all;
 }
 
-std::string percentiles_text(const latencies& x) {
+std::string percentiles_text(const latencies& histogram) {
   std::string text = "       Value     Percentile TotalCount 1/(1-Percentile)\n\n";
   auto out = std::back_inserter(text);
-  x.each([&](double microseconds, uint64_t up_to) {
-    auto part = static_cast<double>(up_to) / static_cast<double>(x.count());
+  histogram.each([&](double microseconds, uint64_t up_to) {
+    auto part = static_cast<double>(up_to) / static_cast<double>(histogram.count());
     auto rest = part < 1 ? fmt::format("{:14.2f}", 1 / (1 - part)) : fmt::format("{:>14}", "inf");
     fmt::format_to(out, "{:12.3f} {:14.12f} {:10d} {}\n", microseconds / ms, part, up_to, rest);
   });
-  fmt::format_to(out, "#[Mean    = {:12.3f}]\n#[Max     = {:12.3f}, Total count    = {:12d}]\n", x.mean() / ms, x.max() / ms,
-                 x.count());
+  fmt::format_to(out, "#[Mean    = {:12.3f}]\n#[Max     = {:12.3f}, Total count    = {:12d}]\n", histogram.mean() / ms,
+                 histogram.max() / ms, histogram.count());
   return text;
 }
 

@@ -19,6 +19,6 @@ nlohmann::ordered_json report_json(const options& settings, const results& outco
                                    const std::vector<stages::stage>& write_stages = {});
 
 /// Returns the distribution in HdrHistogram's format: value (ms), percentile, count, 1/(1-percentile).
-std::string percentiles_text(const latencies& x);
+std::string percentiles_text(const latencies& histogram);
 
 } // namespace synod::bench

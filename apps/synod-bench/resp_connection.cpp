@@ -121,12 +121,12 @@ void resp_connection::become_ready() {
   owner_.on_connected(*this);
 }
 
-void resp_connection::append(const command& x, clock::time_point due) {
-  next_out_ += x.read ? "*2\r\n$3\r\nGET\r\n" : "*3\r\n$3\r\nSET\r\n";
-  append_text(next_out_, x.key);
-  if (!x.read)
-    append_text(next_out_, x.value);
-  in_flight_.push_back({x.read, due});
+void resp_connection::append(const command& command, clock::time_point due) {
+  next_out_ += command.read ? "*2\r\n$3\r\nGET\r\n" : "*3\r\n$3\r\nSET\r\n";
+  append_text(next_out_, command.key);
+  if (!command.read)
+    append_text(next_out_, command.value);
+  in_flight_.push_back({command.read, due});
 }
 
 void resp_connection::flush() {

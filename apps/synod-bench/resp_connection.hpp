@@ -24,7 +24,7 @@ public:
 
   void connect() override;
   bool connected() const override { return connected_; }
-  void append(const command& x, clock::time_point due) override;
+  void append(const command& command, clock::time_point due) override;
   void flush() override;
   size_t in_flight() const override { return in_flight_.size(); }
   std::deque<sent> unanswered() const override { return in_flight_; }

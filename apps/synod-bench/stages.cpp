@@ -10,8 +10,8 @@ namespace synod::bench {
 
 namespace {
 
-double stage_microseconds(stages::clock::duration x) {
-  return std::chrono::duration<double, std::micro>(x).count();
+double stage_microseconds(stages::clock::duration length) {
+  return std::chrono::duration<double, std::micro>(length).count();
 }
 
 /// Returns the element at `index`, or null if it is missing or has another type.
@@ -25,8 +25,8 @@ const T* part(const caf::message& content, size_t index = 0) {
 stages::stages(const std::string& entry_stage, std::vector<node_id> nodes, size_t quorum_size, node_id entry_node)
   : nodes_{std::move(nodes)}, quorum_size_{quorum_size}, entry_node_{entry_node} {
   stages_ = {{entry_stage}, {"batch wait"}, {"propose"}};
-  for (auto each : nodes_)
-    stages_.push_back({fmt::format("durable at node {}", each)});
+  for (auto node : nodes_)
+    stages_.push_back({fmt::format("durable at node {}", node)});
   stages_.push_back({"decide"});
   stages_.push_back({"apply"});
   stages_.push_back({"reply"});
@@ -56,24 +56,24 @@ void stages::to_client(caf::actor_id client, const caf::message& what) {
   std::lock_guard guard{mutex_};
   if (what.size() == 2 && what.match_element<perform_atom>(0))
     pending_writes_[client].push_back(now);
-  if (auto* responses = part<message<schema::Responses>>(what)) {
-    responses_[client] = now;
-    note_answers(*responses, now);
+  if (auto* replies = part<message<schema::CommandReplies>>(what)) {
+    replied_at_[client] = now;
+    note_replies(*replies, now);
   }
 }
 
 void stages::answered(caf::actor_id client, size_t count) {
   std::lock_guard guard{mutex_};
-  note(reply(), responses_[client], clock::now(), count);
+  note(reply(), replied_at_[client], clock::now(), count);
 }
 
 void stages::to_gateway(const caf::message& what) {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
-  auto* responses = part<message<schema::Responses>>(what);
-  gateways_responses_ = responses ? now : clock::time_point{};
-  if (responses)
-    note_answers(*responses, now);
+  auto* replies = part<message<schema::CommandReplies>>(what);
+  gateways_responses_ = replies ? now : clock::time_point{};
+  if (replies)
+    note_replies(*replies, now);
 }
 
 void stages::to_gateways_sockets() {
@@ -93,16 +93,16 @@ void stages::gateway_answers() {
   note(reply(), gateways_responses_, clock::now());
 }
 
-void stages::note_answers(const message<schema::Responses>& responses, clock::time_point now) {
-  auto session = responses->getSession(), first = responses->getFirstCid(), end = first + responses->getAnswered();
+void stages::note_replies(const message<schema::CommandReplies>& replies, clock::time_point now) {
+  auto session = replies->getSession(), first = replies->getFirstCid(), end = first + replies->getReplyCount();
   for (auto i = requests_.lower_bound({session, 0});
        i != requests_.end() && i->first.first == session && i->first.second < end;) {
-    auto& x = i->second;
-    auto upto = std::min(end, x.end_cid);
-    if (auto decided = slots_.find(x.slot); decided != slots_.end() && upto > x.next_cid)
-      note(apply(), decided->second.at_replica, now, upto - x.next_cid);
-    x.next_cid = std::max(x.next_cid, upto);
-    i = x.next_cid == x.end_cid ? requests_.erase(i) : std::next(i);
+    auto& times = i->second;
+    auto upto = std::min(end, times.end_cid);
+    if (auto decided = slots_.find(times.slot); decided != slots_.end() && upto > times.next_cid)
+      note(apply(), decided->second.at_replica, now, upto - times.next_cid);
+    times.next_cid = std::max(times.next_cid, upto);
+    i = times.next_cid == times.end_cid ? requests_.erase(i) : std::next(i);
   }
 }
 
@@ -111,8 +111,8 @@ void stages::note_answers(const message<schema::Responses>& responses, clock::ti
 void stages::to_replica(node_id node, const caf::message& what, caf::actor_id from) {
   auto now = clock::now();
   std::lock_guard guard{mutex_};
-  if (auto* asked = part<message<schema::Request>>(what); asked && node == entry_node_ && (*asked)->isCommands()) {
-    auto commands = (*asked)->getCommands();
+  if (auto* query = part<message<schema::Request>>(what); query && node == entry_node_ && (*query)->isCommands()) {
+    auto commands = (*query)->getCommands();
     auto count = commands.getOperations().getCount();
     auto first = commands.getFirstCid();
     auto fresh = requests_.size() < max_slots
@@ -145,10 +145,10 @@ void stages::to_leader(const caf::message& what) {
     if (!fresh)
       return;
     position->second.at_leader = now;
-    for (auto each : (*proposed)->getValue().getRequests()) {
-      if (!each.isCommands())
+    for (auto request : (*proposed)->getValue().getRequests()) {
+      if (!request.isCommands())
         continue;
-      auto commands = each.getCommands();
+      auto commands = request.getCommands();
       auto found = requests_.find({commands.getSession(), commands.getFirstCid()});
       if (found == requests_.end())
         continue;
@@ -161,22 +161,22 @@ void stages::to_leader(const caf::message& what) {
       auto found = slots_.find(number);
       if (found == slots_.end())
         continue;
-      auto& x = found->second;
+      auto& times = found->second;
       auto position = std::find(nodes_.begin(), nodes_.end(), (*accepted)->getAcceptor());
       if (position != nodes_.end())
-        note(durable + static_cast<size_t>(position - nodes_.begin()), x.at_acceptor[*position], now);
-      if (x.votes.insert((*accepted)->getAcceptor()).second && x.votes.size() == quorum_size_)
-        x.chosen = now;
+        note(durable + static_cast<size_t>(position - nodes_.begin()), times.at_acceptor[*position], now);
+      if (times.votes.insert((*accepted)->getAcceptor()).second && times.votes.size() == quorum_size_)
+        times.chosen = now;
     }
 }
 
 void stages::to_acceptor(node_id node, const caf::message& what) {
-  auto* asked = part<message<schema::Pvalue>>(what, 1);
-  if (!asked)
+  auto* request = part<message<schema::Pvalue>>(what, 1);
+  if (!request)
     return;
   auto now = clock::now();
   std::lock_guard guard{mutex_};
-  auto found = slots_.find((*asked)->getSlot());
+  auto found = slots_.find((*request)->getSlot());
   if (found == slots_.end())
     return;
   if (found->second.at_acceptor.empty())
@@ -187,9 +187,9 @@ void stages::to_acceptor(node_id node, const caf::message& what) {
 std::vector<stages::stage> stages::measured() const {
   std::lock_guard guard{mutex_};
   std::vector<stage> all;
-  for (auto& each : stages_)
-    if (each.times.count() > 0)
-      all.push_back(each);
+  for (auto& stage : stages_)
+    if (stage.times.count() > 0)
+      all.push_back(stage);
   return all;
 }
 

@@ -80,7 +80,7 @@ private:
   size_t apply() const { return decide() + 1; }
   size_t reply() const { return decide() + 2; }
 
-  void note_answers(const message<schema::Responses>& responses, clock::time_point now);
+  void note_replies(const message<schema::CommandReplies>& replies, clock::time_point now);
   void note(size_t which, clock::time_point from, clock::time_point to, uint64_t times = 1);
 
   std::vector<node_id> nodes_;
@@ -92,10 +92,10 @@ private:
   std::map<std::pair<uint64_t, uint64_t>, request> requests_; // by session and first cid
   std::map<slot_number, slot> slots_;
   std::map<caf::actor_id, std::deque<clock::time_point>>
-    pending_writes_;                                     // by client: arrivals of writes that no replica has received
-  std::map<caf::actor_id, clock::time_point> responses_; // by client: arrival of the last responses
-  clock::time_point turn_{};                             // when the gateway received the first bytes of this turn
-  clock::time_point gateways_responses_{};               // arrival of the last responses; reset by any other input
+    pending_writes_;                                      // by client: arrivals of writes that no replica has received
+  std::map<caf::actor_id, clock::time_point> replied_at_; // by client: arrival of the last responses
+  clock::time_point turn_{};                              // when the gateway received the first bytes of this turn
+  clock::time_point gateways_responses_{};                // arrival of the last responses; reset by any other input
 };
 
 /// Wraps a role. For each incoming message, calls `Observer` with the stages, the message, and the ids of the role and the
@@ -104,8 +104,8 @@ template <class Role, class Observer>
 class observed_role : public Role {
 public:
   template <class... Ts>
-  observed_role(caf::actor_config& config, stages& watch, Observer observe, Ts&&... xs)
-    : Role{config, std::forward<Ts>(xs)...}, stages_{watch}, observe_{std::move(observe)} {}
+  observed_role(caf::actor_config& config, stages& watch, Observer observe, Ts&&... values)
+    : Role{config, std::forward<Ts>(values)...}, stages_{watch}, observe_{std::move(observe)} {}
 
   using Role::enqueue;
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit* on) override {

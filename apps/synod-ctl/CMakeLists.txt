@@ -1,10 +1,10 @@
 # The parts that have unit tests are a library.
 add_library(synod_ctl STATIC)
 synod_sources(synod_ctl
-  asking.cpp
   download.cpp
   explain.cpp
   status.cpp
+  status_request.cpp
   table.cpp
 )
 target_link_libraries(synod_ctl PUBLIC synod nlohmann_json::nlohmann_json)

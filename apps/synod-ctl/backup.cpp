@@ -1,8 +1,8 @@
 #include "backup.hpp"
 
-#include "asking.hpp"
 #include "download.hpp"
 #include "node_connection.hpp"
+#include "status_request.hpp"
 #include "table.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
@@ -58,8 +58,8 @@ public:
 
 private:
   template <class Schema>
-  void send(builder<Schema>& x) {
-    self_->send(caf::actor_cast<node_actor>(from_.node()), x.finish());
+  void send(builder<Schema>& content) {
+    self_->send(caf::actor_cast<node_actor>(from_.node()), content.finish());
   }
 
   void pause(milliseconds duration) {
@@ -78,9 +78,9 @@ private:
       send(query);
       auto answered = false, refused = false;
       self_->receive(
-        [&](const message<schema::Answers>& x) {
-          answered = x->getNumber() == number && !x->getRefused();
-          refused = x->getRefused();
+        [&](const message<schema::QueryReplies>& replies) {
+          answered = replies->getNumber() == number && !replies->getRefused();
+          refused = replies->getRefused();
         },
         caf::after(retry_interval) >> [] {});
       if (answered)
@@ -91,20 +91,20 @@ private:
     return false;
   }
 
-  fetch_result fetch(download x) {
+  fetch_result fetch(download transfer) {
     auto started = clock::now();
     auto progressed = started; // the last valid reply, with or without bytes
     progress shown;
-    while (!x.complete()) {
+    while (!transfer.complete()) {
       if (clock::now() - progressed > silence_limit)
         return {fmt::format("no valid reply to a snapshot request for {} s", silence_limit.count())};
-      if (!x.has_started() && clock::now() - started > snapshot_limit)
+      if (!transfer.has_started() && clock::now() - started > snapshot_limit)
         return {fmt::format("the replica offered no snapshot of slot {} or later within {} min; check the node's log",
-                            x.slot_out(), std::chrono::duration_cast<std::chrono::minutes>(snapshot_limit).count())};
-      auto got = ask(x);
+                            transfer.slot_out(), std::chrono::duration_cast<std::chrono::minutes>(snapshot_limit).count())};
+      auto got = ask(transfer);
       if (!got)
         continue;
-      switch (x.on_chunk(*got)) {
+      switch (transfer.on_chunk(*got)) {
         case download::outcome::accepted:
           if (auto failure = append(got->getBytes()))
             return {synod::text_of(failure), true};
@@ -112,11 +112,11 @@ private:
           if (!shown)
             shown = shown_.of("copying from node " + node_.name);
           if (shown)
-            shown(x.received_bytes(), x.bytes());
+            shown(transfer.received_bytes(), transfer.bytes());
           break;
         case download::outcome::not_ready:
           progressed = clock::now();
-          shown_.show("node " + node_.name + ": waiting for a snapshot of slot " + std::to_string(x.slot_out()));
+          shown_.show("node " + node_.name + ": waiting for a snapshot of slot " + std::to_string(transfer.slot_out()));
           pause(poll_interval);
           break;
         case download::outcome::ignored:
@@ -129,13 +129,13 @@ private:
     return {};
   }
 
-  message<schema::SnapshotChunk> ask(const download& x) {
+  message<schema::SnapshotChunk> ask(const download& transfer) {
     builder<schema::AskSnapshot> request;
-    x.write(*request);
+    transfer.write(*request);
     send(request);
     message<schema::SnapshotChunk> got;
     self_->receive([&](const message<schema::SnapshotChunk>& chunk) { got = chunk; },
-                   [](const message<schema::Answers>&) {}, // A late reply to a repeated query.
+                   [](const message<schema::QueryReplies>&) {}, // A late reply to a repeated query.
                    caf::after(retry_interval) >> [] {});
     return got;
   }
@@ -155,29 +155,29 @@ private:
 };
 
 /// Returns the reachable nodes that have a replica. The active leader's node is last.
-std::vector<answer> sources(const cluster& file, const std::string& only) {
+std::vector<node_report> sources(const cluster& file, const std::string& only) {
   auto found = ask_nodes(file, only);
-  std::erase_if(found, [](auto& x) { return !role_of(x, "replica"); });
-  std::stable_partition(found.begin(), found.end(), [](auto& x) { return text_of(x, "leader", "state") != "active"; });
+  std::erase_if(found, [](auto& report) { return !role_of(report, "replica"); });
+  std::stable_partition(found.begin(), found.end(), [](auto& report) { return text_of(report, "leader", "state") != "active"; });
   return found;
 }
 
-int show(const std::filesystem::path& path, const snapshot_description& x, const char* done, bool json) {
+int show(const std::filesystem::path& path, const snapshot_description& description, const char* done, bool json) {
   if (json)
     std::cout << nlohmann::json{{"file", path.string()},
-                                {"cluster", x.origin.cluster},
-                                {"state machine", x.origin.machine},
-                                {"slot_out", x.info.slot_out},
-                                {"log time ms", x.log_time},
-                                {"bytes", x.info.bytes},
-                                {"token", fmt::format("{:016x}", x.info.token)}}
+                                {"cluster", description.origin.cluster},
+                                {"state machine", description.origin.machine},
+                                {"slot_out", description.info.slot_out},
+                                {"log time ms", description.log_time},
+                                {"bytes", description.info.bytes},
+                                {"token", fmt::format("{:016x}", description.info.token)}}
                    .dump(2)
               << std::endl;
   else
     std::cout << fmt::format("{}: {}: backup {:016x} of cluster '{}', state machine {}, every slot below {}, log time {} UTC, "
                              "{} bytes",
-                             path.string(), done, x.info.token, x.origin.cluster, x.origin.machine, x.info.slot_out,
-                             time_text(x.log_time), x.info.bytes)
+                             path.string(), done, description.info.token, description.origin.cluster, description.origin.machine,
+                             description.info.slot_out, time_text(description.log_time), description.info.bytes)
               << std::endl;
   return exit_status::clean;
 }
@@ -220,20 +220,20 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
   auto rate = file.options_of("replica").bytes("snapshot-rate");
   auto suffix = fmt::format(".{:08x}", random_number() >> 32); // Concurrent backups use different temporary files.
   std::string problems;
-  for (auto& each : from) {
+  for (auto& source : from) {
     unfinished_file unfinished{files, std::filesystem::absolute(to), suffix.c_str()};
     if (auto problem = unfinished.append({})) // Detects an unwritable file before a replica creates a snapshot.
       return failure(synod::text_of(problem));
-    node_connection node{self, file, each.node.address};
+    node_connection node{self, file, source.node.address};
     auto end = node.problem() ? fetch_result{synod::text_of(node.problem())}
-                              : snapshot_fetch{self, node, each.node, unfinished, shown, rate}.run();
+                              : snapshot_fetch{self, node, source.node, unfinished, shown, rate}.run();
     shown.clear();
     if (!end.problem)
       end = finish(files, unfinished, to, shown, json);
     if (!end.problem)
       return exit_status::clean;
     unfinished.discard();
-    problems += (problems.empty() ? "node " : "; node ") + each.node.name + ": " + *end.problem;
+    problems += (problems.empty() ? "node " : "; node ") + source.node.name + ": " + *end.problem;
     if (end.is_local)
       break;
   }

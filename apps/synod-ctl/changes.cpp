@@ -1,7 +1,7 @@
 #include "changes.hpp"
 
-#include "asking.hpp"
 #include "node_connection.hpp"
+#include "status_request.hpp"
 
 #include "synod/actors/node/members/join.hpp"
 #include "synod/actors/node/process/command_line.hpp"
@@ -42,7 +42,7 @@ int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text,
 
 /// Returns whether the node's leader is active and a majority answers it.
 bool leads_with_majority(node_connection& node) {
-  answer reported{{}, node.status(), {}};
+  node_report reported{{}, node.status(), {}};
   return text_of(reported, "leader", "state") == "active" && text_of(reported, "leader", "majority") != "does not answer";
 }
 
@@ -50,14 +50,14 @@ volatile std::sig_atomic_t interrupted = 0;
 
 /// The first SIGINT or SIGTERM sets `interrupted`. Repeating the signal terminates the process.
 void note_interruption() {
-  for (auto each : {SIGINT, SIGTERM})
-    std::signal(each, [](int number) {
+  for (auto signal_number : {SIGINT, SIGTERM})
+    std::signal(signal_number, [](int number) {
       interrupted = 1;
       std::signal(number, SIG_DFL);
     });
 }
 
-/// Reports why the command stops waiting, and whether the change may still be decided. `missed`: an answer was lost.
+/// Reports why the command stops waiting, and whether the change may still be decided. `missed`: a reply was lost.
 int stop_waiting(std::string why, uint64_t configuration, bool missed, bool json) {
   why += configuration > 0 ? fmt::format(
            "; the change was proposed as configuration {}, and may still be decided; check synod-ctl status", configuration)
@@ -105,19 +105,19 @@ int await_change(caf::scoped_actor& self, const cluster& file, const endpoint& w
 std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& file, const std::string& only,
                                       const std::string& leaving) {
   std::optional<endpoint> last;
-  for (auto& each : file.nodes) {
-    if (!only.empty() && each.name != only)
+  for (auto& described : file.nodes) {
+    if (!only.empty() && described.name != only)
       continue;
-    auto hello = request_hello(self, file, each.address);
+    auto hello = request_hello(self, file, described.address);
     if (!hello)
       continue;
     auto members = configurations_of((*hello)->getConfigurations());
     auto* node = members.empty() ? nullptr : members.latest().find((*hello)->getId());
     if (!only.empty())
-      return each.address; // If this node cannot propose, its refusal explains why.
+      return described.address; // If this node cannot propose, its refusal explains why.
     if (!node || !node->has("replica"))
       continue;
-    last = each.address;
+    last = described.address;
     if (node->name != leaving)
       return last;
   }

@@ -1,7 +1,7 @@
 // synod-ctl explain.
 #pragma once
 
-#include "asking.hpp"
+#include "status_request.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -11,9 +11,9 @@
 namespace synod::ctl {
 
 /// Returns the history of a slot, merged from the answers of the nodes.
-nlohmann::json explain_json(uint64_t slot, const std::vector<answer>& answers);
+nlohmann::json explain_json(uint64_t slot, const std::vector<node_report>& reports);
 
 /// Returns the history as text: the decided value and its proposer, a timeline, and the reasons for missing information.
-std::string explain_text(uint64_t slot, const std::vector<answer>& answers);
+std::string explain_text(uint64_t slot, const std::vector<node_report>& reports);
 
 } // namespace synod::ctl

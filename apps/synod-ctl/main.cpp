@@ -1,11 +1,11 @@
 // synod-ctl: inspects a cluster and its data directories, makes and restores backups, and changes the members.
-#include "asking.hpp"
 #include "backup.hpp"
 #include "changes.hpp"
 #include "explain.hpp"
 #include "restore.hpp"
 #include "secrets.hpp"
 #include "status.hpp"
+#include "status_request.hpp"
 
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
@@ -30,27 +30,27 @@ namespace {
 
 /// Prints the status of the nodes. Returns exit status 1 if there is a problem.
 int show_status(const synod::cluster& config, const std::string& only, bool json) {
-  auto answers = synod::ctl::ask_nodes(config, only);
-  if (answers.empty())
+  auto reports = synod::ctl::ask_nodes(config, only);
+  if (reports.empty())
     return synod::bad_arguments("unknown node '" + only + "'");
   auto window = static_cast<uint64_t>(config.options_of("replica").number("window"));
   if (json)
-    std::cout << synod::ctl::status_json(answers, window, only.empty()).dump(2) << std::endl;
+    std::cout << synod::ctl::status_json(reports, window, only.empty()).dump(2) << std::endl;
   else
-    std::cout << synod::ctl::status_text(answers, window, only.empty()) << std::flush;
-  return synod::ctl::problems_of(answers, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
+    std::cout << synod::ctl::status_text(reports, window, only.empty()) << std::flush;
+  return synod::ctl::problems_of(reports, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
 /// Prints the history of a slot. Returns exit status 1 if a node is unreachable.
 int show_slot(const synod::cluster& config, const std::string& only, uint64_t slot, bool json) {
-  auto answers = synod::ctl::ask_nodes(config, only, slot);
-  if (answers.empty())
+  auto reports = synod::ctl::ask_nodes(config, only, slot);
+  if (reports.empty())
     return synod::bad_arguments("unknown node '" + only + "'");
   if (json)
-    std::cout << synod::ctl::explain_json(slot, answers).dump(2) << std::endl;
+    std::cout << synod::ctl::explain_json(slot, reports).dump(2) << std::endl;
   else
-    std::cout << synod::ctl::explain_text(slot, answers) << std::flush;
-  return all_reached(answers) ? synod::exit_status::clean : synod::exit_status::failed;
+    std::cout << synod::ctl::explain_text(slot, reports) << std::flush;
+  return all_reached(reports) ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
 /// Verifies a data directory and prints the findings. Returns exit status 1 if there is a problem.
@@ -58,12 +58,12 @@ int show_directory(const std::string& directory, bool json) {
   synod::local_disk files;
   auto all = nlohmann::json::array();
   synod::terminal_progress progress;
-  auto print_finding = [&](const synod::finding& x) {
+  auto print_finding = [&](const synod::finding& finding) {
     progress.clear();
     if (json)
-      all.push_back({{"part", x.part}, {"text", x.text}, {"problem", x.is_problem}});
+      all.push_back({{"part", finding.part}, {"text", finding.text}, {"problem", finding.is_problem}});
     else
-      std::cout << (x.is_problem ? "PROBLEM: " : "") << x.part << ": " << x.text << std::endl;
+      std::cout << (finding.is_problem ? "PROBLEM: " : "") << finding.part << ": " << finding.text << std::endl;
   };
   auto good = synod::verify_data_directory(synod::built_in(), files, directory, print_finding,
                                            [&](const std::string& what) { return progress.of("reading " + what); });
@@ -141,8 +141,8 @@ int run(int argc, char** argv) {
   auto* replace = app.add_subcommand("replace-node", "Removes the member NAME and adds the node BY in one step");
   auto* move = app.add_subcommand("set-address", "Changes the address at which other nodes connect to a member");
   auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
-  for (auto* each : {add, remove, replace, move, lead})
-    each->add_option("NAME", name, "The name of the node")->required();
+  for (auto* subcommand : {add, remove, replace, move, lead})
+    subcommand->add_option("NAME", name, "The name of the node")->required();
   replace->add_option("BY", by, "The name of the new node, which was started with --join")->required();
   move->add_option("ADDRESS", address, "HOST:PORT")->required();
   auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
@@ -150,8 +150,8 @@ int run(int argc, char** argv) {
   bool own_password = false;
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
-  for (auto* each : {status, explain, verify, backup, restore, add, remove, replace, move, lead, secret, hash})
-    each->fallthrough(); // Global options may also follow the subcommand.
+  for (auto* subcommand : {status, explain, verify, backup, restore, add, remove, replace, move, lead, secret, hash})
+    subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
   if (secret->parsed())

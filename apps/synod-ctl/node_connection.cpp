@@ -1,6 +1,6 @@
 #include "node_connection.hpp"
 
-#include "asking.hpp"
+#include "status_request.hpp"
 
 #include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
@@ -12,7 +12,7 @@ namespace synod::ctl {
 
 node_connection::node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where)
   : self_{self}, connector_{spawn_connector(self->system(), std::make_shared<cluster_keys>(file), {})} {
-  self_->request(connector_, answer_limit, caf::connect_atom::value, where.host, where.port)
+  self_->request(connector_, reply_timeout, caf::connect_atom::value, where.host, where.port)
     .receive([&](const caf::strong_actor_ptr& found) { node_ = found; }, [&](const caf::error& why) { problem_ = why; });
   if (!node_ && !problem_)
     problem_ = runtime_failure("the process at this address has no node actor");
@@ -20,14 +20,14 @@ node_connection::node_connection(caf::scoped_actor& self, const cluster& file, c
 
 message<schema::ChangeState> node_connection::ask(const message<schema::Change>& what) {
   message<schema::ChangeState> got;
-  self_->request(caf::actor_cast<node_actor>(node_), answer_limit, what)
+  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, what)
     .receive([&](const message<schema::ChangeState>& state) { got = state; }, [&](const caf::error& why) { problem_ = why; });
   return got;
 }
 
 message<schema::NodeStatus> node_connection::status() {
   message<schema::NodeStatus> got;
-  self_->request(caf::actor_cast<node_actor>(node_), answer_limit, status_atom_v)
+  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, status_atom_v)
     .receive([&](const message<schema::NodeStatus>& status) { got = status; }, [&](const caf::error& why) { problem_ = why; });
   return got;
 }

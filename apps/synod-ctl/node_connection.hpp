@@ -13,7 +13,7 @@
 
 namespace synod::ctl {
 
-/// A blocking connection to one node. Connecting and each request take at most `answer_limit`.
+/// A blocking connection to one node. Connecting and each request take at most `reply_timeout`.
 class node_connection {
 public:
   node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where);

@@ -118,28 +118,28 @@ public:
   explicit surviving_cluster(disk& files) : slots{files}, files_{files} {}
 
   caf::error read(const std::vector<fs::path>& directories, const cluster& file, terminal_progress& shown) {
-    for (auto& each : directories) {
-      if (auto wrong = locks_.emplace_back().acquire(each))
+    for (auto& directory : directories) {
+      if (auto wrong = locks_.emplace_back().acquire(directory))
         return wrong;
       std::error_code none;
-      if (!fs::exists(each / data_directory::identity_file, none))
-        return invalid_input(each.string() + ": is not a data directory of a node: it has no file 'identity'");
-      auto found = read_message<schema::Identity>(files_, each / data_directory::identity_file);
+      if (!fs::exists(directory / data_directory::identity_file, none))
+        return invalid_input(directory.string() + ": is not a data directory of a node: it has no file 'identity'");
+      auto found = read_message<schema::Identity>(files_, directory / data_directory::identity_file);
       if (!found)
         return found.error();
-      if (auto wrong = mismatch(each, **found, file))
+      if (auto wrong = mismatch(directory, **found, file))
         return invalid_input(*wrong);
-      auto from = origin_in((*found)->getAgreement().cStr());
+      auto from = origin_in((*found)->getSharedSettings().cStr());
       if (!names.empty() && from != origin_)
-        return invalid_input(
-          fmt::format("{}: belongs to a different cluster than {}: one was restored from {}, the other from {}", each.string(),
-                      directories.front().string(), from.empty() ? "nothing" : from, origin_.empty() ? "nothing" : origin_));
+        return invalid_input(fmt::format(
+          "{}: belongs to a different cluster than {}: one was restored from {}, the other from {}", directory.string(),
+          directories.front().string(), from.empty() ? "nothing" : from, origin_.empty() ? "nothing" : origin_));
       origin_ = from;
       names.emplace_back((*found)->getNode().cStr());
-      if (!fs::is_directory(each / "acceptor", none))
+      if (!fs::is_directory(directory / "acceptor", none))
         continue;
       auto problem =
-        slots.add({each, (*found)->getCluster().cStr(), names.back()}, shown.of("reading the log in " + each.string()));
+        slots.add({directory, (*found)->getCluster().cStr(), names.back()}, shown.of("reading the log in " + directory.string()));
       shown.clear();
       if (problem)
         return problem;
@@ -150,11 +150,11 @@ public:
   /// Selects the latest valid snapshot. Prints a warning for each later snapshot that is unusable.
   void find_snapshot(const std::vector<fs::path>& directories, const cluster& config, terminal_progress& shown) {
     std::vector<std::pair<slot_number, fs::path>> all;
-    for (auto& each : directories)
-      if (auto names = files_.list(each / "replica"))
+    for (auto& directory : directories)
+      if (auto names = files_.list(directory / "replica"))
         for (auto& name : *names)
           if (auto slot = snapshot_slot(name))
-            all.emplace_back(*slot, each / "replica" / name);
+            all.emplace_back(*slot, directory / "replica" / name);
     std::sort(all.begin(), all.end(), std::greater<>{});
     for (auto& [slot, path] : all) {
       auto problem = check_state(files_, path, config, shown);
@@ -172,12 +172,12 @@ public:
 
 private:
   /// The state machine must compute the same state again, so its options must not differ.
-  static std::optional<std::string> mismatch(const fs::path& directory, schema::Identity::Reader x, const cluster& file) {
-    if (auto reason = data_directory::check_format(x))
+  static std::optional<std::string> mismatch(const fs::path& directory, schema::Identity::Reader identity, const cluster& file) {
+    if (auto reason = data_directory::check_format(identity))
       return directory.string() + ": " + *reason;
     auto same = file;
-    same.origin = origin_in(x.getAgreement().cStr());
-    auto differs = change_since(without_members(x.getAgreement().cStr()), without_members(shared_settings_of(same)));
+    same.origin = origin_in(identity.getSharedSettings().cStr());
+    auto differs = change_since(without_members(identity.getSharedSettings().cStr()), without_members(shared_settings_of(same)));
     if (differs)
       return fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(), differs->first,
                          differs->second);
@@ -200,8 +200,8 @@ void print_summary(const surviving_cluster& found, const std::vector<surviving_s
   if (slots.size() > 0)
     std::cout << ", the last one is " << slots.end() - 1;
   std::cout << "\n";
-  for (auto& each : gaps)
-    std::cout << "GAP: slots " << each.first << " to " << each.end - 1 << " are in no log\n";
+  for (auto& gap : gaps)
+    std::cout << "GAP: slots " << gap.first << " to " << gap.end - 1 << " are in no log\n";
   std::cout
     << "Acknowledged writes may be missing, and writes that were never acknowledged may be present: too few logs survive to "
        "prove which values were decided."
@@ -216,13 +216,13 @@ bool is_within(const fs::path& path, const fs::path& parent) {
 
 /// Returns the new cluster. Its configuration is decided, so other nodes of a cluster file are not members.
 cluster single_node_cluster(const cluster& file, const std::string& name, const std::vector<std::string>& from) {
-  auto x = file;
-  std::erase_if(x.nodes, [&](auto& each) { return each.name != name; });
-  auto members = x.members().latest().nodes();
+  auto config = file;
+  std::erase_if(config.nodes, [&](auto& node) { return node.name != name; });
+  auto members = config.members().latest().nodes();
   members.front().since = 1;
-  x.decided = x.first_members = configurations{configuration{1, members}};
-  x.origin = fmt::format("surviving data of {}, {:016x}", fmt::join(from, ", "), random_number());
-  return x;
+  config.decided = config.first_members = configurations{configuration{1, members}};
+  config.origin = fmt::format("surviving data of {}, {:016x}", fmt::join(from, ", "), random_number());
+  return config;
 }
 
 } // namespace
@@ -233,9 +233,9 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
   local_disk files;
   if (auto problem = check_target_directory(files, directory))
     return failure(synod::text_of(problem));
-  for (auto& each : options.directories)
-    if (is_within(directory, each))
-      return failure(directory.string() + ": is within " + each.string() + ", which must not change");
+  for (auto& source_directory : options.directories)
+    if (is_within(directory, source_directory))
+      return failure(directory.string() + ": is within " + source_directory.string() + ", which must not change");
   surviving_cluster found{files};
   if (auto wrong = found.read(options.directories, file, shown))
     return failure(synod::text_of(wrong));
@@ -255,8 +255,8 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
                          {"accepted", slots.size()},
                          {"end", slots.end()},
                          {"gaps", nlohmann::json::array()}};
-  for (auto& each : gaps)
-    summary["gaps"].push_back({{"first", each.first}, {"last", each.end - 1}});
+  for (auto& gap : gaps)
+    summary["gaps"].push_back({{"first", gap.first}, {"last", gap.end - 1}});
   if (!gaps.empty() && !options.past_gaps)
     return failure(fmt::format("stopped at the gap from slot {} to {}: nothing was created; --past-gaps continues after gaps",
                                gaps.front().first, gaps.front().end - 1));

@@ -13,14 +13,14 @@ namespace synod::ctl {
 namespace {
 
 /// Returns the configured roles of the node that reported no status.
-std::vector<std::string> silent_roles(const answer& from) {
+std::vector<std::string> silent_roles(const node_report& from) {
   auto silent = from.node.roles;
   for (auto role : from.status->getRoles())
     std::erase(silent, std::string{role.getRole().cStr()});
   return silent;
 }
 
-nlohmann::json json_of(const answer& got) {
+nlohmann::json json_of(const node_report& got) {
   auto& status = got.status;
   nlohmann::json result{
     {"node", got.node.name}, {"address", to_string(got.node.address)}, {"reached", static_cast<bool>(status)}};
@@ -41,18 +41,18 @@ nlohmann::json json_of(const answer& got) {
     }
   for (auto& role : silent_roles(got))
     result["silent"].push_back(role);
-  for (auto each : status->getConnections())
-    result["connections"][each.getNode().cStr()] = each.getUp();
+  for (auto link : status->getConnections())
+    result["connections"][link.getNode().cStr()] = link.getUp();
   return result;
 }
 
-using answers_ref = const std::vector<answer>&;
+using reports_ref = const std::vector<node_report>&;
 
 /// Returns the highest value of an entry on any node, or `nullopt` if no node reports it.
-std::optional<int64_t> highest(answers_ref answers, const std::string& role, const std::string& entry) {
+std::optional<int64_t> highest(reports_ref reports, const std::string& role, const std::string& entry) {
   std::optional<int64_t> max_value;
-  for (auto& each : answers)
-    max_value = std::max(max_value, number_of(each, role, entry));
+  for (auto& report : reports)
+    max_value = std::max(max_value, number_of(report, role, entry));
   return max_value;
 }
 
@@ -60,87 +60,88 @@ std::optional<int64_t> lag_of(std::optional<int64_t> max_value, std::optional<in
   return max_value && own ? std::optional{*max_value - *own} : std::nullopt;
 }
 
-bool leads(const answer& x) {
-  return text_of(x, "leader", "state") == "active";
+bool leads(const node_report& report) {
+  return text_of(report, "leader", "state") == "active";
 }
 
-std::string connections_of(const answer& x) {
+std::string connections_of(const node_report& report) {
   std::string up, down;
-  for (auto each : x.status->getConnections()) {
-    auto& to = each.getUp() ? up : down;
-    to += (to.empty() ? "" : " ") + std::string{each.getNode().cStr()};
+  for (auto link : report.status->getConnections()) {
+    auto& to = link.getUp() ? up : down;
+    to += (to.empty() ? "" : " ") + std::string{link.getNode().cStr()};
   }
   return up + (down.empty() ? "" : (up.empty() ? "" : ", ") + std::string{"not with "} + down);
 }
 
-std::string nodes_table(answers_ref answers) {
-  table x{{{"node", false}, {"address", false}, {"version", false}, {"uptime"}, {"memory MiB"}, {"connected with", false}}};
-  for (auto& each : answers) {
-    auto& status = each.status;
+std::string nodes_table(reports_ref reports) {
+  table rows{{{"node", false}, {"address", false}, {"version", false}, {"uptime"}, {"memory MiB"}, {"connected with", false}}};
+  for (auto& report : reports) {
+    auto& status = report.status;
     auto resident = status ? static_cast<int64_t>(status->getResidentBytes()) : 0;
-    x.add({each.node.name, to_string(each.node.address), status ? status->getVersion().cStr() : "",
-           status ? duration_text(status->getUptimeMs()) : "", resident > 0 ? mib(resident) : "",
-           status ? connections_of(each) : "unreachable"});
+    rows.add({report.node.name, to_string(report.node.address), status ? status->getVersion().cStr() : "",
+              status ? duration_text(status->getUptimeMs()) : "", resident > 0 ? mib(resident) : "",
+              status ? connections_of(report) : "unreachable"});
   }
-  return x.text();
+  return rows.text();
 }
 
-std::string leaders_table(answers_ref answers) {
-  table x{{{"leader", false}, {"state", false}, {"ballot", false}, {"decided below"}, {"proposals"}, {"watches", false}}};
-  for (auto& each : answers)
-    if (role_of(each, "leader"))
-      x.add({each.node.name, cell(text_of(each, "leader", "state")), cell(text_of(each, "leader", "ballot")),
-             cell(number_of(each, "leader", "decided below")), cell(number_of(each, "leader", "proposals")),
-             cell(text_of(each, "leader", "watches"))});
-  return x.empty() ? "" : "\n" + x.text();
+std::string leaders_table(reports_ref reports) {
+  table rows{
+    {{"leader", false}, {"state", false}, {"ballot", false}, {"decided below"}, {"proposals"}, {"watched ballot", false}}};
+  for (auto& report : reports)
+    if (role_of(report, "leader"))
+      rows.add({report.node.name, cell(text_of(report, "leader", "state")), cell(text_of(report, "leader", "ballot")),
+                cell(number_of(report, "leader", "decided below")), cell(number_of(report, "leader", "proposals")),
+                cell(text_of(report, "leader", "watched ballot"))});
+  return rows.empty() ? "" : "\n" + rows.text();
 }
 
-std::string replicas_table(answers_ref answers) {
-  table x{{{"replica", false}, {"slot_out"}, {"lag"}, {"durable below"}, {"snapshots MiB"}, {"commands"}, {"sessions"}}};
-  auto max_value = highest(answers, "replica", "slot_out");
-  for (auto& each : answers)
-    if (role_of(each, "replica")) {
-      auto slot_out = number_of(each, "replica", "slot_out");
-      x.add({each.node.name, cell(slot_out), cell(lag_of(max_value, slot_out)), cell(number_of(each, "replica", "durable below")),
-             mib(number_of(each, "replica", "snapshot bytes")), cell(number_of(each, "replica", "commands performed")),
-             cell(number_of(each, "replica", "sessions"))});
+std::string replicas_table(reports_ref reports) {
+  table rows{{{"replica", false}, {"slot_out"}, {"lag"}, {"durable below"}, {"snapshots MiB"}, {"commands"}, {"sessions"}}};
+  auto max_value = highest(reports, "replica", "slot_out");
+  for (auto& report : reports)
+    if (role_of(report, "replica")) {
+      auto slot_out = number_of(report, "replica", "slot_out");
+      rows.add({report.node.name, cell(slot_out), cell(lag_of(max_value, slot_out)),
+                cell(number_of(report, "replica", "durable below")), mib(number_of(report, "replica", "snapshot bytes")),
+                cell(number_of(report, "replica", "commands performed")), cell(number_of(report, "replica", "sessions"))});
     }
-  return x.empty() ? "" : "\n" + x.text();
+  return rows.empty() ? "" : "\n" + rows.text();
 }
 
-std::string acceptors_table(answers_ref answers) {
-  table x{
+std::string acceptors_table(reports_ref reports) {
+  table rows{
     {{"acceptor", false}, {"ballot", false}, {"highest slot"}, {"lag"}, {"decided below"}, {"first kept slot"}, {"log MiB"}}};
-  auto max_value = highest(answers, "acceptor", "highest slot");
-  for (auto& each : answers)
-    if (role_of(each, "acceptor")) {
-      auto slot = number_of(each, "acceptor", "highest slot");
-      x.add({each.node.name, cell(text_of(each, "acceptor", "ballot")), cell(slot), cell(lag_of(max_value, slot)),
-             cell(number_of(each, "acceptor", "decided below")), cell(number_of(each, "acceptor", "first kept slot")),
-             mib(number_of(each, "acceptor", "log bytes"))});
+  auto max_value = highest(reports, "acceptor", "highest slot");
+  for (auto& report : reports)
+    if (role_of(report, "acceptor")) {
+      auto slot = number_of(report, "acceptor", "highest slot");
+      rows.add({report.node.name, cell(text_of(report, "acceptor", "ballot")), cell(slot), cell(lag_of(max_value, slot)),
+                cell(number_of(report, "acceptor", "decided below")), cell(number_of(report, "acceptor", "first kept slot")),
+                mib(number_of(report, "acceptor", "log bytes"))});
     }
-  return x.empty() ? "" : "\n" + x.text();
+  return rows.empty() ? "" : "\n" + rows.text();
 }
 
-std::string gateways_table(answers_ref answers) {
-  table x{{{"gateway", false}, {"port"}, {"clients"}, {"commands"}, {"timed out"}, {"waiting"}}};
-  for (auto& each : answers)
-    if (role_of(each, "gateway"))
-      x.add({each.node.name, cell(number_of(each, "gateway", "port")), cell(number_of(each, "gateway", "clients")),
-             cell(number_of(each, "gateway", "commands")), cell(number_of(each, "gateway", "commands timed out")),
-             cell(number_of(each, "gateway", "commands waiting"))});
-  return x.empty() ? "" : "\n" + x.text();
+std::string gateways_table(reports_ref reports) {
+  table rows{{{"gateway", false}, {"port"}, {"clients"}, {"commands"}, {"timed out"}, {"waiting"}}};
+  for (auto& report : reports)
+    if (role_of(report, "gateway"))
+      rows.add({report.node.name, cell(number_of(report, "gateway", "port")), cell(number_of(report, "gateway", "clients")),
+                cell(number_of(report, "gateway", "commands")), cell(number_of(report, "gateway", "commands timed out")),
+                cell(number_of(report, "gateway", "commands waiting"))});
+  return rows.empty() ? "" : "\n" + rows.text();
 }
 
 /// Lists all status entries of user-defined roles.
-std::string other_roles(answers_ref answers) {
+std::string other_roles(reports_ref reports) {
   const std::set<std::string> known{"leader", "replica", "acceptor", "gateway"};
   std::string all;
-  for (auto& each : answers)
-    for (auto role : each.status ? each.status->getRoles() : capnp::List<schema::RoleStatus>::Reader{}) {
+  for (auto& report : reports)
+    for (auto role : report.status ? report.status->getRoles() : capnp::List<schema::RoleStatus>::Reader{}) {
       if (known.contains(role.getRole().cStr()))
         continue;
-      all += fmt::format("\n{} of node {}:", role.getRole().cStr(), each.node.name);
+      all += fmt::format("\n{} of node {}:", role.getRole().cStr(), report.node.name);
       const char* separator = " ";
       for (auto entry : role.getEntries()) {
         all += fmt::format("{}{} {}", separator, entry.getName().cStr(),
@@ -159,13 +160,13 @@ constexpr const char* legend =
   "durable below: all lower slots are in two snapshots of the replica; first kept slot: all lower slots were truncated;\n"
   "memory: resident size of the node's process.\n";
 
-std::string active_leaders_text(answers_ref answers) {
+std::string active_leaders_text(reports_ref reports) {
   std::string all;
-  for (auto& each : answers)
-    if (leads(each)) {
-      auto lease = text_of(each, "leader", "lease").value_or("off");
-      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", each.node.name, cell(text_of(each, "leader", "ballot")),
-                         lease == "off" ? "" : ", lease " + lease);
+  for (auto& report : reports)
+    if (leads(report)) {
+      auto lease = text_of(report, "leader", "lease").value_or("off");
+      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", report.node.name,
+                         cell(text_of(report, "leader", "ballot")), lease == "off" ? "" : ", lease " + lease);
     }
   return all;
 }
@@ -174,86 +175,89 @@ constexpr uint64_t connected_after_ms = 5000; // of uptime: until then nodes may
 
 } // namespace
 
-std::vector<problem> problems_of(answers_ref answers, uint64_t window, bool asked_all_nodes) {
+std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   std::vector<problem> all;
-  auto has_just_started = [](const answer& x) { return x.status && x.status->getUptimeMs() < connected_after_ms; };
-  auto may_lack_connection = [&](const std::string& node) { // An unreachable node is reported separately.
-    return std::any_of(answers.begin(), answers.end(),
-                       [&](auto& x) { return x.node.name == node && (!x.status || has_just_started(x)); });
+  auto has_just_started = [](const node_report& report) {
+    return report.status && report.status->getUptimeMs() < connected_after_ms;
   };
-  auto max_value = highest(answers, "replica", "slot_out");
-  for (auto& each : answers) {
-    auto& name = each.node.name;
+  auto may_lack_connection = [&](const std::string& node) { // An unreachable node is reported separately.
+    return std::any_of(reports.begin(), reports.end(),
+                       [&](auto& report) { return report.node.name == node && (!report.status || has_just_started(report)); });
+  };
+  auto max_value = highest(reports, "replica", "slot_out");
+  for (auto& node_status : reports) {
+    auto& name = node_status.node.name;
     auto report = [&](const char* code, std::string text) { all.push_back({code, name, std::move(text)}); };
-    if (!each.status) {
+    if (!node_status.status) {
       report("not-reached", fmt::format("node {} at {} is unreachable: {}; check the node's process, its address and the network",
-                                        name, to_string(each.node.address), each.problem));
+                                        name, to_string(node_status.node.address), node_status.problem));
       continue;
     }
-    for (auto& role : silent_roles(each))
+    for (auto& role : silent_roles(node_status))
       report("role-silent",
              fmt::format("role {} of node {} is not running or does not answer; check the node's log", role, name));
-    for (auto link : each.status->getConnections())
+    for (auto link : node_status.status->getConnections())
       if (link.getProblem().size() > 0)
-        report("node-refused", fmt::format("node {} rejects node {}: {}; check the logs of both nodes", name,
+        report("node-refused", fmt::format("node {} refuses node {}: {}; check the logs of both nodes", name,
                                            link.getNode().cStr(), link.getProblem().cStr()));
-      else if (!link.getUp() && !has_just_started(each) && !may_lack_connection(link.getNode().cStr()))
+      else if (!link.getUp() && !has_just_started(node_status) && !may_lack_connection(link.getNode().cStr()))
         report("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
                                             name, link.getNode().cStr()));
-    if (text_of(each, "leader", "majority") == "does not answer")
+    if (text_of(node_status, "leader", "majority") == "does not answer")
       report("no-majority", fmt::format("no majority of acceptors answers the leader of node {}, so it cannot decide commands; "
                                         "start or reconnect the missing acceptors",
                                         name));
-    if (auto decided = number_of(each, "leader", "decided below");
-        asked_all_nodes && leads(each) && max_value && decided && *decided - *max_value >= static_cast<int64_t>(window))
+    if (auto decided = number_of(node_status, "leader", "decided below");
+        covers_all_nodes && leads(node_status) && max_value && decided && *decided - *max_value >= static_cast<int64_t>(window))
       report("not-performed",
              fmt::format("slots below {} are decided, but no replica has performed slot {}; check the logs of the replicas",
                          *decided, *max_value));
-    if (auto lag = lag_of(max_value, number_of(each, "replica", "slot_out")); lag && *lag >= static_cast<int64_t>(window))
+    if (auto lag = lag_of(max_value, number_of(node_status, "replica", "slot_out")); lag && *lag >= static_cast<int64_t>(window))
       report("replica-behind",
              fmt::format(
                "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",
                name, *lag));
-    if (auto count = number_of(each, "replica", "snapshots fetched without catching up"); count && *count >= 3)
+    if (auto count = number_of(node_status, "replica", "repeated snapshot installs"); count && *count >= 3)
       report("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots without catching up; raise "
                                               "snapshot-rate of [replica], or spare-limit of [acceptor]",
                                               name, *count));
-    if (auto waits = number_of(each, "acceptor", "pending write ms"); waits && *waits >= silent_disk_ms)
+    if (auto waits = number_of(node_status, "acceptor", "pending write ms"); waits && *waits >= silent_disk_ms)
       report("disk-silent",
              fmt::format("the acceptor of node {} has waited {} for a disk write; check the disk's health and load", name,
                          duration_text(static_cast<uint64_t>(*waits))));
-    if (text_of(each, "acceptor", "full") == "yes")
+    if (text_of(node_status, "acceptor", "full") == "yes")
       report("disk-full",
              fmt::format("the disk of node {} is full, so its acceptor refuses new values; free disk space or enlarge the disk",
                          name));
   }
-  auto has_leader = std::any_of(answers.begin(), answers.end(), [](auto& x) { return role_of(x, "leader").has_value(); });
-  if (asked_all_nodes && has_leader && std::none_of(answers.begin(), answers.end(), leads))
+  auto has_leader =
+    std::any_of(reports.begin(), reports.end(), [](auto& report) { return role_of(report, "leader").has_value(); });
+  if (covers_all_nodes && has_leader && std::none_of(reports.begin(), reports.end(), leads))
     all.push_back(
       {"no-leader", "", "no reachable leader is active; check that a majority of acceptors is running and connected"});
   return all;
 }
 
-nlohmann::json status_json(answers_ref answers, uint64_t window, bool asked_all_nodes) {
+nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto all = nlohmann::json::array();
-  auto problems = problems_of(answers, window, asked_all_nodes);
-  for (auto& each : answers) {
-    all.push_back(json_of(each));
+  auto problems = problems_of(reports, window, covers_all_nodes);
+  for (auto& report : reports) {
+    all.push_back(json_of(report));
     auto& listed = all.back()["problems"] = nlohmann::json::array();
-    for (auto& x : problems)
-      if (x.node.empty() || x.node == each.node.name)
-        listed.push_back({{"code", x.code}, {"text", x.text}});
+    for (auto& problem : problems)
+      if (problem.node.empty() || problem.node == report.node.name)
+        listed.push_back({{"code", problem.code}, {"text", problem.text}});
   }
   return all;
 }
 
-std::string status_text(answers_ref answers, uint64_t window, bool asked_all_nodes) {
-  auto text = active_leaders_text(answers) + nodes_table(answers) + leaders_table(answers) + replicas_table(answers)
-              + acceptors_table(answers) + gateways_table(answers) + other_roles(answers) + legend;
-  auto problems = problems_of(answers, window, asked_all_nodes);
+std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
+  auto text = active_leaders_text(reports) + nodes_table(reports) + leaders_table(reports) + replicas_table(reports)
+              + acceptors_table(reports) + gateways_table(reports) + other_roles(reports) + legend;
+  auto problems = problems_of(reports, window, covers_all_nodes);
   text += problems.empty() ? "" : "\n";
-  for (auto& each : problems)
-    text += "PROBLEM: " + each.text + "\n";
+  for (auto& problem : problems)
+    text += "PROBLEM: " + problem.text + "\n";
   return text;
 }
 

@@ -1,7 +1,7 @@
 // synod-ctl status.
 #pragma once
 
-#include "asking.hpp"
+#include "status_request.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -17,14 +17,14 @@ struct problem {
   std::string text; ///< states the problem and what to do
 };
 
-/// Returns the problems in `answers`. A lag of `window` slots or more is a problem. Cluster-wide checks run only if
-/// `asked_all_nodes`.
-std::vector<problem> problems_of(const std::vector<answer>& answers, uint64_t window, bool asked_all_nodes = true);
+/// Returns the problems in `reports`. A lag of `window` slots or more is a problem. Cluster-wide checks run only if
+/// `covers_all_nodes`.
+std::vector<problem> problems_of(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
 
 /// Returns the status and the problems of each node as JSON.
-nlohmann::json status_json(const std::vector<answer>& answers, uint64_t window, bool asked_all_nodes = true);
+nlohmann::json status_json(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
 
 /// Returns one table per role with one row per node, followed by one line per problem.
-std::string status_text(const std::vector<answer>& answers, uint64_t window, bool asked_all_nodes = true);
+std::string status_text(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
 
 } // namespace synod::ctl

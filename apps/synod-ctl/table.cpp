@@ -9,9 +9,9 @@ namespace synod::ctl {
 
 void table::add(std::vector<std::string> cells) {
   cells.resize(columns_.size());
-  for (auto& each : cells)
-    if (each.empty())
-      each = "-";
+  for (auto& cell : cells)
+    if (cell.empty())
+      cell = "-";
   lines_.push_back(std::move(cells));
 }
 

@@ -216,7 +216,7 @@ def bad_input(cluster, path, scratch):
 
 
 def node_not_restored(path):
-    """A restored cluster rejects a node that was not restored, because it would vote as if nothing had been decided."""
+    """A restored cluster refuses a node that was not restored, because it would vote as if nothing had been decided."""
     with Restored("abc", path) as cluster:
         cluster.terminate("c")
         subprocess.run(["rm", "-r", cluster.data("c")], check=True)

@@ -309,8 +309,8 @@ class Cluster:
         return {x["node"]: x for x in json.loads(ended.stdout)}
 
     def refusal(self, at, of):
-        """Returns why node `at` rejects node `of` according to its status, or an empty string."""
-        begin = "node %s rejects node %s: " % (at, of)
+        """Returns why node `at` refuses node `of` according to its status, or an empty string."""
+        begin = "node %s refuses node %s: " % (at, of)
         texts = [x["text"] for x in self.status().get(at, {}).get("problems", [])]
         return "".join(x[len(begin):] for x in texts if x.startswith(begin))
 

@@ -11,9 +11,9 @@ public:
 
   caf::behavior make_behavior() override {
     return {
-      [this](const synod::peer& x) {
-        if (x.role == "flooder" && x.node != own_)
-          others_[x.node] = caf::actor_cast<caf::actor>(x.handle);
+      [this](const synod::peer& change) {
+        if (change.role == "flooder" && change.node != own_)
+          others_[change.node] = caf::actor_cast<caf::actor>(change.handle);
       },
       [this](synod::status_atom) {
         if (++status_requests_ == 2) // The node sends the first one when it starts, the test sends the second one.

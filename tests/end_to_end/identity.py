@@ -44,7 +44,7 @@ def write_keys(cluster, node, prefix, count):
 
 
 def two_directories_emptied():
-    """A node that still has its data rejects a majority of wiped nodes."""
+    """A node that still has its data refuses a majority of wiped nodes."""
     with Cluster() as cluster:
         cluster.wait_for_service()
         write_keys(cluster, "a", "old", 20)
@@ -70,7 +70,7 @@ def reports_wiped(cluster, at, of):
 
 
 def one_directory_emptied():
-    """Any wiped node is rejected, and is accepted again when its directory is back."""
+    """Any wiped node is refused, and is accepted again when its directory is back."""
     with Cluster(extra='[gateway]\nrequest-timeout = "1s"\n') as cluster:
         cluster.wait_for_service()
         for lost, other, third in ("abc", "bca", "cab"):
@@ -83,7 +83,7 @@ def one_directory_emptied():
             os.rename(cluster.data(lost), cluster.data(lost) + ".kept")
             cluster.start(lost, third)
             wait_until(lambda: reports_wiped(cluster, third, lost), "node %s accepts the wiped node %s" % (third, lost))
-            wait_until(lambda: cluster.refusal(lost, third) != "", "node %s does not report why it is rejected" % lost)
+            wait_until(lambda: cluster.refusal(lost, third) != "", "node %s does not report why it is refused" % lost)
             for at in (lost, third):
                 check(not cluster.status()[at]["connections"][third if at == lost else lost], "the wiped node is connected")
                 try:
@@ -103,7 +103,7 @@ def one_directory_emptied():
 
 
 def repaired_with_wrong_addresses():
-    """A rejected node returns with its own directory but wrong peer addresses. The peers then connect to it."""
+    """A refused node returns with its own directory but wrong peer addresses. The peers then connect to it."""
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.kill("a")  # Normally node a opens the connections.
@@ -124,7 +124,7 @@ def repaired_with_wrong_addresses():
         for other in "bc":
             wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a").split("cannot work with node ")[-1],
                        "node %s does not connect with a" % other, 40)
-        wait_until(lambda: not any(cluster.refusal(at, of) for at, of in ("ab", "ac", "ba", "ca")), "status still reports the rejection")
+        wait_until(lambda: not any(cluster.refusal(at, of) for at, of in ("ab", "ac", "ba", "ca")), "status still reports the refusal")
         check(cluster.client("a", timeout=20).retry("SET", "k", "v") == "OK", "node a does not serve")
 
 
@@ -222,7 +222,7 @@ def other_members():
         cluster.config = five_file
         cluster.start("c", "d", "e")
         cluster.wait_for_service(["a", "b", "c", "d", "e"])
-        # Each group is a majority according to its own file. The groups must reject each other.
+        # Each group is a majority according to its own file. The groups must refuse each other.
         for at, other in (("c", "a"), ("c", "b")):
             wait_until(lambda: "the cluster files differ" in cluster.refusal(at, other), "nodes %s and %s connect" % (at, other))
         for at in "ac":

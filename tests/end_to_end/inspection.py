@@ -97,7 +97,7 @@ def explain_old_slot(cluster, slot):
     check("in its log; it keeps times only" in ctl(cluster, "explain", str(slot))[1], "explain must mention the missing times")
     c = cluster.client("a")
     deadline = time.monotonic() + 60
-    while any(role(explain(cluster, slot), name, "acceptor")["state"] != "collected" for name in "abc"):
+    while any(role(explain(cluster, slot), name, "acceptor")["state"] != "truncated" for name in "abc"):
         check(time.monotonic() < deadline, "the slot is not truncated: %s" % explain(cluster, slot))
         c.pipeline([["SET", "key:%d" % k, "x" * 1000] for k in range(500)])
     check("has truncated the slot" in ctl(cluster, "explain", str(slot))[1], "explain must mention the truncation")

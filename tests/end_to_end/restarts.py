@@ -12,7 +12,7 @@ DOWN = 3  # seconds; the others' reconnect backoff grows meanwhile, so they conn
 def ballots(cluster, name):
     """Returns two ballots of the node's leader: its own if it is active (else None), and the one that it watches."""
     leader = cluster.status().get(name, {}).get("roles", {}).get("leader", {})
-    return leader.get("ballot") if leader.get("state") == "active" else None, leader.get("watches")
+    return leader.get("ballot") if leader.get("state") == "active" else None, leader.get("watched ballot")
 
 
 def main():

@@ -16,12 +16,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     x.subject.receive(bytes.substr(at, chunk_size), {});
     do {
       for (; answered < x.services_.all.size(); ++answered)
-        at % 3 == 0 ? x.answer_list(answered, {1, 2}) : x.answer(answered, "OK");
+        at % 3 == 0 ? x.report_list(answered, {1, 2}) : x.answer(answered, "OK");
       x.out();
     } while (x.subject.resume());
   }
-  for (auto& each : x.services_.all)
-    if (x.services_.known_users && each.what.starts_with("decide set "))
+  for (auto& item : x.services_.all)
+    if (x.services_.known_users && item.what.starts_with("decide set "))
       std::abort(); // The only user has no right to write.
   return 0;
 }

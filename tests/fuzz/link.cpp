@@ -64,9 +64,9 @@ public:
 
 private:
   template <class... Ts>
-  std::string encoded(Ts... xs) {
+  std::string encoded(Ts... values) {
     std::vector<char> bytes;
-    static_cast<void>(caf::binary_serializer{system_, bytes}(xs...));
+    static_cast<void>(caf::binary_serializer{system_, bytes}(values...));
     return {bytes.begin(), bytes.end()};
   }
 
@@ -106,7 +106,7 @@ private:
     add(frame, {type, 0, 0, number, input.ConsumeIntegralInRange<caf::actor_id>(0, 9), to}, payload);
     damage(frame, input);
     if (input.ConsumeBool())
-      add(bytes, {basp::message_type::direct_message, basp::header::named_receiver_flag, 0, 0, 0, basp_link::piece_receiver},
+      add(bytes, {basp::message_type::direct_message, basp::header::named_receiver_flag, 0, 0, 0, basp_link::chunk_receiver},
           {frame.begin(), frame.end()});
     else
       bytes.insert(bytes.end(), frame.begin(), frame.end());

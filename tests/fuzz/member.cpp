@@ -156,7 +156,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   auto config = std::make_shared<cluster>(local_cluster(3, 1, known));
   config->role_options["acceptor"].set("segment-size", int64_t{64 << 10});
   config->role_options["leader"].set("lease", int64_t{input.ConsumeBool() ? 500 : 0});
-  simulation::platter storage{1, 0};
+  simulation::simulated_disk storage{1, 0};
   auto files = storage.plug();
   test::actor_world world;
   world.max_steps = 10'000;

@@ -78,7 +78,7 @@ int unknown(std::string_view name) {
 }
 
 const mutant* mutant_of(std::string_view name) {
-  auto found = std::find_if(mutants().begin(), mutants().end(), [&](auto& x) { return x.name == name; });
+  auto found = std::find_if(mutants().begin(), mutants().end(), [&](auto& mutant) { return mutant.name == name; });
   return found == mutants().end() ? nullptr : &*found;
 }
 
@@ -110,8 +110,8 @@ int main(int argc, char** argv) {
       all_found &= WIFEXITED(status) && WEXITSTATUS(status) == 0;
     ++free;
   };
-  for (auto& each : mutants()) {
-    if (!names.empty() && std::find(names.begin(), names.end(), each.name) == names.end())
+  for (auto& mutant : mutants()) {
+    if (!names.empty() && std::find(names.begin(), names.end(), mutant.name) == names.end())
       continue;
     if (free == 0)
       wait_for_one();
@@ -123,7 +123,7 @@ int main(int argc, char** argv) {
       return 1;
     }
     if (process == 0) {
-      auto found = find(each, as_table, recorded_seed(table, each));
+      auto found = find(mutant, as_table, recorded_seed(table, mutant));
       std::fflush(stdout);
       ::_exit(found ? 0 : 1);
     }

@@ -15,7 +15,7 @@ import workload
 from cluster import Failure, ReplyError
 from history import CHECKS, ITEM, Window, value_of
 from sites import Sites
-from watch import MIN_SAMPLES, MIB, Sample, Watch, disk_bound
+from resources import MIN_SAMPLES, MIB, Sample, Watch, disk_bound
 
 DISKFULL = "DISKFULL the command was not performed: the disks of too many nodes are full (a, b)"
 UNKNOWN_OUTCOME = "UNKNOWN no majority has answered"

@@ -14,7 +14,7 @@ import time
 from collections import Counter, deque
 
 from cluster import Failure, check
-from watch import DISK_RESERVE
+from resources import DISK_RESERVE
 
 PAUSE = (0.5, 4.0)  # seconds between two faults
 TWO_SHARE = 0.35  # probability that a second fault is added

@@ -7,7 +7,7 @@ import time
 from cluster import Cluster, check, ctl, wait_until
 from disks import Disk
 from members import change, join
-from watch import DISK, OPTIONS
+from resources import DISK, OPTIONS
 
 LEAVE_LIMIT = 30  # seconds for a removed node to exit
 FULL_REPORT_LIFETIME = 10.0  # seconds; a report of a full disk stays valid for 5 s at leaders, then for 5 s at replicas

@@ -42,11 +42,11 @@ double percentile(std::vector<double> times, double share) {
 /// Submits an append to the disk thread and waits for its completion.
 class blocking_appender {
 public:
-  caf::error wait_for(disk& files, const disk::records& x) {
+  caf::error wait_for(disk& files, const disk::records& records) {
     done_ = false;
     files.submit(disk::lane::durable,
-                 [this, &x] {
-                   failure_ = x.append();
+                 [this, &records] {
+                   failure_ = records.append();
                    done_ = true;
                    done_.notify_one();
                    return caf::error{};

@@ -101,7 +101,7 @@ public:
   template <class... Ts>
   size_t count() const {
     return static_cast<size_t>(
-      std::count_if(inbox.begin(), inbox.end(), [](auto& each) { return each.content.template match_elements<Ts...>(); }));
+      std::count_if(inbox.begin(), inbox.end(), [](auto& element) { return element.content.template match_elements<Ts...>(); }));
   }
 
   std::deque<received> inbox;
@@ -125,7 +125,7 @@ public:
       state_->inbox.push_back({view.move_content_to_message(), current_sender()});
       return caf::message{};
     });
-    set_exit_handler([this](caf::exit_msg& x) { quit(x.reason); });
+    set_exit_handler([this](caf::exit_msg& exit_message) { quit(exit_message.reason); });
     return {[](caf::sys_atom) {}};
   }
 
@@ -151,8 +151,8 @@ public:
 
   /// Sends to `to` as this probe.
   template <class Handle, class... Ts>
-  void send(const Handle& to, Ts&&... xs) {
-    caf::send_as(actor_, caf::actor_cast<caf::actor>(to), std::forward<Ts>(xs)...);
+  void send(const Handle& to, Ts&&... values) {
+    caf::send_as(actor_, caf::actor_cast<caf::actor>(to), std::forward<Ts>(values)...);
   }
 
 private:
@@ -167,8 +167,8 @@ using watched_keys = std::vector<std::pair<std::string, uint64_t>>;
 
 inline void write_operations(schema::Operations::Builder operations, const std::vector<std::vector<std::string>>& commands) {
   operation_writer packed;
-  for (auto& each : commands)
-    packed.command(each);
+  for (auto& command : commands)
+    packed.command(command);
   packed.write(operations);
 }
 
@@ -234,21 +234,21 @@ inline message<schema::Pvalue> pvalue_of(ballot under, slot_number slot, std::ve
 /// Builds an acceptor's reply to `Learn`.
 inline message<schema::Learned> learned(node_id acceptor, slot_number first, const std::vector<message<schema::Pvalue>>& accepted,
                                         bool with_values, slot_number decided_below, uint64_t ack_offset = 0) {
-  builder<schema::Learned> answer;
-  answer->setAcceptor(acceptor);
-  answer->setFirstSlot(first);
-  answer->setNextSlot(accepted.empty() ? first : accepted.back()->getSlot() + 1);
-  answer->setDecidedBelow(decided_below);
-  answer->setAckOffset(ack_offset);
-  auto list = answer->initAccepted(static_cast<unsigned>(accepted.size()));
-  auto values = answer->initPvalues(with_values ? list.size() : 0);
+  builder<schema::Learned> reply;
+  reply->setAcceptor(acceptor);
+  reply->setFirstSlot(first);
+  reply->setNextSlot(accepted.empty() ? first : accepted.back()->getSlot() + 1);
+  reply->setDecidedBelow(decided_below);
+  reply->setAckOffset(ack_offset);
+  auto list = reply->initAccepted(static_cast<unsigned>(accepted.size()));
+  auto values = reply->initPvalues(with_values ? list.size() : 0);
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setSlot(accepted[i]->getSlot());
     write(ballot_of(accepted[i]->getBallot()), list[i].initBallot());
     if (with_values)
       values.set(i, accepted[i].as_data());
   }
-  return answer.finish();
+  return reply.finish();
 }
 
 /// Returns a configuration in which every node is acceptor, leader and replica.

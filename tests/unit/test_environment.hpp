@@ -32,8 +32,8 @@ public:
   std::unique_ptr<state_machine> make_state_machine() override { return nullptr; }
   spdlog::logger& log() override { return log_; }
   bool wants_events() override { return true; }
-  void report(const event& x) override {
-    auto line = to_string(x);
+  void report(const event& reported) override {
+    auto line = to_string(reported);
     if (recent_)
       recent_->log({"test", spdlog::level::debug, line});
     events += line + '\n';

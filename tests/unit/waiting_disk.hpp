@@ -23,7 +23,7 @@ public:
   /// Simulates a process restart: drops the queued jobs and reopens the disk.
   void plug() {
     asked.clear();
-    files_ = platter.plug([this](disk::lane lane, std::function<caf::error()> work, disk::completion done) {
+    files_ = simulated_disk.plug([this](disk::lane lane, std::function<caf::error()> work, disk::completion done) {
       asked.push_back({lane, std::move(work), std::move(done)});
       if (!waits)
         finish_one();
@@ -34,7 +34,7 @@ public:
 
   /// Completes the oldest queued job, optionally of one lane only.
   void finish_one(std::optional<disk::lane> of = std::nullopt) {
-    auto found = std::find_if(asked.begin(), asked.end(), [&](auto& x) { return !of || x.lane == *of; });
+    auto found = std::find_if(asked.begin(), asked.end(), [&](auto& request) { return !of || request.lane == *of; });
     if (found == asked.end())
       throw std::runtime_error{"no disk job is queued"};
     auto next = std::move(*found);
@@ -43,10 +43,10 @@ public:
   }
 
   size_t count(disk::lane of) const {
-    return static_cast<size_t>(std::count_if(asked.begin(), asked.end(), [&](auto& x) { return x.lane == of; }));
+    return static_cast<size_t>(std::count_if(asked.begin(), asked.end(), [&](auto& request) { return request.lane == of; }));
   }
 
-  simulation::platter platter{1, 0};
+  simulation::simulated_disk simulated_disk{1, 0};
   std::deque<job> asked;
   bool waits = false;
 

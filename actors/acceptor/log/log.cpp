@@ -83,7 +83,7 @@ std::optional<disk::records> write_ahead_log::next_write() {
     prepared_ = {};
   }
   std::vector<queued_record> batch;
-  auto end = std::find_if(queue_.begin(), queue_.end(), [&](auto& x) { return x.where.segment != number; });
+  auto end = std::find_if(queue_.begin(), queue_.end(), [&](auto& queued) { return queued.where.segment != number; });
   if (end == queue_.end()) {
     batch.swap(queue_);
   } else {
@@ -99,24 +99,24 @@ std::optional<disk::records> write_ahead_log::next_write() {
 disk::records write_ahead_log::to_write(std::vector<queued_record> batch, record_number durable) const {
   auto& first = batch.front().where;
   auto& last = batch.back().where;
-  disk::records x{file_, first.offset, last.offset + last.bytes - first.offset, {}};
+  disk::records item{file_, first.offset, last.offset + last.bytes - first.offset, {}};
   struct written {
     std::vector<queued_record> records;
     std::vector<record_header> headers;
   };
-  x.parts = [all = std::make_shared<written>(written{std::move(batch), {}}), durable, token = segments_->token()] {
+  item.parts = [all = std::make_shared<written>(written{std::move(batch), {}}), durable, token = segments_->token()] {
     std::vector<std::span<const std::byte>> parts;
     all->headers.clear();
     all->headers.reserve(all->records.size());
     parts.reserve(2 * all->records.size());
-    for (auto& each : all->records) {
-      all->headers.push_back(header_of(each.number, durable, each.kind, each.content, token));
+    for (auto& record : all->records) {
+      all->headers.push_back(header_of(record.number, durable, record.kind, record.content, token));
       parts.push_back(std::as_bytes(std::span{&all->headers.back(), 1}));
-      parts.push_back(std::as_bytes(each.content->words()));
+      parts.push_back(std::as_bytes(record.content->words()));
     }
     return parts;
   };
-  return x;
+  return item;
 }
 
 std::optional<disk_work> write_ahead_log::next_segment() {

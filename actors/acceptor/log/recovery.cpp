@@ -21,14 +21,14 @@ enum class header_class { nothing, unfinished, later };
 header_class classify_header(std::span<const std::byte> bytes, record_number missing) {
   if (bytes.size() < record_header_bytes)
     return header_class::nothing;
-  record_header x;
-  std::memcpy(&x, bytes.data(), sizeof x);
+  record_header header;
+  std::memcpy(&header, bytes.data(), sizeof header);
   // Leftovers in a reused segment have lower sequence numbers.
-  if (x.sequence < missing || x.durable >= x.sequence || !schema_of(x.kind))
+  if (header.sequence < missing || header.durable >= header.sequence || !schema_of(header.kind))
     return header_class::nothing;
-  if (x.durable < missing)
+  if (header.durable < missing)
     return header_class::unfinished;
-  return x.sequence > missing ? header_class::later : header_class::nothing;
+  return header.sequence > missing ? header_class::later : header_class::nothing;
 }
 
 caf::error write_bytes(disk::file& to, size_t offset, std::span<const std::byte> bytes) {

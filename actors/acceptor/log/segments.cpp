@@ -166,15 +166,15 @@ caf::expected<std::vector<block_ptr>> log_segments::read(disk& files, const std:
   found.reserve(where.size());
   std::unique_ptr<disk::file> file;
   uint64_t number = 0;
-  for (auto& each : where) {
-    if (!file || each.segment != number) { // Most reads stay within one segment.
-      auto opened = open(files, each.segment);
+  for (auto& position : where) {
+    if (!file || position.segment != number) { // Most reads stay within one segment.
+      auto opened = open(files, position.segment);
       if (!opened)
         return opened.error();
       file = std::move(*opened);
-      number = each.segment;
+      number = position.segment;
     }
-    auto content = read_record(*file, path_of(number), each, options_.token);
+    auto content = read_record(*file, path_of(number), position, options_.token);
     if (!content)
       return content.error();
     found.push_back(std::move(*content));

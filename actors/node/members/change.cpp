@@ -16,16 +16,16 @@ public:
   explicit draft(const configuration& current)
     : number_{current.number() + 1}, nodes_{current.nodes()}, removed_{current.removed()} {}
 
-  std::optional<std::string> add(const std::string& name, const guest_finder& guests) {
+  std::optional<std::string> add(const std::string& name, const joiner_finder& joiners) {
     if (find(name) != nodes_.end())
       return fmt::format("node '{}' is already a member", name);
-    auto* joined = guests(name);
-    lacks_guest_ = !joined;
+    auto* joined = joiners(name);
+    lacks_joiner_ = !joined;
     if (!joined)
       return fmt::format("node '{}' has not joined: start it with --join and a cluster file that lists a running member", name);
     auto added = *joined;
     added.since = number_;
-    auto same_id = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.id == added.id; });
+    auto same_id = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& node) { return node.id == added.id; });
     if (same_id != nodes_.end())
       return fmt::format("node '{}' has id {}, like node '{}': ids must be unique", name, added.id, same_id->name);
     if (auto problem = address_error(added.name, added.host, added.port))
@@ -56,7 +56,7 @@ public:
     return std::nullopt;
   }
 
-  bool lacks_guest() const { return lacks_guest_; }
+  bool lacks_joiner() const { return lacks_joiner_; }
 
   configuration finish() {
     std::sort(nodes_.begin(), nodes_.end(), [](auto& a, auto& b) { return a.id < b.id; });
@@ -68,37 +68,37 @@ private:
     if (host.empty() || port == 0 || is_any_address(host))
       return fmt::format("expected an address (HOST:PORT) at which other nodes can reach node '{}', found {}:{}", name, host,
                          port);
-    for (auto& each : nodes_)
-      if (each.name != name && each.host == host && each.port == port)
-        return fmt::format("the address is in use: node '{}' is at {}:{}", each.name, host, port);
+    for (auto& node : nodes_)
+      if (node.name != name && node.host == host && node.port == port)
+        return fmt::format("the address is in use: node '{}' is at {}:{}", node.name, host, port);
     return std::nullopt;
   }
 
   std::vector<member>::iterator find(const std::string& name) {
-    return std::find_if(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.name == name; });
+    return std::find_if(nodes_.begin(), nodes_.end(), [&](auto& node) { return node.name == name; });
   }
 
   std::string unknown(const std::string& name) const {
     std::string names;
-    for (auto& each : nodes_)
-      names += (names.empty() ? "" : ", ") + each.name;
+    for (auto& node : nodes_)
+      names += (names.empty() ? "" : ", ") + node.name;
     return fmt::format("unknown node '{}'; members are: {}", name, names);
   }
 
   uint64_t number_;
   std::vector<member> nodes_;
   node_set removed_;
-  bool lacks_guest_ = false;
+  bool lacks_joiner_ = false;
 };
 
 } // namespace
 
-changed_configuration change(const configuration& current, schema::Change::Reader request, const guest_finder& guests) {
+changed_configuration change(const configuration& current, schema::Change::Reader request, const joiner_finder& joiners) {
   draft next{current};
   std::optional<std::string> problem;
   switch (request.which()) {
     case schema::Change::ADD_NODE:
-      problem = next.add(request.getAddNode().cStr(), guests);
+      problem = next.add(request.getAddNode().cStr(), joiners);
       break;
     case schema::Change::REMOVE_NODE:
       problem = next.remove(request.getRemoveNode().cStr());
@@ -106,18 +106,18 @@ changed_configuration change(const configuration& current, schema::Change::Reade
     case schema::Change::REPLACE_NODE:
       problem = next.remove(request.getReplaceNode().getNode().cStr());
       if (!problem)
-        problem = next.add(request.getReplaceNode().getBy().cStr(), guests);
+        problem = next.add(request.getReplaceNode().getBy().cStr(), joiners);
       break;
     case schema::Change::SET_ADDRESS: {
-      auto x = request.getSetAddress();
-      problem = next.move(x.getNode().cStr(), x.getHost().cStr(), x.getPort());
+      auto address = request.getSetAddress();
+      problem = next.move(address.getNode().cStr(), address.getHost().cStr(), address.getPort());
       break;
     }
     default:
       problem = "the request is not a configuration change";
   }
   if (problem)
-    return {{}, std::move(problem), next.lacks_guest()};
+    return {{}, std::move(problem), next.lacks_joiner()};
   auto made = next.finish();
   auto refusal = check_successor(made, current);
   return {std::move(made), std::move(refusal), false};
@@ -126,7 +126,7 @@ changed_configuration change(const configuration& current, schema::Change::Reade
 std::optional<std::string> missing_quorum(const configuration& next, const node_set& reachable) {
   auto among = [&](const node_set& members) {
     return static_cast<size_t>(
-      std::count_if(members.begin(), members.end(), [&](auto each) { return reachable.contains(each); }));
+      std::count_if(members.begin(), members.end(), [&](auto member) { return reachable.contains(member); }));
   };
   auto needed = next.quorum(phase::accept).needed();
   if (auto alive = among(next.acceptors()); alive < needed)

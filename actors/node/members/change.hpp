@@ -17,11 +17,11 @@ struct changed_configuration {
   bool is_temporary = false;          ///< the node to add has not joined, so the same request may succeed later
 };
 
-/// Returns the guest of that name as its hello described it, or null. A guest is a connected node that is not a member.
-using guest_finder = std::function<const member*(const std::string& name)>;
+/// Returns the joiner of that name as its hello described it, or null. A joiner is a connected node that is not a member.
+using joiner_finder = std::function<const member*(const std::string& name)>;
 
 /// Applies a request to add, remove or replace a node, or to set its address. Proposes nothing.
-changed_configuration change(const configuration& current, schema::Change::Reader request, const guest_finder& guests);
+changed_configuration change(const configuration& current, schema::Change::Reader request, const joiner_finder& joiners);
 
 /// Returns `nullopt` if `reachable` contains a quorum of the acceptors, a leader and a replica of `next`. Otherwise returns
 /// a text that says which is missing.

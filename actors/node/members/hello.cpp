@@ -35,7 +35,7 @@ message<schema::Hello> hello_exchange::make(const std::vector<std::string>* role
   built->setCluster(config_->name);
   built->setNode(self().name);
   built->setToken(token_);
-  built->setAgreement(shared_settings_);
+  built->setSharedSettings(shared_settings_);
   built->setId(self_);
   built->setHost(self().address.host);
   built->setPort(self().address.port);
@@ -47,7 +47,7 @@ message<schema::Hello> hello_exchange::make(const std::vector<std::string>* role
   if (!refusal.empty())
     built->setRefusal(refusal);
   if (roles) {
-    built->setTakes(true);
+    built->setAccepts(true);
     auto names = built->initRoles(static_cast<unsigned>(roles->size()));
     for (unsigned i = 0; i < names.size(); ++i)
       names.set(i, (*roles)[i]);
@@ -99,7 +99,7 @@ std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader h
     return fmt::format(
       "the nodes belong to different clusters: local configuration {} conflicts with the peer's configuration {}",
       latest().number(), configuration_number_of(hello));
-  std::string here = shared_settings_, there = hello.getAgreement().cStr();
+  std::string here = shared_settings_, there = hello.getSharedSettings().cStr();
   if (origin_in(here) != origin_in(there)) {
     auto described = [](const std::string& origin) { return origin.empty() ? "not restored" : "restored from " + origin; };
     return fmt::format("the data directories differ: local=\"{}\" peer=\"{}\"; restore the same backup for every node",
@@ -134,16 +134,16 @@ std::optional<std::string> hello_exchange::check_directories(schema::Hello::Read
 bool hello_exchange::has_seen_later_start(schema::Hello::Reader hello) const {
   if (hello.getCluster() != config_->name.c_str())
     return false;
-  for (auto each : hello.getKnown().getNodes())
-    if (each.getNode() == self().name.c_str() && each.getToken() == token_ && each.getStart() != 0)
-      return !known_->own.contains({each.getStart(), each.getRecord()});
+  for (auto node : hello.getKnown().getNodes())
+    if (node.getNode() == self().name.c_str() && node.getToken() == token_ && node.getStart() != 0)
+      return !known_->own.contains({node.getStart(), node.getRecord()});
   return false;
 }
 
 peer_identities::tokens hello_exchange::directories_in(schema::Hello::Reader hello) const {
   auto reported = tokens_of(hello.getKnown());
-  std::erase_if(reported, [this](auto& each) {
-    auto* node = config_->find(each.first);
+  std::erase_if(reported, [this](auto& entry) {
+    auto* node = config_->find(entry.first);
     return !node || node->id == self_ || !is_remembered(*node);
   });
   if (auto* sender = sender_of(hello); sender && is_remembered(*sender))

@@ -21,14 +21,14 @@ constexpr std::chrono::milliseconds pause{500};
 constexpr int rounds_between_messages = 20;
 
 /// Returns why this node cannot join the sender's cluster, or `nullopt`.
-std::optional<std::string> check_cluster(const cluster& file, const node_description& self, schema::Hello::Reader x) {
-  if (x.getCluster() != file.name.c_str())
-    return fmt::format("the peer belongs to cluster '{}', expected '{}'", x.getCluster().cStr(), file.name);
+std::optional<std::string> check_cluster(const cluster& file, const node_description& self, schema::Hello::Reader hello) {
+  if (hello.getCluster() != file.name.c_str())
+    return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), file.name);
   auto now = file;
-  now.origin = origin_in(x.getAgreement().cStr()); // Cluster files do not contain the origin.
-  if (auto differs = disagreement(without_members(shared_settings_of(now)), without_members(x.getAgreement().cStr())))
+  now.origin = origin_in(hello.getSharedSettings().cStr()); // Cluster files do not contain the origin.
+  if (auto differs = disagreement(without_members(shared_settings_of(now)), without_members(hello.getSharedSettings().cStr())))
     return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
-  auto reported = configurations_of(x.getConfigurations());
+  auto reported = configurations_of(hello.getConfigurations());
   if (reported.empty())
     return "the peer sent no configuration";
   if (reported.knows(self.id) || reported.latest().removed().contains(self.id) || reported.latest().find(self.name))
@@ -64,17 +64,17 @@ caf::expected<join_info> fetch_join_info(const cluster& file, const std::string&
   for (int round = 0;; ++round) {
     if (auto secrets = read_secrets(file.secret_file)) // The operator may correct the file while this node waits.
       present.secrets = std::move(*secrets);
-    for (auto& each : file.nodes) {
-      if (each.id == own.id)
+    for (auto& node : file.nodes) {
+      if (node.id == own.id)
         continue;
-      auto hello = request_hello(asker, present, each.address);
+      auto hello = request_hello(asker, present, node.address);
       if (hello) {
         if (auto reason = check_cluster(file, own, **hello))
-          return invalid_input(fmt::format("cannot join through node {} at {}: {}", each.name, to_string(each.address), *reason));
-        return join_info{configurations_of((*hello)->getConfigurations()), origin_in((*hello)->getAgreement().cStr())};
+          return invalid_input(fmt::format("cannot join through node {} at {}: {}", node.name, to_string(node.address), *reason));
+        return join_info{configurations_of((*hello)->getConfigurations()), origin_in((*hello)->getSharedSettings().cStr())};
       }
       if (round % rounds_between_messages == 0)
-        std::cerr << "waiting for node " << each.name << " at " << to_string(each.address) << ": " << text_of(hello.error())
+        std::cerr << "waiting for node " << node.name << " at " << to_string(node.address) << ": " << text_of(hello.error())
                   << std::endl;
     }
     asker->receive([] {}, caf::after(pause) >> [] {});

@@ -10,23 +10,23 @@ namespace synod {
 
 namespace {
 
-node_description description_of(const member& x, const cluster& file) {
-  node_description found{x.name, x.id, {x.host, x.port}, {}, x.roles};
-  if (auto* known = file.find(x.name))
+node_description description_of(const member& node, const cluster& file) {
+  node_description found{node.name, node.id, {node.host, node.port}, {}, node.roles};
+  if (auto* known = file.find(node.name))
     found.resp = known->resp;
   return found;
 }
 
 /// Returns one line for each node with a Paxos role. Other roles may differ between cluster files.
-std::string paxos_member_lines(const configuration& x) {
+std::string paxos_member_lines(const configuration& members) {
   std::string text;
-  for (auto& each : x.nodes()) {
+  for (auto& node : members.nodes()) {
     std::string roles;
     for (auto* role : {"acceptor", "leader", "replica"})
-      if (each.has(role))
+      if (node.has(role))
         roles.append(" ").append(role);
     if (!roles.empty())
-      text += fmt::format("{} {}{}\n", each.id, each.name, roles);
+      text += fmt::format("{} {}{}\n", node.id, node.name, roles);
   }
   return text;
 }
@@ -41,7 +41,7 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory)
   if (!found)
     return found.error();
   auto reported = configurations_of((*found)->getLast());
-  auto initial = configurations_of((*found)->getBeginning());
+  auto initial = configurations_of((*found)->getInitial());
   if (reported.empty())
     return damaged_message(directory / file_name);
   all_ = std::move(reported);
@@ -71,7 +71,7 @@ bool membership::may_leave(node_id node) const {
 
 std::function<caf::error()> membership::remember(disk& files, const std::filesystem::path& directory) const {
   builder<schema::KnownConfigurations> known;
-  write(initial_, known->initBeginning());
+  write(initial_, known->initInitial());
   write(all_, known->initLast());
   known->setLeft(left_);
   return
@@ -86,18 +86,18 @@ bool follows(const configurations& later, const configurations& earlier) {
 }
 
 cluster membership::now(const cluster& file, node_id self) const {
-  auto x = file;
-  x.decided = all_;
-  x.first_members = initial_;
+  auto current = file;
+  current.decided = all_;
+  current.first_members = initial_;
   if (number() == 0 && !initial_.empty())
-    return x; // Until the first change, the addresses of the cluster file apply.
-  x.nodes.clear();
-  for (auto& each : all_.latest().nodes())
-    if (each.id != self)
-      x.nodes.push_back(description_of(each, file));
+    return current; // Until the first change, the addresses of the cluster file apply.
+  current.nodes.clear();
+  for (auto& node : all_.latest().nodes())
+    if (node.id != self)
+      current.nodes.push_back(description_of(node, file));
   if (auto* own = file.find(self))
-    x.nodes.push_back(*own);
-  return x;
+    current.nodes.push_back(*own);
+  return current;
 }
 
 std::optional<std::string> membership::role_mismatch(const cluster& file, node_id self) const {
@@ -117,18 +117,18 @@ std::vector<std::string> membership::address_mismatches(const cluster& file, nod
   std::vector<std::string> all;
   if (number() == 0) // Until the first change, the addresses of the cluster file apply.
     return all;
-  for (auto& each : file.nodes) {
-    auto* known = all_.latest().find(each.id);
-    auto here = to_string(each.address);
+  for (auto& node : file.nodes) {
+    auto* known = all_.latest().find(node.id);
+    auto here = to_string(node.address);
     auto decided = known ? to_string(endpoint{known->host, known->port}) : here;
     if (decided == here)
       continue;
-    all.push_back(each.id == self
+    all.push_back(node.id == self
                     ? fmt::format("this node listens at {} (cluster file), but other nodes first try {}; "
                                   "to update the configuration, run synod-ctl set-address {} {}",
-                                  here, decided, each.name, here)
+                                  here, decided, node.name, here)
                     : fmt::format("node {} is at {} in the cluster file, and at {} in configuration {}: trying both addresses",
-                                  each.name, here, decided, number()));
+                                  node.name, here, decided, number()));
   }
   return all;
 }
@@ -137,17 +137,17 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
   if (number() == 0)
     return std::nullopt;
   auto& now = all_.latest();
-  for (auto& each : file.nodes) {
-    auto* known = now.find(each.name);
+  for (auto& node : file.nodes) {
+    auto* known = now.find(node.name);
     if (!known)
-      return fmt::format("the cluster file names node '{}', which is not in configuration {}", each.name, now.number());
-    if (known->id != each.id)
-      return fmt::format("node '{}' has id {} in the cluster file, and {} in configuration {}", each.name, each.id, known->id,
+      return fmt::format("the cluster file names node '{}', which is not in configuration {}", node.name, now.number());
+    if (known->id != node.id)
+      return fmt::format("node '{}' has id {} in the cluster file, and {} in configuration {}", node.name, node.id, known->id,
                          now.number());
   }
-  for (auto& each : now.nodes())
-    if (!file.find(each.name))
-      return fmt::format("configuration {} has node '{}', which the cluster file does not name", now.number(), each.name);
+  for (auto& node : now.nodes())
+    if (!file.find(node.name))
+      return fmt::format("configuration {} has node '{}', which the cluster file does not name", now.number(), node.name);
   return std::nullopt;
 }
 

@@ -64,15 +64,15 @@ node::behavior_type node::make_behavior() {
   return {
     [this](const message<schema::Hello>& hello, const handles& roles) { return on_hello(hello, roles); },
     [this](tick_atom, node_id other) { other == options_.self ? on_tick() : connect(other); },
-    [](const io_completed& x) { x.then(x.failure); },
+    [](const io_completed& completion) { completion.then(completion.failure); },
     [this](const message<schema::Performed>& reported) { on_performed(reported); },
     [this](const message<schema::Durable>& reported) { on_durable(reported); },
     [this](const message<schema::Change>& requested) { return on_change(requested); },
-    [this](const message<schema::Query>& x) { forward_to_replica(caf::make_message(x)); },
-    [this](const message<schema::AskSnapshot>& x) { forward_to_replica(caf::make_message(x)); },
+    [this](const message<schema::Query>& query) { forward_to_replica(caf::make_message(query)); },
+    [this](const message<schema::AskSnapshot>& request) { forward_to_replica(caf::make_message(request)); },
     [this](caf::get_atom) { return hello_.opening(); },
-    [this](status_atom) { return ask_roles([](auto& x) { return x.name != actor_directory_name; }, status_atom_v); },
-    [this](explain_atom, uint64_t slot) { return ask_roles([](auto& x) { return x.explains; }, explain_atom_v, slot); },
+    [this](status_atom) { return ask_roles([](auto& item) { return item.name != actor_directory_name; }, status_atom_v); },
+    [this](explain_atom, uint64_t slot) { return ask_roles([](auto& item) { return item.explains; }, explain_atom_v, slot); },
   };
 }
 
@@ -159,41 +159,41 @@ void node::abandon_attempt(node_id other) {
     connect_later(other);
 }
 
-std::optional<std::string> node::check_reply(node_id other, const schema::Hello::Reader& answer) const {
-  if (auto* sender = hello_.sender_of(answer); sender && sender->id != other)
+std::optional<std::string> node::check_reply(node_id other, const schema::Hello::Reader& hello) const {
+  if (auto* sender = hello_.sender_of(hello); sender && sender->id != other)
     return "the address belongs to node '" + sender->name + "'";
-  if (auto why = hello_.check(answer))
+  if (auto why = hello_.check(hello))
     return why;
-  if (answer.getId() != other)
-    return std::string{"the address belongs to node '"} + answer.getNode().cStr() + "'";
+  if (hello.getId() != other)
+    return std::string{"the address belongs to node '"} + hello.getNode().cStr() + "'";
   return std::nullopt;
 }
 
-/// Returns whether the answer comes from the intended peer and is not itself a refusal. A different node at that address must get
+/// Returns whether the reply comes from the intended peer and is not itself a refusal. A different node at that address must get
 /// no refusal, because it may have a valid link to this node.
-bool node::needs_refusal(node_id other, const schema::Hello::Reader& answer) const {
-  auto* sender = hello_.sender_of(answer);
-  return sender && sender->id == other && answer.getRefusal().size() == 0;
+bool node::needs_refusal(node_id other, const schema::Hello::Reader& hello) const {
+  auto* sender = hello_.sender_of(hello);
+  return sender && sender->id == other && hello.getRefusal().size() == 0;
 }
 
-/// Sends a hello, and calls `then` with the answer if neither node refuses the other.
+/// Sends a hello, and calls `then` with the reply if neither node refuses the other.
 void node::send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
                       std::function<void(const message<schema::Hello>&, const handles&)> then) {
   request(to, hello_timeout, hello, roles)
     .then(
-      [this, other, to, then = std::move(then)](const message<schema::Hello>& answer, const handles& peer_roles) {
-        if (exit_if_older_copy(*answer))
+      [this, other, to, then = std::move(then)](const message<schema::Hello>& peer_hello, const handles& peer_roles) {
+        if (exit_if_older_copy(*peer_hello))
           return;
         if (!links_.contains(other)) {
           events_.ignored("hello reply", "the peer was removed", {{"peer", node_ref{other}}});
           return remote_link::close_of(caf::actor_cast<caf::strong_actor_ptr>(to));
         }
-        auto why = check_reply(other, *answer);
-        if (!why && learn(configurations_of(answer->getConfigurations())))
-          why = check_reply(other, *answer);
+        auto why = check_reply(other, *peer_hello);
+        if (!why && learn(configurations_of(peer_hello->getConfigurations())))
+          why = check_reply(other, *peer_hello);
         if (why)
-          return disconnect(other, to, *why, needs_refusal(other, *answer));
-        then(answer, peer_roles);
+          return disconnect(other, to, *why, needs_refusal(other, *peer_hello));
+        then(peer_hello, peer_roles);
       },
       [this, other, to](const caf::error&) {
         events_.delayed("hello", "the peer did not reply", {{"peer", node_ref{other}}});
@@ -206,8 +206,8 @@ void node::send_hello(node_id other, const node_actor& to, const message<schema:
 
 /// Step 1 of the hello. Nodes that are already connected skip step 2.
 void node::start_hello(node_id other, const node_actor& to) {
-  send_hello(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>& answer, const handles&) {
-    store_identities(hello_.directories_in(*answer), [this, other, to] { exchange_roles(other, to); });
+  send_hello(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>& hello, const handles&) {
+    store_identities(hello_.directories_in(*hello), [this, other, to] { exchange_roles(other, to); });
   });
 }
 
@@ -217,9 +217,9 @@ void node::exchange_roles(node_id other, const node_actor& to) {
   if (found == links_.end() || !found->second.is_connecting)
     return;
   send_hello(other, to, accepting(), role_handles(),
-             [this, other, to](const message<schema::Hello>& answer, const handles& roles) {
+             [this, other, to](const message<schema::Hello>& hello, const handles& roles) {
                links_.at(other).is_connecting = false;
-               if (!link_up(other, caf::actor_cast<caf::strong_actor_ptr>(to), *answer, roles))
+               if (!link_up(other, caf::actor_cast<caf::strong_actor_ptr>(to), *hello, roles))
                  connect_later(other);
              });
 }
@@ -271,7 +271,7 @@ caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<
   }
   auto promise = make_response_promise<message<schema::Hello>, handles>();
   store_identities(hello_.directories_in(*hello), [this, other, promise, hello, roles, from]() mutable {
-    if (hello->getTakes()) {
+    if (hello->getAccepts()) {
       if (link_up(other, from, *hello, roles)) // Otherwise the connection closes without a reply.
         promise.deliver(accepting(), role_handles());
     } else {
@@ -281,11 +281,11 @@ caf::result<message<schema::Hello>, node::handles> node::on_hello(const message<
   return promise;
 }
 
-/// Creates a link entry for a guest if necessary. Returns false if there are too many guests.
+/// Creates a link entry for a joiner if necessary. Returns false if there are too many joiners.
 bool node::ensure_link(node_id other, const schema::Hello::Reader& hello) {
   if (links_.contains(other))
     return true;
-  if (links_.size() >= config_->nodes.size() + max_guests)
+  if (links_.size() >= config_->nodes.size() + max_joiners)
     return false;
   auto& link = links_[other];
   link.name = hello.getNode().cStr();
@@ -298,7 +298,7 @@ void node::log_stranger(const std::string& name, const std::string& why) {
   if (strangers_.size() >= max_strangers)
     strangers_.clear();
   if (strangers_.insert(name).second)
-    options_.log->warn("rejected a node: {}", why);
+    options_.log->warn("refused a node: {}", why);
 }
 
 /// Records the reason for `status`, and logs it.
@@ -355,7 +355,7 @@ void node::repeat_hellos() {
 }
 
 /// Passes the peer's role handles to the local roles. Returns false, and closes the connection, if it is already lost or there
-/// are too many guests.
+/// are too many joiners.
 bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello_of_other,
                    const handles& roles) {
   if (remote_link::is_gone(actor) || !ensure_link(other, hello_of_other)) {
@@ -380,7 +380,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
   monitor(link.other);
   events_.changed("connected to a peer", "both nodes accepted the hello", {{"peer", node_ref{other}}});
   note_hello(other, hello_of_other);
-  options_.log->info("connected with node {}{}", link.name, link.guest ? ", which is not a member" : "");
+  options_.log->info("connected with node {}{}", link.name, link.joiner ? ", which is not a member" : "");
   auto names = hello_of_other.getRoles();
   if (last_report_ && !options_.members.is_member(options_.self))
     send(caf::actor_cast<node_actor>(link.other), last_report_);
@@ -483,9 +483,9 @@ void node::store_records() {
 void node::check_majority() {
   auto& members = options_.members.all().latest();
   node_set acceptors;
-  for (auto each : reachable())
-    if (members.acceptors().contains(each))
-      acceptors.insert(each);
+  for (auto acceptor : reachable())
+    if (members.acceptors().contains(acceptor))
+      acceptors.insert(acceptor);
   auto has_quorum = members.quorum(phase::accept).satisfied_by(acceptors);
   if (has_majority_ == has_quorum || (!has_majority_ && !has_quorum && clock().now() - started_ < absence_warning_delay))
     return; // After a start, give the other nodes time to connect.
@@ -508,15 +508,15 @@ void node::check_majority() {
 /// Sends a request to the selected roles and combines their replies. Omits roles that do not reply in time.
 template <class... Request>
 node::status_promise node::ask_roles(const std::function<bool(const local_role&)>& is_selected, const Request&... contents) {
-  struct collected_replies {
-    std::vector<message<schema::RoleStatus>> answers;
+  struct gathered_replies {
+    std::vector<message<schema::RoleStatus>> replies;
     size_t missing = 1; // this call itself
   };
   auto promise = make_response_promise<message<schema::NodeStatus>>();
-  auto all = std::make_shared<collected_replies>();
+  auto all = std::make_shared<gathered_replies>();
   auto finish_one = [this, all, promise]() mutable {
     if (--all->missing == 0)
-      promise.deliver(write_status(all->answers));
+      promise.deliver(write_status(all->replies));
   };
   for (auto& role : options_.roles) {
     if (!is_selected(role))
@@ -524,8 +524,8 @@ node::status_promise node::ask_roles(const std::function<bool(const local_role&)
     ++all->missing;
     request(role.handle, role_status_timeout, contents...)
       .then(
-        [all, finish_one](const message<schema::RoleStatus>& answer) mutable {
-          all->answers.push_back(answer);
+        [all, finish_one](const message<schema::RoleStatus>& status) mutable {
+          all->replies.push_back(status);
           finish_one();
         },
         [finish_one](const caf::error&) mutable { finish_one(); });

@@ -5,7 +5,7 @@
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/transport/connector.hpp"
-#include "synod/actors/node/transport/rejected_peers.hpp"
+#include "synod/actors/node/transport/refused_peers.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/events.hpp"
@@ -31,15 +31,15 @@ namespace synod {
 /// Maintains the links to other nodes, and sends each local role a `peer` message when a role becomes reachable or unreachable.
 /// Roles therefore never deal with addresses or connections.
 ///
-/// Of two members, the one that was added later connects; on a tie, the one whose name sorts first. A guest (a joining or removed
-/// node) connects to all members. The hello (hello.hpp) has two steps: the nodes check each other, then exchange their role
-/// handles. A lost connection is retried with backoff and yields new handles. After learning a data directory or a configuration,
-/// a node repeats step 1 with all peers. They learn it too, or disconnect if it conflicts with what they know.
+/// Of two members, the one that was added later connects; on a tie, the one whose name sorts first. A joiner (a joining or
+/// removed node) connects to all members. The hello (hello.hpp) has two steps: the nodes check each other, then exchange their
+/// role handles. A lost connection is retried with backoff and yields new handles. After learning a data directory or a
+/// configuration, a node repeats step 1 with all peers. They learn it too, or disconnect if it conflicts with what they know.
 ///
 /// The node learns configurations from its replica and from hellos (node_members.cpp), and proposes changes for synod-ctl
 /// (node_changes.cpp). A removed node stops when its data is no longer needed (`membership::may_leave`).
 ///
-/// Bounds: one link for each member plus `max_guests`; `max_strangers` names of refused non-members; one change at a time.
+/// Bounds: one link for each member plus `max_joiners`; `max_strangers` names of refused non-members; one change at a time.
 class node : public node_actor::base {
 public:
   struct local_role {
@@ -59,9 +59,9 @@ public:
     uint64_t token = 0;   ///< identifies this node's data directory
     std::shared_ptr<const cluster_keys> keys;
     std::shared_ptr<peer_identities> known;
-    environment* host = nullptr;             ///< receives the events; required, must outlive the node
-    disk* files = nullptr;                   ///< stores `known` and `members`; must outlive the node
-    std::shared_ptr<rejected_peers> refused; ///< handshakes that this node's listener rejected; may be null
+    environment* host = nullptr;            ///< receives the events; required, must outlive the node
+    disk* files = nullptr;                  ///< stores `known` and `members`; must outlive the node
+    std::shared_ptr<refused_peers> refused; ///< handshakes that this node's listener refused; may be null
     std::shared_ptr<spdlog::logger> log;
     std::function<void(const std::string& why)> fatal;            ///< exits the process, e.g. after a role or the disk failed
     std::function<void(const std::string& why)> refuse_directory; ///< exits the process because its directory is an older copy
@@ -83,11 +83,11 @@ private:
   struct link {
     std::string name;
     endpoint address;
-    connector_actor connector;   // null if the peer connects to this node
-    std::optional<member> guest; // set if the peer is not a member; from its hello
-    uint64_t token = 0;          // identifies the peer's data directory; from its hello
-    uint64_t start = 0;          // number of the peer's current start; from its hello
-    caf::strong_actor_ptr other; // the peer's node actor; null while disconnected
+    connector_actor connector;    // null if the peer connects to this node
+    std::optional<member> joiner; // set if the peer is not a member; from its hello
+    uint64_t token = 0;           // identifies the peer's data directory; from its hello
+    uint64_t start = 0;           // number of the peer's current start; from its hello
+    caf::strong_actor_ptr other;  // the peer's node actor; null while disconnected
     std::vector<std::string> roles;
     std::optional<std::string> problem;     // why the peer was refused
     caf::actor_clock::time_point refused{}; // time of the latest refusal
@@ -117,12 +117,12 @@ private:
   void connect_instead(node_id other);
   void connect_later(node_id other);
   void abandon_attempt(node_id other);
-  std::optional<std::string> check_reply(node_id other, const schema::Hello::Reader& answer) const;
+  std::optional<std::string> check_reply(node_id other, const schema::Hello::Reader& hello) const;
   void send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
                   std::function<void(const message<schema::Hello>&, const handles&)> then);
   void start_hello(node_id other, const node_actor& to);
   void exchange_roles(node_id other, const node_actor& to);
-  bool needs_refusal(node_id other, const schema::Hello::Reader& answer) const;
+  bool needs_refusal(node_id other, const schema::Hello::Reader& hello) const;
   void send_refusal(const node_actor& to, const std::string& why);
   void disconnect(node_id other, const node_actor& from, const std::string& why, bool notify_peer);
   bool link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello, const handles& roles);
@@ -176,13 +176,13 @@ private:
   caf::actor role(const std::string& name) const;
 
   static constexpr size_t max_strangers = 64;
-  static constexpr size_t max_guests = 64;
+  static constexpr size_t max_joiners = 64;
 
   options options_;
   event_reporter events_;
   std::shared_ptr<const cluster> config_; // the cluster with its current members
   hello_exchange hello_;
-  std::map<node_id, slot_number> performed_;  // slot_out of the local replica and of the guests' replicas
+  std::map<node_id, slot_number> performed_;  // slot_out of the local replica and of the joiners' replicas
   message<schema::Performed> last_report_;    // the local replica's latest report
   slot_number slots_behind_ = 0;              // the local replica's lag, according to that report
   caf::actor_clock::time_point learned_at_{}; // when this node learned the latest configuration

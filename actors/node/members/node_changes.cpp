@@ -60,7 +60,7 @@ void node::advance(pending_change& pending) {
 }
 
 caf::actor node::role(const std::string& name) const {
-  auto found = std::find_if(options_.roles.begin(), options_.roles.end(), [&](auto& x) { return x.name == name; });
+  auto found = std::find_if(options_.roles.begin(), options_.roles.end(), [&](auto& role) { return role.name == name; });
   return found == options_.roles.end() ? caf::actor{} : found->handle;
 }
 
@@ -92,8 +92,8 @@ void node::propose(pending_change& pending) {
                   members.latest().number(), members.latest_from(), performed == performed_.end() ? 1 : performed->second));
   auto made = change(members.latest(), *pending.requested, [this](const std::string& name) -> const member* {
     for (auto& [other, link] : links_)
-      if (link.other && link.guest && link.name == name && !options_.members.was_removed(other))
-        return &*link.guest;
+      if (link.other && link.joiner && link.name == name && !options_.members.was_removed(other))
+        return &*link.joiner;
     return nullptr;
   });
   if (made.refusal)
@@ -132,11 +132,11 @@ std::optional<std::string> node::quorum_problem(const configuration& next, const
 std::optional<std::string> node::exposed_address(const configuration& next) const {
   if (!config_->secrets.empty())
     return std::nullopt;
-  for (auto& each : next.nodes())
-    if (auto* before = options_.members.all().latest().find(each.id);
-        !is_loopback(each.host) && (!before || before->host != each.host))
+  for (auto& entry : next.nodes())
+    if (auto* before = options_.members.all().latest().find(entry.id);
+        !is_loopback(entry.host) && (!before || before->host != entry.host))
       return fmt::format("others can reach {}:{}, and the cluster has no secret: expected a loopback address, or a secret-file",
-                         each.host, each.port);
+                         entry.host, entry.port);
   return std::nullopt;
 }
 
@@ -153,11 +153,11 @@ std::optional<configuration> node::as_decided(schema::Change::Reader requested, 
 /// Returns a text that names a new replica that lags by more than WINDOW slots, or `nullopt`.
 std::optional<std::string> node::lagging_replica(const configuration& next) const {
   auto own = performed_.at(options_.self);
-  for (auto each : next.replicas()) {
-    auto found = performed_.find(each);
+  for (auto replica : next.replicas()) {
+    auto found = performed_.find(replica);
     auto below = found == performed_.end() ? 1 : found->second;
-    if (!options_.members.is_member(each) && (found == performed_.end() || below + window() < own))
-      return fmt::format("node {} is catching up: it has performed slots below {} of {}", next.find(each)->name, below, own);
+    if (!options_.members.is_member(replica) && (found == performed_.end() || below + window() < own))
+      return fmt::format("node {} is catching up: it has performed slots below {} of {}", next.find(replica)->name, below, own);
   }
   return std::nullopt;
 }
@@ -213,7 +213,7 @@ void node::move_leader(pending_change& pending) {
   }
   builder<schema::Ping> ping;
   ping->setNode(options_.self);
-  ping->setAsksToLead(true);
+  ping->setRequestsElection(true);
   caf::anon_send(caf::actor_cast<leader_actor>(leader), ping.finish());
 }
 

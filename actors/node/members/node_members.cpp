@@ -28,8 +28,8 @@ bool node::learn(const configurations& reported) {
   events_.changed("using a later configuration", "the local replica or a peer reported it",
                   {{"configuration", reported.latest().number()}, {"from_slot", reported.latest_from()}});
   std::vector<std::string> names;
-  for (auto& each : reported.latest().nodes())
-    names.push_back(each.name);
+  for (auto& peer_node : reported.latest().nodes())
+    names.push_back(peer_node.name);
   options_.log->info("configuration {}: {}", reported.latest().number(), fmt::join(names, ", "));
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
   hello_ = hello_exchange{config_, options_.self, options_.token, options_.known};
@@ -60,22 +60,22 @@ void node::store_members() {
 void node::update_links() {
   if (!options_.connects)
     return;
-  for (auto& each : options_.members.all().latest().nodes()) {
-    if (each.id == options_.self)
+  for (auto& peer_node : options_.members.all().latest().nodes()) {
+    if (peer_node.id == options_.self)
       continue;
-    auto& link = links_[each.id];
-    auto fresh = std::exchange(link.name, each.name).empty();
-    link.address = config_->find(each.id)->address;
-    link.guest.reset();
+    auto& link = links_[peer_node.id];
+    auto fresh = std::exchange(link.name, peer_node.name).empty();
+    link.address = config_->find(peer_node.id)->address;
+    link.joiner.reset();
     if (fresh)
       link.lost_at = clock().now();
-    auto connects = !link.connector && !link.other && connects_to(each);
+    auto connects = !link.connector && !link.other && connects_to(peer_node);
     if (connects)
       link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
-    if (link.other && is_remembered(*config_->find(each.id)))
-      store_identities({{each.name, {link.token, link.start}}}, [] {});
+    if (link.other && is_remembered(*config_->find(peer_node.id)))
+      store_identities({{peer_node.name, {link.token, link.start}}}, [] {});
     if (connects && is_running_)
-      connect(each.id);
+      connect(peer_node.id);
   }
 }
 
@@ -96,8 +96,8 @@ bool node::is_needed(node_id other) const {
 }
 
 void node::forget_links() {
-  std::erase_if(links_, [this](auto& each) {
-    auto& [other, link] = each;
+  std::erase_if(links_, [this](auto& entry) {
+    auto& [other, link] = entry;
     if (link.other || is_needed(other))
       return false;
     if (link.connector)
@@ -106,21 +106,21 @@ void node::forget_links() {
   });
 }
 
-/// Records the peer's identity. For a guest, also records the description with which it can be added as a member.
+/// Records the peer's identity. For a joiner, also records the description with which it can be added as a member.
 void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
   auto& link = links_.at(other);
   link.token = hello.getToken();
   link.start = start_of(hello);
   options_.known->note_record(hello.getNode().cStr(), {link.start, hello.getRecord()});
-  link.guest.reset();
+  link.joiner.reset();
   if (options_.members.is_member(other))
     return;
   link.name = hello.getNode().cStr();
-  link.guest = member{other, link.name, hello.getHost().cStr(), hello.getPort(), {}, 0, link.token};
+  link.joiner = member{other, link.name, hello.getHost().cStr(), hello.getPort(), {}, 0, link.token};
   for (auto role : hello.getRoles())
     if (role != actor_directory_name)
-      link.guest->roles.emplace_back(role.cStr());
-  std::sort(link.guest->roles.begin(), link.guest->roles.end());
+      link.joiner->roles.emplace_back(role.cStr());
+  std::sort(link.joiner->roles.begin(), link.joiner->roles.end());
 }
 
 /// Returns this node and the connected peers that have sent something since the given time. A frozen process stays connected for
@@ -136,7 +136,7 @@ node_set node::reachable(caf::actor_clock::time_point active_since) const {
 
 // -- reports from replicas ----------------------------------------------------
 
-// Performed comes from the local replica, with the decided configurations, or from a guest that reports its progress.
+// Performed comes from the local replica, with the decided configurations, or from a joiner that reports its progress.
 void node::on_performed(const message<schema::Performed>& reported) {
   auto from = reported->getNode();
   if (!is_from_local_replica()) {

@@ -10,7 +10,7 @@
 namespace synod {
 
 bool directory_history::contains(start seen) const {
-  auto found = std::find_if(starts.begin(), starts.end(), [&](auto& x) { return x.number == seen.number; });
+  auto found = std::find_if(starts.begin(), starts.end(), [&](auto& start) { return start.number == seen.number; });
   if (found == starts.end())
     return starts.size() >= max_starts && seen.record <= starts.front().record;
   return seen.record <= (found + 1 == starts.end() ? record : found[1].record);
@@ -26,18 +26,18 @@ caf::error peer_identities::open(disk& files, const std::filesystem::path& direc
   auto found = read_message<schema::KnownNodes>(files, path_);
   if (!found)
     return found.error();
-  for (auto each : (*found)->getNodes()) {
-    if (each.getNode().size() == 0 || each.getToken() == 0)
+  for (auto node : (*found)->getNodes()) {
+    if (node.getNode().size() == 0 || node.getToken() == 0)
       return damaged_message(path_);
-    peers_[each.getNode().cStr()] = {each.getToken(), {each.getStart(), each.getRecord()}, true};
+    peers_[node.getNode().cStr()] = {node.getToken(), {node.getStart(), node.getRecord()}, true};
   }
   return write_in_place(files, path_, content()); // An earlier process may have been killed before it had synced it.
 }
 
 std::optional<peer_identities::difference> peer_identities::differs(const tokens& reported) const {
-  for (auto& [node, x] : reported)
-    if (auto found = peers_.find(node); found != peers_.end() && found->second.token != x.token)
-      return difference{node, found->second.token, x.token};
+  for (auto& [node, claim] : reported)
+    if (auto found = peers_.find(node); found != peers_.end() && found->second.token != claim.token)
+      return difference{node, found->second.token, claim.token};
   return std::nullopt;
 }
 
@@ -50,24 +50,24 @@ bool peer_identities::is_older_copy(const std::string& node, const directory_his
 }
 
 bool peer_identities::has(const tokens& reported) const {
-  return std::all_of(reported.begin(), reported.end(), [&](auto& x) {
-    auto found = peers_.find(x.first);
-    return found != peers_.end() && found->second.is_durable && x.second.start <= found->second.latest.number;
+  return std::all_of(reported.begin(), reported.end(), [&](auto& entry) {
+    auto found = peers_.find(entry.first);
+    return found != peers_.end() && found->second.is_durable && entry.second.start <= found->second.latest.number;
   });
 }
 
 std::function<caf::error()> peer_identities::remember(disk& files, const tokens& reported) {
-  for (auto& [node, x] : reported) {
-    auto& known = peers_.try_emplace(node, peer_entry{x.token, {}, false}).first->second;
-    if (x.start > known.latest.number)
-      known = {known.token, {x.start, 0}, false};
+  for (auto& [node, claim] : reported) {
+    auto& known = peers_.try_emplace(node, peer_entry{claim.token, {}, false}).first->second;
+    if (claim.start > known.latest.number)
+      known = {known.token, {claim.start, 0}, false};
   }
   return [&files, path = path_, content = content()] { return write_in_place(files, path, content); };
 }
 
 void peer_identities::remembered(const tokens& reported) {
-  for (auto& [node, x] : reported)
-    if (auto& known = peers_.at(node); x.start == known.latest.number)
+  for (auto& [node, claim] : reported)
+    if (auto& known = peers_.at(node); claim.start == known.latest.number)
       known.is_durable = true;
 }
 
@@ -94,19 +94,19 @@ std::function<caf::error()> peer_identities::remember_records(disk& files) {
 
 peer_identities::tokens peer_identities::all() const {
   tokens reported;
-  for (auto& [node, x] : peers_)
-    reported.emplace(node, x.token);
+  for (auto& [node, known] : peers_)
+    reported.emplace(node, known.token);
   return reported;
 }
 
 void peer_identities::write(schema::KnownNodes::Builder to) const {
   auto list = to.initNodes(static_cast<unsigned>(peers_.size()));
   unsigned i = 0;
-  for (auto& [node, x] : peers_) {
+  for (auto& [node, known] : peers_) {
     list[i].setNode(node);
-    list[i].setStart(x.latest.number);
-    list[i].setRecord(x.latest.record);
-    list[i++].setToken(x.token);
+    list[i].setStart(known.latest.number);
+    list[i].setRecord(known.latest.record);
+    list[i++].setToken(known.token);
   }
 }
 
@@ -118,24 +118,24 @@ block_ptr peer_identities::content() const {
 
 peer_identities::tokens tokens_of(schema::KnownNodes::Reader source) {
   peer_identities::tokens all;
-  for (auto each : source.getNodes())
-    all.emplace(each.getNode().cStr(), peer_identities::directory{each.getToken(), each.getStart()});
+  for (auto node : source.getNodes())
+    all.emplace(node.getNode().cStr(), peer_identities::directory{node.getToken(), node.getStart()});
   return all;
 }
 
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record) {
   directory_history found{{}, record};
-  for (auto each : starts)
-    if (each.getNumber() != 0 && found.starts.size() < directory_history::max_starts)
-      found.starts.push_back({each.getNumber(), each.getRecord()});
+  for (auto start : starts)
+    if (start.getNumber() != 0 && found.starts.size() < directory_history::max_starts)
+      found.starts.push_back({start.getNumber(), start.getRecord()});
   return found;
 }
 
 void write(const directory_history& source, capnp::List<schema::Start>::Builder to) {
   unsigned i = 0;
-  for (auto& each : source.starts) {
-    to[i].setNumber(each.number);
-    to[i++].setRecord(each.record);
+  for (auto& start : source.starts) {
+    to[i].setNumber(start.number);
+    to[i++].setRecord(start.record);
   }
 }
 

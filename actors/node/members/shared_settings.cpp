@@ -18,10 +18,10 @@ constexpr std::string_view window_line_begin = "WINDOW ";
 constexpr std::string_view origin_line_begin = "restored from ";
 
 /// Returns the node's Paxos roles. Other roles may differ between cluster files.
-std::string paxos_roles_of(const member& x) {
+std::string paxos_roles_of(const member& node) {
   std::string roles;
   for (auto* role : {"acceptor", "leader", "replica"})
-    if (x.has(role))
+    if (node.has(role))
       roles.append(" ").append(role);
   return roles;
 }
@@ -36,7 +36,7 @@ std::set<std::string> lines_of(const std::string& text) {
 
 /// Returns the first line of `all` that `others` lacks, or a placeholder.
 std::string first_extra_line(const std::set<std::string>& all, const std::set<std::string>& others) {
-  auto found = std::find_if(all.begin(), all.end(), [&](auto& x) { return !others.contains(x); });
+  auto found = std::find_if(all.begin(), all.end(), [&](auto& line) { return !others.contains(line); });
   return found == all.end() ? "(not set)" : *found;
 }
 
@@ -55,16 +55,16 @@ std::set<std::string> all_lines(const cluster& config) {
   if (!config.origin.empty())
     lines.insert(std::string{origin_line_begin} + config.origin);
   auto members = config.members();
-  for (auto& each : members.latest().nodes())
-    if (auto roles = paxos_roles_of(each); !roles.empty())
-      lines.insert(fmt::format("node {} is '{}' with{}", each.id, each.name, roles));
+  for (auto& node : members.latest().nodes())
+    if (auto roles = paxos_roles_of(node); !roles.empty())
+      lines.insert(fmt::format("node {} is '{}' with{}", node.id, node.name, roles));
   return lines;
 }
 
 std::string joined(const std::set<std::string>& lines) {
   std::string text;
-  for (auto& each : lines)
-    text.append(each).append("\n");
+  for (auto& line : lines)
+    text.append(line).append("\n");
   return text;
 }
 
@@ -76,14 +76,14 @@ std::string shared_settings_of(const cluster& config) {
 
 std::string without_members(const std::string& shared_settings) {
   auto lines = lines_of(shared_settings);
-  std::erase_if(lines, [](auto& x) { return x.starts_with(member_line_begin); });
+  std::erase_if(lines, [](auto& line) { return line.starts_with(member_line_begin); });
   return joined(lines);
 }
 
 std::string origin_in(const std::string& shared_settings) {
-  for (auto& each : lines_of(shared_settings))
-    if (each.starts_with(origin_line_begin))
-      return each.substr(origin_line_begin.size());
+  for (auto& line : lines_of(shared_settings))
+    if (line.starts_with(origin_line_begin))
+      return line.substr(origin_line_begin.size());
   return {};
 }
 
@@ -96,14 +96,14 @@ std::optional<std::pair<std::string, std::string>> disagreement(const std::strin
 
 std::optional<std::pair<std::string, std::string>> change_since(const std::string& stored, const std::string& now) {
   auto before = lines_of(stored), after = lines_of(now);
-  auto has_window = std::any_of(before.begin(), before.end(), [](auto& x) { return x.starts_with(window_line_begin); });
+  auto has_window = std::any_of(before.begin(), before.end(), [](auto& entry) { return entry.starts_with(window_line_begin); });
   std::erase_if(after, [&](const std::string& line) {
     if (line.starts_with(window_line_begin) && !has_window)
       return true;
     if (!line.starts_with(option_line_begin) || before.contains(line))
       return false;
     auto option = line.substr(0, line.find(' ', option_line_begin.size()) + 1);
-    return std::none_of(before.begin(), before.end(), [&](auto& each) { return each.starts_with(option); });
+    return std::none_of(before.begin(), before.end(), [&](auto& entry) { return entry.starts_with(option); });
   });
   if (before == after)
     return std::nullopt;

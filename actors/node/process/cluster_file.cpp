@@ -59,29 +59,29 @@ private:
 
   [[noreturn]] void refuse(const toml::source_region& where, const std::string& what) const { throw error(where, what); }
 
-  static std::string type_of(const toml::node& x) {
+  static std::string type_of(const toml::node& value) {
     std::ostringstream text;
-    text << x.type();
+    text << value.type();
     return text.str();
   }
 
-  std::string text(const toml::node& x, const std::string& key) const {
-    if (auto* value = x.as_string())
+  std::string text(const toml::node& item, const std::string& key) const {
+    if (auto* value = item.as_string())
       return value->get();
-    refuse(x.source(), "key '" + key + "': expected a string, found a value of type " + type_of(x));
+    refuse(item.source(), "key '" + key + "': expected a string, found a value of type " + type_of(item));
   }
 
-  bool flag(const toml::node& x, const std::string& key) const {
-    if (auto* value = x.as_boolean())
+  bool flag(const toml::node& item, const std::string& key) const {
+    if (auto* value = item.as_boolean())
       return value->get();
-    refuse(x.source(), "key '" + key + "': expected true or false, found a value of type " + type_of(x));
+    refuse(item.source(), "key '" + key + "': expected true or false, found a value of type " + type_of(item));
   }
 
   [[noreturn]] void unknown_key(const toml::source_region& where, const std::string& key, const std::string& in,
                                 const std::vector<std::string>& known) const {
     std::string list;
-    for (auto& each : known)
-      list += (list.empty() ? "" : ", ") + each;
+    for (auto& entry : known)
+      list += (list.empty() ? "" : ", ") + entry;
     auto* hint = in.starts_with('[') ? ". Keys for the whole cluster belong above the first table" : "";
     refuse(where, "unknown key '" + key + "' in " + in + "; expected one of: " + (list.empty() ? "(no keys)" : list) + hint);
   }
@@ -152,14 +152,14 @@ private:
       refuse(value.source(),
              "key 'resp-tls': expected a table with 'certificate' and 'key', found a value of type " + type_of(value));
     tls_files files;
-    for (auto&& [key, each] : *table) {
+    for (auto&& [key, setting] : *table) {
       std::string name{key.str()};
       if (name == "certificate")
-        files.certificate = path_in(each, name);
+        files.certificate = path_in(setting, name);
       else if (name == "key")
-        files.key = path_in(each, name);
+        files.key = path_in(setting, name);
       else if (name == "client-authorities")
-        files.client_authorities = path_in(each, name);
+        files.client_authorities = path_in(setting, name);
       else
         unknown_key(key.source(), name, "[resp-tls]", {"certificate", "key", "client-authorities"});
     }
@@ -176,8 +176,8 @@ private:
     }
     if (!found) {
       std::string list;
-      for (auto& [each, definition] : known_.machines())
-        list += (list.empty() ? "" : ", ") + each;
+      for (auto& [machine, definition] : known_.machines())
+        list += (list.empty() ? "" : ", ") + machine;
       refuse(where, "unknown state machine '" + name + "'; expected one of: " + list);
     }
     result_.state_machine = name;
@@ -216,11 +216,11 @@ private:
       std::string name{key.str()};
       if (std::find(others.begin(), others.end(), name) != others.end())
         continue;
-      auto spec = std::find_if(specs.begin(), specs.end(), [&](auto& x) { return x.name == name; });
+      auto spec = std::find_if(specs.begin(), specs.end(), [&](auto& declared) { return declared.name == name; });
       if (spec == specs.end()) {
         auto names = others;
-        for (auto& each : specs)
-          names.push_back(each.name);
+        for (auto& option : specs)
+          names.push_back(option.name);
         unknown_key(key.source(), name, "[" + table_name + "]", names);
       }
       read_option(node, table_name, *spec, into);
@@ -253,8 +253,8 @@ private:
       refuse(value.source(), "key 'node': expected [[node]] tables");
     if (list->size() > max_nodes)
       refuse(value.source(), "more than " + std::to_string(max_nodes) + " nodes");
-    for (auto&& each : *list)
-      read_node(*each.as_table());
+    for (auto&& element : *list)
+      read_node(*element.as_table());
   }
 
   void read_node(const toml::table& table) {
@@ -349,16 +349,16 @@ private:
     auto* list = value.as_array();
     if (!list || list->empty())
       refuse(value.source(), "key 'roles': expected a list of role names");
-    for (auto&& each : *list) {
-      auto role = text(each, "roles");
+    for (auto&& element : *list) {
+      auto role = text(element, "roles");
       if (!known_.role(role) && !known_.accepts_unknown()) {
         std::string names;
         for (auto& [name, definition] : known_.roles())
           names.append(names.empty() ? "" : ", ").append(name);
-        refuse(each.source(), fmt::format("unknown role '{}'; expected one of: {}", role, names));
+        refuse(element.source(), fmt::format("unknown role '{}'; expected one of: {}", role, names));
       }
       if (node.has(role))
-        refuse(each.source(), "role '" + role + "' is named twice");
+        refuse(element.source(), "role '" + role + "' is named twice");
       node.roles.push_back(role);
     }
   }

@@ -16,8 +16,8 @@ namespace synod {
 caf::error parse_command_line(CLI::App& app, int argc, char** argv) {
   // For "--name=" the library would take the next argument as the value.
   for (int i = 1; i < argc; ++i)
-    if (std::string_view each{argv[i]}; each.starts_with("--") && each.ends_with('=') && each.find('=') == each.size() - 1)
-      return invalid_input(std::string{each.substr(0, each.size() - 1)} + " has an empty value\nSee " + app.get_name()
+    if (std::string_view text{argv[i]}; text.starts_with("--") && text.ends_with('=') && text.find('=') == text.size() - 1)
+      return invalid_input(std::string{text.substr(0, text.size() - 1)} + " has an empty value\nSee " + app.get_name()
                            + " --help.");
   try {
     app.parse(argc, argv);

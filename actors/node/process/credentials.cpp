@@ -15,11 +15,11 @@ namespace {
 /// Includes the permissions, so that a file which was refused for them is loaded after `chmod`.
 std::string fingerprint_of_files(const std::vector<std::filesystem::path>& files) {
   std::string all;
-  for (auto& each : files) {
-    auto content = read_config_file(each);
+  for (auto& file : files) {
+    auto content = read_config_file(file);
     std::error_code missing;
     all += content ? to_hex(sha256(*content)) : text_of(content.error());
-    all += std::to_string(static_cast<unsigned>(std::filesystem::status(each, missing).permissions()));
+    all += std::to_string(static_cast<unsigned>(std::filesystem::status(file, missing).permissions()));
   }
   return all;
 }
@@ -36,10 +36,10 @@ caf::error credentials::load(bool has_gateway) {
     sources_.push_back({"users-file", {config_->users_file}, &credentials::load_users});
   if (auto& tls = config_->resp_tls; has_gateway && tls)
     sources_.push_back({"resp-tls", {tls->certificate, tls->key, tls->client_authorities}, &credentials::load_client_tls});
-  for (auto& each : sources_) {
-    each.loaded = each.polled = fingerprint_of_files(each.files);
-    if (auto problem = (this->*each.load)())
-      return caf::make_error(caf::sec::invalid_argument, each.option + (": " + text_of(problem)));
+  for (auto& source : sources_) {
+    source.loaded = source.polled = fingerprint_of_files(source.files);
+    if (auto problem = (this->*source.load)())
+      return caf::make_error(caf::sec::invalid_argument, source.option + (": " + text_of(problem)));
   }
   return {};
 }
@@ -56,15 +56,15 @@ void credentials::start_polling() {
 }
 
 void credentials::poll() {
-  for (auto& each : sources_) {
-    auto before = std::exchange(each.polled, fingerprint_of_files(each.files));
-    if (each.polled != before || each.polled == each.loaded)
+  for (auto& source : sources_) {
+    auto before = std::exchange(source.polled, fingerprint_of_files(source.files));
+    if (source.polled != before || source.polled == source.loaded)
       continue;
-    each.loaded = each.polled;
-    if (auto problem = (this->*each.load)())
-      log_->error("{} was not reloaded, and its previous content stays in use: {}", each.option, text_of(problem));
+    source.loaded = source.polled;
+    if (auto problem = (this->*source.load)())
+      log_->error("{} was not reloaded, and its previous content stays in use: {}", source.option, text_of(problem));
     else
-      log_->info("{} was reloaded: file={}", each.option, each.files.front().string());
+      log_->info("{} was reloaded: file={}", source.option, source.files.front().string());
   }
 }
 
@@ -92,9 +92,9 @@ caf::error credentials::load_users() {
 
 caf::error credentials::load_client_tls() {
   auto& files = *config_->resp_tls;
-  for (auto* each : {&files.certificate, &files.key, &files.client_authorities}) // OpenSSL would block on a named pipe.
-    if (auto content = read_config_file(*each, each == &files.key ? others_may::nothing : others_may::read);
-        !content && !each->empty())
+  for (auto* path : {&files.certificate, &files.key, &files.client_authorities}) // OpenSSL would block on a named pipe.
+    if (auto content = read_config_file(*path, path == &files.key ? others_may::nothing : others_may::read);
+        !content && !path->empty())
       return content.error();
   auto context = load_certificates(tls_side::accepts, files.certificate, files.key, files.client_authorities);
   if (!context)

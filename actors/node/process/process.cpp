@@ -134,7 +134,7 @@ public:
   /// Waits for pending disk jobs. Call it after the roles have stopped.
   void finish() { files_.finish(); }
 
-  void report(const event& x) override { log_->debug(to_string(x, process_.config_.get())); }
+  void report(const event& reported) override { log_->debug(to_string(reported, process_.config_.get())); }
   void fatal(const std::string& why) override { exit_now(why, exit_status::failed); }
 
   /// Exits without cleanup, so that nothing is sent or written after the failure.
@@ -205,8 +205,8 @@ caf::error process::start(const node_description& self, const std::filesystem::p
   }});
   if (auto differs = members.contradiction(file ? *file : *config_))
     started.environment->log().warn("{}; using the decided configuration instead of the cluster file", *differs);
-  for (auto& each : members.address_mismatches(file ? *file : *config_, self.id))
-    started.environment->log().warn("{}", each);
+  for (auto& address_mismatch : members.address_mismatches(file ? *file : *config_, self.id))
+    started.environment->log().warn("{}", address_mismatch);
   node::options options;
   options.file = file ? file : config_;
   options.members = members;
@@ -221,7 +221,7 @@ caf::error process::start(const node_description& self, const std::filesystem::p
   options.known = started.environment->known;
   options.host = started.environment.get();
   options.files = &started.environment->files();
-  options.refused = started.refused = std::make_shared<rejected_peers>(config_);
+  options.refused = started.refused = std::make_shared<refused_peers>(config_);
   options.seed = random();
   options.log = started.environment->shared_log();
   options.resident_bytes = resident_bytes;
@@ -263,18 +263,18 @@ caf::error process::start_role(hosted_node& of, const std::string& name, const i
 }
 
 caf::error process::publish() {
-  for (auto& each : nodes_) {
-    auto& where = each.self->address;
+  for (auto& node : nodes_) {
+    auto& where = node.self->address;
     if (where.port == 0) // synod-dev without a cluster file has no peer ports.
       continue;
-    auto on_accepted = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(each.actor)](peer_connection with) {
+    auto on_accepted = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(node.actor)](peer_connection with) {
       remote_link::accept(system_, std::move(with), actor);
     };
-    each.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
-      credentials_->keys(), each.self->name, to_string(system_.node()), each.refused, each.environment->shared_log(),
+    node.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
+      credentials_->keys(), node.self->name, to_string(system_.node()), node.refused, node.environment->shared_log(),
       std::move(on_accepted), peer_listener::max_pending_for(max_open_files() / nodes_.size())});
-    if (auto problem = each.peer_listener->open(peer_address_of(*each.self)))
-      return cannot_listen_for_nodes(*each.self, problem);
+    if (auto problem = node.peer_listener->open(peer_address_of(*node.self)))
+      return cannot_listen_for_nodes(*node.self, problem);
   }
   return caf::none;
 }
@@ -310,45 +310,45 @@ caf::error process::check_identity(hosted_node& one, const hosted_node& other) {
 }
 
 std::optional<endpoint> process::clients_at(const node_description& node) const {
-  for (auto& each : nodes_)
-    if (each.self == &node)
-      return each.environment->clients_at;
+  for (auto& hosted : nodes_)
+    if (hosted.self == &node)
+      return hosted.environment->clients_at;
   return std::nullopt;
 }
 
 /// Gateways stop first and gracefully, because they need the other roles to finish their clients' commands.
 void process::stop_gateways() {
   std::vector<caf::actor> gateways;
-  for (auto& each : nodes_)
-    for (auto& role : each.roles)
+  for (auto& node : nodes_)
+    for (auto& role : node.roles)
       if (role.name == "gateway")
         gateways.push_back(role.handle);
-  for (auto& each : gateways)
-    caf::anon_send_exit(each, caf::exit_reason::normal);
+  for (auto& gateway : gateways)
+    caf::anon_send_exit(gateway, caf::exit_reason::normal);
   caf::scoped_actor {
     system_
     } -> wait_for(gateways);
 }
 
 void process::stop() {
-  for (auto& each : nodes_)
-    if (each.actor)
-      each.environment->log().info("shutting down");
+  for (auto& node : nodes_)
+    if (node.actor)
+      node.environment->log().info("shutting down");
   stop_gateways();
-  for (auto& each : nodes_)
-    each.peer_listener = nullptr;
-  for (auto& each : nodes_)
-    caf::anon_send_exit(each.actor, caf::exit_reason::user_shutdown);
-  for (auto& each : nodes_)
-    for (auto& role : each.roles)
+  for (auto& node : nodes_)
+    node.peer_listener = nullptr;
+  for (auto& node : nodes_)
+    caf::anon_send_exit(node.actor, caf::exit_reason::user_shutdown);
+  for (auto& node : nodes_)
+    for (auto& role : node.roles)
       caf::anon_send_exit(role.handle, caf::exit_reason::user_shutdown);
-  for (auto& each : nodes_) {
-    each.roles.clear();
-    each.actor = nullptr;
+  for (auto& node : nodes_) {
+    node.roles.clear();
+    node.actor = nullptr;
   }
   system_.await_all_actors_done();
-  for (auto& each : nodes_)
-    each.environment->finish();
+  for (auto& node : nodes_)
+    node.environment->finish();
   nodes_.clear(); // Releases the directory locks, after the last write.
 }
 

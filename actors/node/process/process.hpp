@@ -56,7 +56,7 @@ private:
     std::vector<node::local_role> roles;
     caf::actor actor;
     uint64_t record = 0; // last durable record of the acceptor's log at the start
-    std::shared_ptr<rejected_peers> refused;
+    std::shared_ptr<refused_peers> refused;
     std::unique_ptr<synod::peer_listener> peer_listener{}; // null if the node has no peer port
   };
 

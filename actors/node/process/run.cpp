@@ -48,9 +48,9 @@ std::string describe_options(const registry& known) {
   std::string text = "Options of the cluster file, with their defaults:\n";
   auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {
     text += "[" + name + "]  # " + help + "\n";
-    for (auto& each : options) {
-      auto quote = each.type == option_spec::kind::number || each.type == option_spec::kind::flag ? "" : "\"";
-      text += "  " + each.name + " = " + quote + each.initial + quote + "  # " + each.help + "\n";
+    for (auto& option : options) {
+      auto quote = option.type == option_spec::kind::number || option.type == option_spec::kind::flag ? "" : "\"";
+      text += "  " + option.name + " = " + quote + option.initial + quote + "  # " + option.help + "\n";
     }
   };
   for (auto& [name, role] : known.roles())
@@ -62,9 +62,9 @@ std::string describe_options(const registry& known) {
 
 /// Opens /dev/null for closed standard descriptors. Otherwise a data file could get such a number and receive log output.
 void hold_standard_descriptors() {
-  for (auto each : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
-    if (::fcntl(each, F_GETFD) < 0 && errno == EBADF)
-      static_cast<void>(::open("/dev/null", each == STDIN_FILENO ? O_RDONLY : O_WRONLY)); // Gets the lowest free number.
+  for (auto descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+    if (::fcntl(descriptor, F_GETFD) < 0 && errno == EBADF)
+      static_cast<void>(::open("/dev/null", descriptor == STDIN_FILENO ? O_RDONLY : O_WRONLY)); // Gets the lowest free number.
 }
 
 /// Tries several times, because roles may still be writing when a failure stops the process.
@@ -202,9 +202,9 @@ private:
 void print_dev_banner(const process& running, const cluster& config, const std::string& where) {
   std::cout << "Synod " << release_version << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
   std::optional<endpoint> first;
-  for (auto& each : config.nodes)
-    if (auto clients = running.clients_at(each)) {
-      std::cout << "  node " << each.name << ": Redis clients at " << to_string(*clients) << "\n";
+  for (auto& node : config.nodes)
+    if (auto clients = running.clients_at(node)) {
+      std::cout << "  node " << node.name << ": Redis clients at " << to_string(*clients) << "\n";
       first = first ? first : clients;
     }
   if (first)
@@ -217,9 +217,9 @@ void print_dev_banner(const process& running, const cluster& config, const std::
 bool has_run(const fs::path& directory) {
   std::error_code missing;
   fs::directory_iterator all{directory, missing};
-  return !missing && std::any_of(begin(all), end(all), [](auto& each) {
+  return !missing && std::any_of(begin(all), end(all), [](auto& entry) {
     std::error_code gone;
-    return each.is_directory(gone) && each.path().filename() != "lost+found";
+    return entry.is_directory(gone) && entry.path().filename() != "lost+found";
   });
 }
 
@@ -227,13 +227,13 @@ bool has_run(const fs::path& directory) {
 std::optional<std::string> find_origin(cluster& config, const fs::path& all) {
   local_disk files;
   const node_description* first = nullptr;
-  for (auto& each : config.nodes) {
-    auto origin = data_directory::origin_of(files, all / each.name);
+  for (auto& node : config.nodes) {
+    auto origin = data_directory::origin_of(files, all / node.name);
     if (first && origin != config.origin)
       return fmt::format("{}: node '{}' was restored from {}, node '{}' from {}: all nodes must be restored from the same backup",
-                         all.string(), first->name, config.origin.empty() ? "nothing" : config.origin, each.name,
+                         all.string(), first->name, config.origin.empty() ? "nothing" : config.origin, node.name,
                          origin.empty() ? "nothing" : origin);
-    first = &each;
+    first = &node;
     config.origin = origin;
   }
   return std::nullopt;
@@ -286,8 +286,8 @@ int run_node(const registry& known, int argc, char** argv) {
     return bad_arguments(text_of(config.error()));
   if (!config->find(name)) {
     std::string names;
-    for (auto& each : config->nodes)
-      names += (names.empty() ? "" : ", ") + each.name;
+    for (auto& node : config->nodes)
+      names += (names.empty() ? "" : ", ") + node.name;
     return bad_arguments("unknown node '" + name + "': " + options.config_file + " has " + names);
   }
   error_prefix = "node " + name + ": ";

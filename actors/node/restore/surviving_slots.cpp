@@ -106,8 +106,8 @@ caf::error surviving_slots::restore(const options& opts, const append& to, const
       return failure;
   }
   uint64_t bytes = 0, total_bytes = 0;
-  for (auto each = slots_.lower_bound(opts.first); each != slots_.end(); ++each)
-    total_bytes += each->second.where.bytes;
+  for (auto position = slots_.lower_bound(opts.first); position != slots_.end(); ++position)
+    total_bytes += position->second.where.bytes;
   return for_each(opts.first, [&](slot_number slot, const message<schema::Pvalue>& pvalue) {
     if (writing && pvalue) {
       bytes += slots_.at(slot).where.bytes;
@@ -132,7 +132,7 @@ message<schema::Pvalue> surviving_slots::restored(slot_number slot, const messag
   target->setValue(from->getValue());
   auto value = target->getValue();
   if (opts.failed == slot)
-    value.setFails(true);
+    value.setFailed(true);
   for (auto request : value.getRequests()) {
     if (request.isConfiguration())
       request.initCommands(); // Without commands. Session ids contain the index of a request, so the request must stay.
@@ -151,8 +151,8 @@ void surviving_slots::flag_lost_predecessors(schema::Commands::Builder target, s
   auto& next = next_cids_[session]; // 0: no command of this session so far
   if (first > next && first_lost_ && slot > *first_lost_) {
     auto late = late_.find(session);
-    if (late != late_.end() && std::any_of(late->second.begin(), late->second.end(), [&](auto& each) {
-          return each.slot > slot && each.first_cid < first && each.end_cid > next;
+    if (late != late_.end() && std::any_of(late->second.begin(), late->second.end(), [&](auto& entry) {
+          return entry.slot > slot && entry.first_cid < first && entry.end_cid > next;
         }))
       return; // The predecessors are not lost: a later slot contains them.
     target.getOperations().setLost(is_lost(session / max_requests) && next == 0 ? schema::Operations::Lost::SESSION

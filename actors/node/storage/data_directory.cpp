@@ -107,7 +107,7 @@ std::optional<std::string> data_directory::check_format(schema::Identity::Reader
 
 std::string data_directory::origin_of(disk& files, const fs::path& path) {
   auto found = read_message<schema::Identity>(files, path / identity_file);
-  return found ? origin_in((*found)->getAgreement().cStr()) : std::string{}; // `check` reports the error.
+  return found ? origin_in((*found)->getSharedSettings().cStr()) : std::string{}; // `check` reports the error.
 }
 
 caf::error data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
@@ -130,7 +130,7 @@ caf::error data_directory::check_identity(disk& files, const std::vector<std::st
   if (known.getId() != owner_.id) // Under a second id, the node's votes could count twice.
     return wrong_directory("belongs to the node with id " + std::to_string(known.getId()) + ", and '" + owner_.node + "' has id "
                            + std::to_string(owner_.id) + " in the cluster file");
-  std::string original = known.getAgreement().cStr(), now = owner_.shared_settings;
+  std::string original = known.getSharedSettings().cStr(), now = owner_.shared_settings;
   if (owner_.decided) {
     original = without_members(original);
     now = without_members(now);
@@ -140,23 +140,23 @@ caf::error data_directory::check_identity(disk& files, const std::vector<std::st
       "was created with \"" + differs->first + "\", but the cluster file says \"" + differs->second
       + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. Only synod-ctl changes "
         "members; a node that missed such a change must start with its previous member list");
-  is_identity_current_ = known.getAgreement() == owner_.shared_settings.c_str();
+  is_identity_current_ = known.getSharedSettings() == owner_.shared_settings.c_str();
   token_ = known.getToken();
-  for (auto each : known.getHolds())
-    required_entries_.emplace(each.cStr());
+  for (auto name : known.getRequiredEntries())
+    required_entries_.emplace(name.cStr());
   return caf::none;
 }
 
 caf::error data_directory::check_complete(disk& files, const std::vector<std::string>& names) const {
   std::vector<std::string> missing;
-  for (auto& each : required_entries_) {
-    caf::expected<bool> there{has(names, each)};
-    if (*there && !is_file(each))
-      there = contains_data(files, path_ / each);
+  for (auto& required_entry : required_entries_) {
+    caf::expected<bool> there{has(names, required_entry)};
+    if (*there && !is_file(required_entry))
+      there = contains_data(files, path_ / required_entry);
     if (!there)
       return there.error();
     if (!*there)
-      missing.push_back(each);
+      missing.push_back(required_entry);
   }
   if (missing.empty())
     return caf::none;
@@ -173,11 +173,11 @@ caf::error data_directory::write_identity(disk& files) const {
   identity->setNode(owner_.node);
   identity->setId(owner_.id);
   identity->setToken(token_);
-  identity->setAgreement(owner_.shared_settings);
-  auto list = identity->initHolds(static_cast<unsigned>(required_entries_.size()));
+  identity->setSharedSettings(owner_.shared_settings);
+  auto list = identity->initRequiredEntries(static_cast<unsigned>(required_entries_.size()));
   unsigned i = 0;
-  for (auto& each : required_entries_)
-    list.set(i++, each);
+  for (auto& required_entry : required_entries_)
+    list.set(i++, required_entry);
   return write_in_place(files, path_ / identity_file, identity.finish().content());
 }
 
@@ -221,13 +221,13 @@ caf::error data_directory::seal(disk& files, const std::vector<std::string>& rol
     return names.error();
   if (has(*names, membership::file_name))
     required_entries_.insert(membership::file_name);
-  for (auto& each : roles)
-    if (has(*names, each)) {
-      auto stored = contains_data(files, path_ / each);
+  for (auto& role : roles)
+    if (has(*names, role)) {
+      auto stored = contains_data(files, path_ / role);
       if (!stored)
         return stored.error();
       if (*stored)
-        required_entries_.insert(each);
+        required_entries_.insert(role);
     }
   return required_entries_.size() == before && is_identity_current_ ? caf::error{} : write_identity(files);
 }

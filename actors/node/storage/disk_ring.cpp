@@ -31,17 +31,17 @@ disk_ring::~disk_ring() {
 
 /// The operation is unsupported, the kernel lacks memory or a worker thread, or the write was interrupted.
 bool disk_ring::is_ring_error(int failure) {
-  for (auto each : {EINVAL, EOPNOTSUPP, EAGAIN, ENOMEM, ECANCELED, EINTR})
-    if (failure == each)
+  for (auto code : {EINVAL, EOPNOTSUPP, EAGAIN, ENOMEM, ECANCELED, EINTR})
+    if (failure == code)
       return true;
   return false;
 }
 
 bool disk_ring::write(int file, size_t offset, std::span<const std::byte> blocks, write_handler then) {
-  auto x = std::make_unique<request>(request{file, offset, blocks, std::move(then)});
-  if (!submit(*x))
+  auto submitted = std::make_unique<request>(request{file, offset, blocks, std::move(then)});
+  if (!submit(*submitted))
     return false;
-  x.release(); // The ring owns the request until it completes.
+  submitted.release(); // The ring owns the request until it completes.
   ++in_flight_;
   return true;
 }
@@ -65,10 +65,10 @@ bool disk_ring::submit(request& pending) {
 void disk_ring::reap_completions() {
   io_uring_cqe* completed = nullptr;
   while (ring_.ring_fd >= 0 && io_uring_peek_cqe(&ring_, &completed) == 0) {
-    auto& x = *static_cast<request*>(io_uring_cqe_get_data(completed));
+    auto& finished = *static_cast<request*>(io_uring_cqe_get_data(completed));
     auto result = completed->res;
     io_uring_cqe_seen(&ring_, completed);
-    on_completed(x, result);
+    on_completed(finished, result);
   }
 }
 

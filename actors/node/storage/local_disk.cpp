@@ -110,8 +110,8 @@ caf::expected<uint64_t> local_disk::free_bytes(const fs::path& directory) {
 
 local_disk::local_disk(loop_scheduler* loop) : loop_{loop} {
   try {
-    for (auto& each : workers_)
-      each.thread = std::thread{[&each] { each.run(); }};
+    for (auto& worker : workers_)
+      worker.thread = std::thread{[&worker] { worker.run(); }};
   } catch (...) {
     finish();
     throw;
@@ -123,15 +123,15 @@ local_disk::~local_disk() {
 }
 
 void local_disk::submit(lane where, std::function<caf::error()> work, completion done) {
-  auto& x = workers_[static_cast<size_t>(where)];
+  auto& worker = workers_[static_cast<size_t>(where)];
   bool wakes = false;
   {
-    std::lock_guard guard{x.mutex};
-    x.jobs.push_back({std::move(work), std::move(done)});
-    wakes = std::exchange(x.is_sleeping, false);
+    std::lock_guard guard{worker.mutex};
+    worker.jobs.push_back({std::move(work), std::move(done)});
+    wakes = std::exchange(worker.is_sleeping, false);
   }
   if (wakes)
-    x.wake.notify_one();
+    worker.wake.notify_one();
 }
 
 void local_disk::worker::run() {
@@ -155,15 +155,15 @@ void local_disk::worker::run() {
 }
 
 void local_disk::finish() {
-  for (auto& each : workers_) {
+  for (auto& worker : workers_) {
     {
-      std::lock_guard guard{each.mutex};
-      each.is_stopping = true;
-      each.is_sleeping = false;
+      std::lock_guard guard{worker.mutex};
+      worker.is_stopping = true;
+      worker.is_sleeping = false;
     }
-    each.wake.notify_one();
-    if (each.thread.joinable())
-      each.thread.join();
+    worker.wake.notify_one();
+    if (worker.thread.joinable())
+      worker.thread.join();
   }
 }
 
@@ -183,7 +183,7 @@ bool local_disk::write_in_ring(const records& appended, const completion& done) 
   if (laid && loop_->ring().write(laid->descriptor, laid->offset, laid->content, std::move(written)))
     return true;
   if (laid && std::exchange(has_ring_, false) && !loop_->ring().problem())
-    loop_->warn("io_uring rejected a write: from now on a thread writes the acceptor's log");
+    loop_->warn("io_uring refused a write: from now on a thread writes the acceptor's log");
   lane.resume();
   return false;
 }

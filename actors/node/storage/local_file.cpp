@@ -72,9 +72,9 @@ caf::error local_file::cannot_write(size_t offset, int why) const {
 caf::error local_file::write_cached(size_t offset, std::span<const std::span<const std::byte>> parts) {
   std::vector<iovec> left;
   left.reserve(parts.size());
-  for (auto& each : parts)
-    if (!each.empty())
-      left.push_back({const_cast<std::byte*>(each.data()), each.size()});
+  for (auto& part : parts)
+    if (!part.empty())
+      left.push_back({const_cast<std::byte*>(part.data()), part.size()});
   for (size_t next = 0; next < left.size();) {
     auto count = std::min<size_t>(left.size() - next, IOV_MAX);
     auto written = ::pwritev(cached_fd_, &left[next], static_cast<int>(count), static_cast<off_t>(offset));

@@ -22,13 +22,13 @@ namespace {
 bool verify_identity(disk& files, const fs::path& directory, const message<schema::Identity>& found,
                      const std::function<void(const finding&)>& on_finding) {
   data_directory checked;
-  auto wrong = checked.check(files, directory,
-                             {found->getCluster().cStr(), found->getNode().cStr(), found->getId(), found->getAgreement().cStr()});
+  auto wrong = checked.check(
+    files, directory, {found->getCluster().cStr(), found->getNode().cStr(), found->getId(), found->getSharedSettings().cStr()});
   if (wrong) {
     on_finding({"identity", text_of(wrong), true});
     return !data_directory::check_format(*found);
   }
-  auto origin = origin_in(found->getAgreement().cStr());
+  auto origin = origin_in(found->getSharedSettings().cStr());
   on_finding({"identity", fmt::format("belongs to node '{}' (id {}) of cluster '{}', data directory {:016x}{}",
                                       found->getNode().cStr(), found->getId(), found->getCluster().cStr(), found->getToken(),
                                       origin.empty() ? "" : "; restored from " + origin)});
@@ -61,9 +61,9 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
                            const std::function<void(const finding&)>& on_finding,
                            const std::function<progress(const std::string& what)>& make_progress) {
   auto good = true;
-  const std::function<void(const finding&)> record_finding = [&](const finding& x) {
-    good &= !x.is_problem;
-    on_finding(x);
+  const std::function<void(const finding&)> record_finding = [&](const finding& finding) {
+    good &= !finding.is_problem;
+    on_finding(finding);
   };
   std::error_code missing;
   if (!fs::is_directory(directory, missing)) {

@@ -11,7 +11,7 @@ synod_sources(synod
   loop_clock.cpp
   loop_scheduler.cpp
   peer_listener.cpp
-  rejected_peers.cpp
+  refused_peers.cpp
   socket_server.cpp
   system_config.cpp
   tls_stream.cpp

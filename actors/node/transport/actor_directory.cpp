@@ -25,7 +25,7 @@ public:
     install_error_handlers(*this, environment_);
     set_down_handler([this](const caf::down_msg& down) { on_down(down.source); });
     return {
-      [this](const peer& x) { on_peer(x); },
+      [this](const peer& change) { on_peer(change); },
       [this](caf::put_atom, const std::string& name, const handle& actor) { add_name(name, actor); },
       [this](caf::atom_value what, node_id from, node_id to, const std::string& name, const caf::message& arguments,
              const interface& expected) {
@@ -39,8 +39,8 @@ public:
   }
 
   void on_exit() override {
-    for (auto& each : std::exchange(spawned_, {}))
-      stop(each.actor);
+    for (auto& child : std::exchange(spawned_, {}))
+      stop(child.actor);
     names_.clear();
     directories_.clear();
     monitored_.clear();
@@ -147,11 +147,11 @@ private:
   void on_down(const caf::actor_addr& source) {
     auto* ended = caf::actor_cast<caf::actor_control_block*>(source);
     monitored_.erase(ended);
-    std::erase_if(names_, [&](auto& x) { return x.second.get() == ended; });
-    std::erase_if(spawned_, [&](auto& x) { return x.actor.get() == ended; });
-    for (auto& each : spawned_)
-      if (each.owner && each.owner.get() == ended)
-        stop(each.actor);
+    std::erase_if(names_, [&](auto& entry) { return entry.second.get() == ended; });
+    std::erase_if(spawned_, [&](auto& child) { return child.actor.get() == ended; });
+    for (auto& child : spawned_)
+      if (child.owner && child.owner.get() == ended)
+        stop(child.actor);
   }
 
   const registry& known_;

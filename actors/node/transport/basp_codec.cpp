@@ -87,16 +87,17 @@ bool write_frequent(std::vector<char>& out, header frame, const caf::type_erased
   if (!has_ack_offset && content.size() != 1)
     return false;
   size_t index = has_ack_offset ? 1 : 0;
-  auto* known =
-    find_shape([&, type = content.type(index).second](auto& x) { return x.type == type && x.has_ack_offset == has_ack_offset; });
+  auto* known = find_shape([&, type = content.type(index).second](auto& format) {
+    return format.type == type && format.has_ack_offset == has_ack_offset;
+  });
   if (!known)
     return false;
   auto& block = known->block_of(content.get(index));
   if (!block || block->size_bytes() > message_limit_bytes)
     return false;
   auto start = out.size();
-  for (auto each : {uint64_t{0}, frame.operation_data, frame.source_actor, frame.dest_actor})
-    append_word(out, each);
+  for (auto word : {uint64_t{0}, frame.operation_data, frame.source_actor, frame.dest_actor})
+    append_word(out, word);
   out.insert(out.end(), known->prefix.begin(), known->prefix.end());
   if (has_ack_offset)
     append_word(out, static_cast<uint64_t>(content.get_as<caf::atom_value>(0)));
@@ -111,7 +112,7 @@ bool write_frequent(std::vector<char>& out, header frame, const caf::type_erased
 }
 
 caf::mailbox_element_ptr read_frequent(std::string_view payload, recent_blocks& received) {
-  auto* known = find_shape([&](auto& x) { return payload.starts_with(x.prefix); });
+  auto* known = find_shape([&](auto& format) { return payload.starts_with(format.prefix); });
   if (!known || payload.size() < known->prefix.size() + 2 * word_bytes)
     return nullptr;
   payload.remove_prefix(known->prefix.size());

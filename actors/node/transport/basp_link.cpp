@@ -125,15 +125,15 @@ void basp_link::send_down(const caf::node_id& third, caf::actor_id actor) {
   note_output(true);
 }
 
-void basp_link::write_queued_piece() {
-  auto piece = bulk_.piece();
+void basp_link::write_queued_chunk() {
+  auto chunk = bulk_.chunk();
   if (!bulk_.is_whole()) {
     header frame{
-      basp::message_type::direct_message, header::named_receiver_flag, static_cast<uint32_t>(piece.size()), 0, 0, piece_receiver};
+      basp::message_type::direct_message, header::named_receiver_flag, static_cast<uint32_t>(chunk.size()), 0, 0, chunk_receiver};
     basp::instance::write(&unit_, output(), frame);
   }
-  output().insert(output().end(), piece.begin(), piece.end());
-  bulk_.pop_piece();
+  output().insert(output().end(), chunk.begin(), chunk.end());
+  bulk_.pop_chunk();
 }
 
 void basp_link::on_heartbeat(bool idle) {
@@ -146,7 +146,7 @@ void basp_link::on_heartbeat(bool idle) {
 
 // -- receiving ------------------------------------------------------------------------
 
-std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_piece) {
+std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_chunk) {
   if (bytes.size() < basp::header_size)
     return 0;
   auto frame = basp_codec::read_header(bytes);
@@ -156,9 +156,9 @@ std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_p
   if (bytes.size() < size)
     return 0;
   auto payload = bytes.substr(basp::header_size, frame.payload_len);
-  auto is_piece = frame.has(header::named_receiver_flag) && frame.dest_actor == piece_receiver;
+  auto is_chunk = frame.has(header::named_receiver_flag) && frame.dest_actor == chunk_receiver;
   auto good =
-    is_piece ? !is_in_piece && read_piece(payload) : deliver_frequent(frame, payload) || broker_.on_frame(*this, frame, payload);
+    is_chunk ? !is_in_chunk && read_chunk(payload) : deliver_frequent(frame, payload) || broker_.on_frame(*this, frame, payload);
   return good ? std::optional{size} : std::nullopt;
 }
 
@@ -179,15 +179,15 @@ bool basp_link::deliver_frequent(const header& frame, std::string_view payload) 
   return true;
 }
 
-/// Returns false if the pieces contain a malformed frame.
-bool basp_link::read_piece(std::string_view piece) {
-  pieces_.append(piece);
+/// Returns false if the chunks contain a malformed frame.
+bool basp_link::read_chunk(std::string_view chunk) {
+  chunks_.append(chunk);
   size_t used = 0;
   std::optional<size_t> size = 0;
-  while (is_open() && (size = read_frame(std::string_view{pieces_}.substr(used), true)) > 0u)
+  while (is_open() && (size = read_frame(std::string_view{chunks_}.substr(used), true)) > 0u)
     used += *size;
   if (used > 0)
-    pieces_.erase(0, used).shrink_to_fit();
+    chunks_.erase(0, used).shrink_to_fit();
   return size.has_value();
 }
 
@@ -204,7 +204,7 @@ void basp_link::release_buffers() {
   bulk_ = {};
   last_sender_ = nullptr;
   broker_reference_ = nullptr; // Proxies in the broker's mailbox keep this link, which would form a cycle.
-  pieces_.erase().shrink_to_fit();
+  chunks_.erase().shrink_to_fit();
   sent_ = received_ = {};
 }
 

@@ -24,8 +24,8 @@ public:
   static constexpr size_t max_frame_bytes = message_limit_bytes + (1u << 20); ///< Synod's largest message and its envelope
   static constexpr size_t max_requests = 64u << 10;
   static constexpr std::chrono::seconds handshake_timeout{3};
-  /// A piece of the `bulk_queue` travels as a frame for a receiver with this name.
-  static constexpr auto piece_receiver = static_cast<caf::actor_id>(caf::atom("piece"));
+  /// A chunk of the `bulk_queue` travels as a frame for a receiver with this name, which is part of the protocol.
+  static constexpr auto chunk_receiver = static_cast<caf::actor_id>(caf::atom("piece"));
 
   /// `then` is null for an incoming connection.
   basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then);
@@ -49,7 +49,7 @@ public:
   /// Returns whether the link was opened within `handshake_timeout`.
   bool is_new() const { return heartbeats_ * heartbeat <= handshake_timeout; }
   recent_blocks& received() { return received_; }
-  void forget_request(caf::actor_id sender, caf::message_id response) { requests_.erase({sender, response.integer_value()}); }
+  void forget_request(caf::actor_id sender, caf::message_id id) { requests_.erase({sender, id.integer_value()}); }
   /// Passes the peer's published actor, or null on failure, to the constructor's `then`. Later calls do nothing.
   void connected(const caf::strong_actor_ptr& other);
   caf::io::connection_handle connection() const { return caf::io::connection_handle::from_int(handle); }
@@ -66,16 +66,16 @@ private:
 
   std::optional<size_t> read(std::string_view bytes) override { return read_frame(bytes, false); }
   size_t queued_bytes() const override { return bulk_.size(); }
-  void write_queued_piece() override;
+  void write_queued_chunk() override;
   void on_heartbeat(bool idle) override;
   void on_end(const std::string& why) override;
   void release_buffers() override;
 
   caf::error write(std::vector<char>& buffer, const caf::abstract_actor& to, const caf::mailbox_element& envelope,
                    const caf::message& content);
-  std::optional<size_t> read_frame(std::string_view bytes, bool is_in_piece);
+  std::optional<size_t> read_frame(std::string_view bytes, bool is_in_chunk);
   bool deliver_frequent(const header& frame, std::string_view payload);
-  bool read_piece(std::string_view piece);
+  bool read_chunk(std::string_view chunk);
 
   link_broker& broker_;
   caf::strong_actor_ptr broker_reference_;
@@ -84,7 +84,7 @@ private:
   int64_t heartbeats_ = 0;
   caf::strong_actor_ptr last_sender_; // of a frequent message; saves the lookup of its proxy
   bulk_queue bulk_;
-  std::string pieces_; // received; the start of an incomplete frame
+  std::string chunks_; // received; the start of an incomplete frame
   recent_blocks sent_, received_;
   absl::flat_hash_map<std::pair<caf::actor_id, uint64_t>, caf::weak_actor_ptr> requests_; // by sender and response id
 };

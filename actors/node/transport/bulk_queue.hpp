@@ -12,14 +12,14 @@
 namespace synod {
 
 /// Holds the frames of users' roles until the socket has room. In a single queue, 16 MiB of them would delay the leaders' pings
-/// for seconds on a slow network and cause an election. The link sends this queue in pieces, and Paxos messages pass between two
-/// pieces.
+/// for seconds on a slow network and cause an election. The link sends this queue in chunks, and Paxos messages pass between two
+/// chunks.
 ///
 /// Bound: while `is_full`, a request of a user's role fails, and any other message of such a role is dropped and logged.
 class bulk_queue {
 public:
   static constexpr size_t max_bytes = 16u << 20;
-  static constexpr size_t piece_bytes = 64u << 10;
+  static constexpr size_t chunk_bytes = 64u << 10;
 
   /// Whole frames are appended here.
   std::vector<char>& buffer() { return bytes_; }
@@ -31,12 +31,12 @@ public:
   bool has_sender(caf::actor_id sender) const { return senders_.contains(sender) || earlier_senders_.contains(sender); }
 
   /// Returns the next bytes to send.
-  std::string_view piece() const { return {bytes_.data() + sent_, std::min(size(), piece_bytes)}; }
-  /// Returns whether `piece` is known to consist of whole frames. Then it needs no envelope.
-  bool is_whole() const { return !is_split_ && size() <= piece_bytes; }
+  std::string_view chunk() const { return {bytes_.data() + sent_, std::min(size(), chunk_bytes)}; }
+  /// Returns whether `chunk` is known to consist of whole frames. Then it needs no envelope.
+  bool is_whole() const { return !is_split_ && size() <= chunk_bytes; }
 
-  void pop_piece() {
-    auto count = piece().size();
+  void pop_chunk() {
+    auto count = chunk().size();
     sent_ += count;
     earlier_bytes_ -= std::min(earlier_bytes_, count);
     if (size() == 0) {

@@ -15,7 +15,7 @@ cluster_keys::key cluster_keys::first() const {
 
 std::optional<cluster_keys::key> cluster_keys::find(std::string_view id) const {
   std::lock_guard guard{mutex_};
-  auto match = std::find_if(keys_.begin(), keys_.end(), [&](auto& each) { return each.id == id; });
+  auto match = std::find_if(keys_.begin(), keys_.end(), [&](auto& key) { return key.id == id; });
   return match == keys_.end() ? std::nullopt : std::optional{*match};
 }
 

@@ -131,34 +131,34 @@ void link_broker::enqueue(caf::mailbox_element_ptr element, caf::execution_unit*
     "CAF's remote_lookup, remote_spawn and other blocking calls are refused; use synod::remote_actors";
   if (element->mid.is_request())
     refuse(element->sender, element->mid, caf::make_error(caf::sec::runtime_error, why));
-  else // `remote_lookup` accepts only a handle as its answer.
+  else // `remote_lookup` accepts only a handle as its reply.
     element->sender->enqueue(nullptr, caf::make_message_id(), caf::make_message(caf::strong_actor_ptr{}), nullptr);
   loop_.post(loop_task{[this, alive = caf::strong_actor_ptr{ctrl()}] { log_lost(why); }});
 }
 
 void link_broker::open(peer_connection with, caf::strong_actor_ptr published, remote_link::when_connected then) {
-  auto x = std::make_shared<link>(*this, std::move(with), ++last_handle_, std::move(then));
+  auto created = std::make_shared<link>(*this, std::move(with), ++last_handle_, std::move(then));
   if (getf(is_terminated_flag) || links_.size() >= max_links) {
     if (links_.size() >= max_links)
       loop_.warn("closed a new link to another process, because too many links are open: limit=" + std::to_string(max_links));
-    return x->connected(nullptr);
+    return created->connected(nullptr);
   }
-  links_.emplace(x->handle, x);
-  x->begin();
-  if (!x->is_open())
+  links_.emplace(created->handle, created);
+  created->begin();
+  if (!created->is_open())
     return;
-  if (x->connects) {
-    instance.write_client_handshake(&loop_.unit(), x->control_output());
+  if (created->connects) {
+    instance.write_client_handshake(&loop_.unit(), created->control_output());
   } else { // CAF looks up the published actor by port.
     constexpr uint16_t any_port = 1;
     if (published)
       system().registry().put(published->id(), published);
     instance.add_published_actor(any_port, std::move(published), {});
-    instance.write_server_handshake(&loop_.unit(), x->control_output(), any_port);
+    instance.write_server_handshake(&loop_.unit(), created->control_output(), any_port);
     instance.remove_published_actor(any_port);
   }
-  x->note_output(true);
-  x->read_early_bytes();
+  created->note_output(true);
+  created->read_early_bytes();
 }
 
 link_broker::link_ptr link_broker::link_to(const caf::node_id& node) {
@@ -182,22 +182,22 @@ void link_broker::on_link_end(link& closed_link, const std::string& why) {
     if (auto route = link_to(watcher))
       route->send_down(closed_link.node, actor);
   for (auto& [handle, other] : links_)
-    std::erase_if(other->relayed_monitors, [&](auto& each) { return each.first == closed_link.node; });
+    std::erase_if(other->relayed_monitors, [&](auto& relayed_monitor) { return relayed_monitor.first == closed_link.node; });
   std::vector<caf::node_id> lost; // processes that were reachable only through this link
   for (auto& [node, hops] : instance.tbl().indirect_)
     if (!instance.tbl().lookup(node))
       lost.push_back(node);
-  for (auto& each : lost) {
-    instance.tbl().erase_indirect(each);
-    purge_state(each);
+  for (auto& closed : lost) {
+    instance.tbl().erase_indirect(closed);
+    purge_state(closed);
   }
 }
 
 /// CAF calls this when a process becomes unreachable.
 void link_broker::purge_state(const caf::node_id& node) {
-  for (auto& each : proxies().get_all(node))
-    if (each)
-      proxies().erase(node, each->id(), unreachable_);
+  for (auto& proxy : proxies().get_all(node))
+    if (proxy)
+      proxies().erase(node, proxy->id(), unreachable_);
   basp_broker::purge_state(node);
 }
 

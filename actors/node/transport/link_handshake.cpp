@@ -43,8 +43,8 @@ std::string alpn_name(uint32_t version) {
 std::vector<std::string> first_lines(std::string_view text, size_t count) {
   std::istringstream in{std::string{text}};
   std::vector<std::string> lines(count);
-  for (auto& each : lines)
-    std::getline(in, each);
+  for (auto& line : lines)
+    std::getline(in, line);
   return lines;
 }
 
@@ -70,15 +70,15 @@ struct link_handshake::callbacks {
 
   static tls_context make_context() {
     auto context = make_tls_context();
-    auto* x = context.get();
-    if (SSL_CTX_set_min_proto_version(x, TLS1_3_VERSION) != 1 || ::SSL_CTX_set_ciphersuites(x, cipher_suite) != 1)
+    auto* settings = context.get();
+    if (SSL_CTX_set_min_proto_version(settings, TLS1_3_VERSION) != 1 || ::SSL_CTX_set_ciphersuites(settings, cipher_suite) != 1)
       throw std::runtime_error{"libssl does not support TLS 1.3"};
-    ::SSL_CTX_clear_options(x, SSL_OP_ALLOW_NO_DHE_KEX); // The host's openssl.cnf may set it.
-    ::SSL_CTX_set_client_hello_cb(x, &check_identity, nullptr);
-    ::SSL_CTX_set_psk_use_session_callback(x, &offer_key);
+    ::SSL_CTX_clear_options(settings, SSL_OP_ALLOW_NO_DHE_KEX); // The host's openssl.cnf may set it.
+    ::SSL_CTX_set_client_hello_cb(settings, &check_identity, nullptr);
+    ::SSL_CTX_set_psk_use_session_callback(settings, &offer_key);
     ::SSL_CTX_set_psk_find_session_callback(
-      x, [](SSL* tls, const unsigned char*, size_t, SSL_SESSION** session) { return use_key(tls, session); });
-    ::SSL_CTX_set_alpn_select_cb(x, &choose_version, nullptr);
+      settings, [](SSL* tls, const unsigned char*, size_t, SSL_SESSION** session) { return use_key(tls, session); });
+    ::SSL_CTX_set_alpn_select_cb(settings, &choose_version, nullptr);
     return context;
   }
 

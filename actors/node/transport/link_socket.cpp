@@ -43,11 +43,11 @@ void link_socket::begin() {
   if (connection_.tls)
     encrypted_.resize(encrypted_read_bytes);
   uv_timer_start(
-    &timer_, [](uv_timer_t* x) { static_cast<link_socket*>(x->data)->on_timer(); }, heartbeat.count(), heartbeat.count());
+    &timer_, [](uv_timer_t* timer) { static_cast<link_socket*>(timer->data)->on_timer(); }, heartbeat.count(), heartbeat.count());
   uv_read_start(
     reinterpret_cast<uv_stream_t*>(&stream_),
-    [](uv_handle_t* x, size_t, uv_buf_t* buffer) { *buffer = static_cast<link_socket*>(x->data)->read_buffer(); },
-    [](uv_stream_t* x, ssize_t size, const uv_buf_t*) { static_cast<link_socket*>(x->data)->on_read(size); });
+    [](uv_handle_t* handle, size_t, uv_buf_t* buffer) { *buffer = static_cast<link_socket*>(handle->data)->read_buffer(); },
+    [](uv_stream_t* stream, ssize_t size, const uv_buf_t*) { static_cast<link_socket*>(stream->data)->on_read(size); });
 }
 
 void link_socket::read_early_bytes() {
@@ -64,7 +64,7 @@ void link_socket::end(const std::string& why) {
   if (ended_.exchange(true))
     return;
   auto self = shared_from_this();
-  auto closed = [](uv_handle_t* x) { static_cast<link_socket*>(x->data)->on_closed(); };
+  auto closed = [](uv_handle_t* handle) { static_cast<link_socket*>(handle->data)->on_closed(); };
   if (open_handles_ > 0) {
     uv_close(reinterpret_cast<uv_handle_t*>(&stream_), closed);
     uv_close(reinterpret_cast<uv_handle_t*>(&timer_), closed);
@@ -76,8 +76,8 @@ void link_socket::end(const std::string& why) {
 void link_socket::on_closed() {
   if (--open_handles_ > 0)
     return;
-  for (auto* each : {&out_, &in_flight_, &encrypted_})
-    *each = std::vector<char>{};
+  for (auto* buffer : {&out_, &in_flight_, &encrypted_})
+    *buffer = std::vector<char>{};
   connection_.tls = nullptr;
   release_buffers();
   in_.reset();
@@ -107,7 +107,7 @@ void link_socket::flush() {
   if (ended_ || is_writing_)
     return;
   if (queued_bytes() > 0)
-    write_queued_piece();
+    write_queued_chunk();
   if (out_.empty())
     return;
   auto has_more = queued_bytes() > 0;
@@ -122,7 +122,7 @@ void link_socket::flush() {
   auto& bytes = connection_.tls ? connection_.tls->output() : out_;
   auto* stream = reinterpret_cast<uv_stream_t*>(&stream_);
   uv_buf_t all{bytes.data(), bytes.size()};
-  auto written = has_more ? 0 : uv_try_write(stream, &all, 1); // Only `uv_write` wakes the loop for the next piece.
+  auto written = has_more ? 0 : uv_try_write(stream, &all, 1); // Only `uv_write` wakes the loop for the next chunk.
   if (written < 0 && written != UV_EAGAIN)
     return end(uv_strerror(written));
   auto begin = static_cast<size_t>(std::max(written, 0));

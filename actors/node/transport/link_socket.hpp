@@ -68,7 +68,7 @@ protected:
   /// Returns how many bytes of low priority wait outside of `output`.
   virtual size_t queued_bytes() const = 0;
   /// Moves a small part of those bytes to `output`. Called when the socket has accepted all earlier bytes.
-  virtual void write_queued_piece() = 0;
+  virtual void write_queued_chunk() = 0;
   /// Called after the socket is closed, when no frame is being read.
   virtual void release_buffers() = 0;
   /// Called every `heartbeat`. `idle`: nothing was sent since the last one.

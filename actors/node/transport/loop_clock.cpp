@@ -69,8 +69,8 @@ void loop_clock::advance() {
     std::lock_guard guard{mutex_};
     taken.swap(queued_);
   }
-  for (auto& each : taken)
-    each();
+  for (auto& timeout : taken)
+    timeout();
   if (wakes_at_ <= now()) {
     wakes_at_ = time_point::max();
     trigger_expired_timeouts();

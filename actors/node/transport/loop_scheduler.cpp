@@ -28,9 +28,9 @@ void require(int failure) {
 int probe_loop_descriptors() {
   int loop = ::eventfd(0, EFD_CLOEXEC), pipe[2] = {-1, -1};
   auto failure = loop < 0 || ::pipe2(pipe, O_CLOEXEC) != 0 ? uv_translate_sys_error(errno) : 0;
-  for (auto each : {loop, pipe[0], pipe[1]})
-    if (each >= 0)
-      ::close(each);
+  for (auto descriptor : {loop, pipe[0], pipe[1]})
+    if (descriptor >= 0)
+      ::close(descriptor);
   return failure;
 }
 
@@ -62,14 +62,14 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
   require(uv_loop_init(&loop_));
   // With a uv_async_t, the loop spins until the waking thread continues. That thread may be waiting for the same processor.
   arrival_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  poll_readable(arrival_, arrival_fd_, [](uv_poll_t* x, int, int) {
-    auto& self = *static_cast<loop_scheduler*>(x->data);
+  poll_readable(arrival_, arrival_fd_, [](uv_poll_t* poll, int, int) {
+    auto& self = *static_cast<loop_scheduler*>(poll->data);
     drain_counter(self.arrival_fd_);
     self.take_arrived();
   });
   alarm_fd_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-  poll_readable(alarm_, alarm_fd_, [](uv_poll_t* x, int, int) {
-    auto& self = *static_cast<loop_scheduler*>(x->data);
+  poll_readable(alarm_, alarm_fd_, [](uv_poll_t* poll, int, int) {
+    auto& self = *static_cast<loop_scheduler*>(poll->data);
     drain_counter(self.alarm_fd_); // Reads nothing if the timer was set again in the meantime.
     self.clock_.advance();
   });
@@ -80,7 +80,7 @@ void loop_scheduler::make_ring() {
   ring_ = std::make_unique<disk_ring>();
   if (!ring_->problem())
     poll_readable(ring_poll_, ring_->descriptor(),
-                  [](uv_poll_t* x, int, int) { static_cast<loop_scheduler*>(x->data)->ring_->reap_completions(); });
+                  [](uv_poll_t* poll, int, int) { static_cast<loop_scheduler*>(poll->data)->ring_->reap_completions(); });
 }
 
 void loop_scheduler::poll_readable(uv_poll_t& handle, int descriptor, uv_poll_cb then) {
@@ -122,8 +122,8 @@ void loop_scheduler::stop() {
     dropped.swap(posted_);
   }
   dropped.clear();
-  for (auto* each : left)
-    cleanup_and_release(each);
+  for (auto* remaining : left)
+    cleanup_and_release(remaining);
 }
 
 void loop_scheduler::run() {
@@ -135,13 +135,13 @@ void loop_scheduler::run() {
   make_ring();
   while (!ended_) {
     uv_run(&loop_, ready_.empty() ? UV_RUN_ONCE : UV_RUN_NOWAIT);
-    for (auto& each : handlers_)
-      each->on_polled();
+    for (auto& handler : handlers_)
+      handler->on_polled();
     int turns = 0;
     do {
       resume_actors();
-      for (auto& each : handlers_)
-        each->on_turn_end();
+      for (auto& handler : handlers_)
+        handler->on_turn_end();
     } while (++turns < max_turns && is_next_turn_short());
   }
   end();
@@ -153,8 +153,8 @@ void loop_scheduler::end() {
   if (!ring_->problem())
     uv_unref(reinterpret_cast<uv_handle_t*>(&ring_poll_));
   do { // Waits until the handles of all handlers are closed. New handlers may still be added here.
-    for (auto& each : std::vector{handlers_})
-      each->on_loop_end();
+    for (auto& handler : std::vector{handlers_})
+      handler->on_loop_end();
     uv_run(&loop_, UV_RUN_ONCE);
   } while (uv_loop_alive(&loop_) != 0);
   uv_poll_stop(&arrival_); // From here on no handler can be added.
@@ -175,22 +175,22 @@ caf::execution_unit& loop_scheduler::unit() {
 }
 
 void loop_scheduler::remove_handler(const loop_handler& handler) {
-  std::erase_if(handlers_, [&](auto& each) { return each.get() == &handler; });
+  std::erase_if(handlers_, [&](auto& other) { return other.get() == &handler; });
 }
 
 /// Resumes each ready actor once.
 void loop_scheduler::resume_actors() {
   is_overloaded_ = false;
   running_.swap(ready_);
-  for (auto* each : running_)
-    switch (each->resume(unit_.get(), max_throughput_)) {
+  for (auto* resumable : running_)
+    switch (resumable->resume(unit_.get(), max_throughput_)) {
       case caf::resumable::resume_later:
         is_overloaded_ = true;
-        ready_.push_back(each);
+        ready_.push_back(resumable);
         break;
       case caf::resumable::awaiting_message:
       case caf::resumable::done:
-        caf::intrusive_ptr_release(each);
+        caf::intrusive_ptr_release(resumable);
         break;
       case caf::resumable::shutdown_execution_unit:
         break;
@@ -233,8 +233,8 @@ void loop_scheduler::take_arrived() {
     arrived_.clear();
     posted.swap(posted_);
   }
-  for (auto& each : posted)
-    each();
+  for (auto& task : posted)
+    task();
   clock_.advance();
 }
 

@@ -48,11 +48,11 @@ void peer_listener::close() {
     static_cast<void>(::eventfd_write(wake_, 1)); // Cannot fail, because the counter is 0.
     thread_.join();
   }
-  for (auto& each : pending_)
-    ::close(each.socket);
+  for (auto& entry : pending_)
+    ::close(entry.socket);
   pending_.clear();
-  for (auto* each : {&listener_, &wake_})
-    if (auto number = std::exchange(*each, -1); number >= 0)
+  for (auto* descriptor : {&listener_, &wake_})
+    if (auto number = std::exchange(*descriptor, -1); number >= 0)
       ::close(number);
 }
 
@@ -60,16 +60,16 @@ void peer_listener::run() {
   std::vector<pollfd> polled;
   for (;;) {
     polled.assign({{wake_, POLLIN, 0}, {accepts_ ? listener_ : -1, POLLIN, 0}});
-    for (auto& each : pending_)
-      polled.push_back({each.socket, POLLIN, 0});
+    for (auto& entry : pending_)
+      polled.push_back({entry.socket, POLLIN, 0});
     auto ready = ::poll(polled.data(), polled.size(), milliseconds_to_wait());
     if (polled[0].revents != 0)
       return;
     accepts_ = true;
     if (ready > 0) {
       auto next = polled.begin() + 2;
-      for (auto each = pending_.begin(); each != pending_.end(); ++next)
-        each = next->revents != 0 && !continue_handshake(*each) ? pending_.erase(each) : std::next(each);
+      for (auto position = pending_.begin(); position != pending_.end(); ++next)
+        position = next->revents != 0 && !continue_handshake(*position) ? pending_.erase(position) : std::next(position);
       if (polled[1].revents != 0)
         accept_all();
     }
@@ -111,17 +111,17 @@ void peer_listener::on_out_of_descriptors() {
 
 void peer_listener::evict_handshake() {
   std::map<std::string, size_t> hosts;
-  for (auto& each : pending_)
-    ++hosts[each.host];
+  for (auto& entry : pending_)
+    ++hosts[entry.host];
   auto busiest_host = std::max_element(hosts.begin(), hosts.end(), [](auto& a, auto& b) { return a.second < b.second; })->first;
-  auto oldest = std::find_if(pending_.begin(), pending_.end(), [&](auto& x) { return x.host == busiest_host; });
-  reject(*oldest, "too many handshakes are incomplete");
+  auto oldest = std::find_if(pending_.begin(), pending_.end(), [&](auto& entry) { return entry.host == busiest_host; });
+  refuse(*oldest, "too many handshakes are incomplete");
   pending_.erase(oldest);
 }
 
 void peer_listener::drop_expired() {
   while (!pending_.empty() && pending_.front().deadline <= clock::now()) {
-    reject(pending_.front(), "it did not complete the handshake in time");
+    refuse(pending_.front(), "it did not complete the handshake in time");
     pending_.pop_front();
   }
 }
@@ -133,13 +133,13 @@ bool peer_listener::continue_handshake(pending_handshake& pending) {
   if (size < 0 && (errno == EAGAIN || errno == EINTR))
     return true;
   if (size <= 0) {
-    reject(pending, "it closed the connection during the handshake");
+    refuse(pending, "it closed the connection during the handshake");
     return false;
   }
   pending.handshake->receive({buffer.data(), static_cast<size_t>(size)});
   auto sent = send(pending);
   if (pending.handshake->refusal() || !sent) {
-    reject(pending, pending.handshake->refusal().value_or("the handshake cannot be sent to it"));
+    refuse(pending, pending.handshake->refusal().value_or("the handshake cannot be sent to it"));
     return false;
   }
   if (!pending.handshake->is_complete())
@@ -155,7 +155,7 @@ bool peer_listener::send(pending_handshake& pending) {
   return bytes.empty() || ::send(pending.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
 }
 
-void peer_listener::reject(pending_handshake& pending, const std::string& why) {
+void peer_listener::refuse(pending_handshake& pending, const std::string& why) {
   ::close(pending.socket);
   if (auto line = options_.refused->refused(pending.from, pending.handshake->other_node(), why, clock::now()))
     options_.log->warn("{}", *line);

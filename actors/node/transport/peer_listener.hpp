@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/transport/link_handshake.hpp"
-#include "synod/actors/node/transport/rejected_peers.hpp"
+#include "synod/actors/node/transport/refused_peers.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 
 #include <algorithm>
@@ -35,7 +35,7 @@ public:
     std::shared_ptr<const cluster_keys> keys;
     std::string name;    ///< the name of this node
     std::string process; ///< the random id of this process
-    std::shared_ptr<rejected_peers> refused;
+    std::shared_ptr<refused_peers> refused;
     std::shared_ptr<spdlog::logger> log;
     std::function<void(peer_connection)> on_accepted; ///< called in the listener's thread after a successful handshake
     size_t max_pending = max_pending_for(UINT64_MAX);
@@ -72,7 +72,7 @@ private:
   void evict_handshake();
   bool continue_handshake(pending_handshake& pending);
   bool send(pending_handshake& pending);
-  void reject(pending_handshake& pending, const std::string& why);
+  void refuse(pending_handshake& pending, const std::string& why);
   void drop_expired();
   int milliseconds_to_wait() const;
 

@@ -114,13 +114,13 @@ void socket_server::stop() {
     return;
   events_ = nullptr;
   std::vector<uint64_t> ids;
-  for (auto& [id, x] : accepted_)
+  for (auto& [id, connection] : accepted_)
     ids.push_back(id);
   for (auto id : ids)
     close(id);
   if (!loop_)
     return;
-  auto closed = [](uv_handle_t* x) { static_cast<socket_server*>(x->data)->on_closed(); };
+  auto closed = [](uv_handle_t* handle) { static_cast<socket_server*>(handle->data)->on_closed(); };
   uv_close(reinterpret_cast<uv_handle_t*>(&listener_), closed);
   uv_close(reinterpret_cast<uv_handle_t*>(&pause_), closed);
   ::close(std::exchange(listener_fd_, -1));
@@ -157,31 +157,32 @@ void socket_server::accept_later(int why) {
   accepts_ = false;
   uv_poll_stop(&listener_);
   uv_timer_start(
-    &pause_, [](uv_timer_t* x) { static_cast<socket_server*>(x->data)->accept_all(); }, accept_pause.count(), 0);
+    &pause_, [](uv_timer_t* timer) { static_cast<socket_server*>(timer->data)->accept_all(); }, accept_pause.count(), 0);
 }
 
 void socket_server::accept(int descriptor) {
-  auto* x = new accepted_socket{{}, this, next_id_++};
-  uv_tcp_init(&loop_->loop(), &x->socket);
+  auto* connection = new accepted_socket{{}, this, next_id_++};
+  uv_tcp_init(&loop_->loop(), &connection->socket);
   ++open_handles_;
-  x->socket.data = x;
-  if (uv_tcp_open(&x->socket, descriptor) != 0) {
+  connection->socket.data = connection;
+  if (uv_tcp_open(&connection->socket, descriptor) != 0) {
     ::close(descriptor);
-    return discard(*x);
+    return discard(*connection);
   }
-  uv_tcp_nodelay(&x->socket, 1);
-  uv_tcp_keepalive(&x->socket, 1, keepalive_seconds);
-  auto remote = socket_address(x->socket, uv_tcp_getpeername), local = socket_address(x->socket, uv_tcp_getsockname);
+  uv_tcp_nodelay(&connection->socket, 1);
+  uv_tcp_keepalive(&connection->socket, 1, keepalive_seconds);
+  auto remote = socket_address(connection->socket, uv_tcp_getpeername),
+       local = socket_address(connection->socket, uv_tcp_getsockname);
   std::string refusal;
-  if (!events_ || !events_->on_connect(x->id, std::move(remote), std::move(local), refusal)) {
+  if (!events_ || !events_->on_connect(connection->id, std::move(remote), std::move(local), refusal)) {
     if (!uses_tls_)
-      write_before_close(x->socket, refusal.data(), refusal.size());
-    return discard(*x);
+      write_before_close(connection->socket, refusal.data(), refusal.size());
+    return discard(*connection);
   }
-  accepted_.emplace(x->id, x);
+  accepted_.emplace(connection->id, connection);
   if (uses_tls_)
-    handshake_deadlines_[x->id] = std::chrono::steady_clock::now() + handshake_timeout;
-  start_reading(*x);
+    handshake_deadlines_[connection->id] = std::chrono::steady_clock::now() + handshake_timeout;
+  start_reading(*connection);
 }
 
 void socket_server::discard(accepted_socket& connection) {
@@ -286,11 +287,11 @@ void socket_server::send(uint64_t id, std::string& bytes) {
   auto found = accepted_.find(id);
   if (found == accepted_.end() || bytes.empty())
     return bytes.clear();
-  auto& x = *found->second;
+  auto& connection = *found->second;
   if (!uses_tls_)
-    return write(x, bytes);
+    return write(connection, bytes);
   auto plain = std::exchange(bytes, {});
-  x.tls&& x.tls->write(plain) ? write_encrypted(x) : close(id);
+  connection.tls&& connection.tls->write(plain) ? write_encrypted(connection) : close(id);
 }
 
 void socket_server::write_encrypted(accepted_socket& connection) {
@@ -345,15 +346,15 @@ void socket_server::close(uint64_t id) {
   auto found = accepted_.find(id);
   if (found == accepted_.end())
     return;
-  auto* x = found->second;
+  auto* connection = found->second;
   accepted_.erase(found);
   handshake_deadlines_.erase(id);
-  x->closing = true;
-  if (x->tls) {
-    x->tls->close();
-    write_before_close(x->socket, x->tls->output().data(), x->tls->output().size());
+  connection->closing = true;
+  if (connection->tls) {
+    connection->tls->close();
+    write_before_close(connection->socket, connection->tls->output().data(), connection->tls->output().size());
   }
-  discard(*x);
+  discard(*connection);
   if (!accepts_ && loop_ && !stopping_)
     accept_all();
   if (events_)

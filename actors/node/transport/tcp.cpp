@@ -59,11 +59,11 @@ caf::expected<listening_socket> bind_to(const endpoint& where) {
   if (!all)
     return all.error();
   auto failure = EADDRNOTAVAIL;
-  for (auto* each = all->get(); each; each = each->ai_next) {
-    auto socket = new_socket(*each);
+  for (auto* candidate = all->get(); candidate; candidate = candidate->ai_next) {
+    auto socket = new_socket(*candidate);
     int on = 1;
     if (socket >= 0 && ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0
-        && ::bind(socket, each->ai_addr, each->ai_addrlen) == 0) {
+        && ::bind(socket, candidate->ai_addr, candidate->ai_addrlen) == 0) {
       sockaddr_storage own{};
       socklen_t size = sizeof own;
       ::getsockname(socket, reinterpret_cast<sockaddr*>(&own), &size);
@@ -81,13 +81,13 @@ caf::expected<listening_socket> bind_to(const endpoint& where) {
 endpoint endpoint_of(const sockaddr_storage& address) {
   char host[INET6_ADDRSTRLEN] = "?";
   if (address.ss_family == AF_INET) {
-    auto& x = reinterpret_cast<const sockaddr_in&>(address);
-    ::inet_ntop(AF_INET, &x.sin_addr, host, sizeof host);
-    return {host, ntohs(x.sin_port)};
+    auto& ipv4 = reinterpret_cast<const sockaddr_in&>(address);
+    ::inet_ntop(AF_INET, &ipv4.sin_addr, host, sizeof host);
+    return {host, ntohs(ipv4.sin_port)};
   }
-  auto& x = reinterpret_cast<const sockaddr_in6&>(address);
-  ::inet_ntop(AF_INET6, &x.sin6_addr, host, sizeof host);
-  return {host, ntohs(x.sin6_port)};
+  auto& ipv6 = reinterpret_cast<const sockaddr_in6&>(address);
+  ::inet_ntop(AF_INET6, &ipv6.sin6_addr, host, sizeof host);
+  return {host, ntohs(ipv6.sin6_port)};
 }
 
 std::string plain_host(const std::string& host) {
@@ -160,11 +160,11 @@ void acknowledge_now(int socket) {
 
 int connect_to(const endpoint& where, std::chrono::milliseconds limit) {
   auto all = addresses_of(where, 0);
-  for (auto* each = all ? all->get() : nullptr; each; each = each->ai_next) {
-    auto socket = new_socket(*each);
+  for (auto* address = all ? all->get() : nullptr; address; address = address->ai_next) {
+    auto socket = new_socket(*address);
     if (socket < 0)
       continue;
-    if (connects(socket, *each, limit)) {
+    if (connects(socket, *address, limit)) {
       set_no_delay(socket);
       return socket;
     }

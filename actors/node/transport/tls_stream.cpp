@@ -48,20 +48,20 @@ caf::expected<tls_context> load_certificates(tls_side side, const std::filesyste
                                              const std::filesystem::path& key, const std::filesystem::path& authorities) {
   ::ERR_clear_error();
   auto context = make_tls_context();
-  auto* x = context.get();
-  ::SSL_CTX_set_default_passwd_cb(x, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
+  auto* settings = context.get();
+  ::SSL_CTX_set_default_passwd_cb(settings, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
   if (side == tls_side::accepts || !certificate.empty()) {
-    if (::SSL_CTX_use_certificate_chain_file(x, certificate.c_str()) != 1)
+    if (::SSL_CTX_use_certificate_chain_file(settings, certificate.c_str()) != 1)
       return not_loaded(certificate, "a certificate in PEM format");
-    if (::SSL_CTX_use_PrivateKey_file(x, key.c_str(), SSL_FILETYPE_PEM) != 1 || ::SSL_CTX_check_private_key(x) != 1)
+    if (::SSL_CTX_use_PrivateKey_file(settings, key.c_str(), SSL_FILETYPE_PEM) != 1 || ::SSL_CTX_check_private_key(settings) != 1)
       return not_loaded(key, "the key of " + certificate.string() + " in PEM format, without a passphrase");
   }
-  if (!authorities.empty() && ::SSL_CTX_load_verify_file(x, authorities.c_str()) != 1)
+  if (!authorities.empty() && ::SSL_CTX_load_verify_file(settings, authorities.c_str()) != 1)
     return not_loaded(authorities, "certificates in PEM format");
   if (authorities.empty() && side == tls_side::connects)
-    ::SSL_CTX_set_default_verify_paths(x);
+    ::SSL_CTX_set_default_verify_paths(settings);
   if (!authorities.empty() || side == tls_side::connects)
-    ::SSL_CTX_set_verify(x, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+    ::SSL_CTX_set_verify(settings, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;
 }
 
@@ -71,11 +71,11 @@ bool has_expired(const tls_context& context) {
 
 /// Lets OpenSSL use `input_` and `output_`. Its own memory buffers would need another copy, and never shrink.
 struct tls_stream::buffers {
-  static tls_stream& of(BIO* x) { return *static_cast<tls_stream*>(::BIO_get_data(x)); }
+  static tls_stream& of(BIO* bio) { return *static_cast<tls_stream*>(::BIO_get_data(bio)); }
 
-  static int read(BIO* x, char* to, size_t size, size_t* done) {
-    auto& self = of(x);
-    BIO_clear_retry_flags(x);
+  static int read(BIO* bio, char* to, size_t size, size_t* done) {
+    auto& self = of(bio);
+    BIO_clear_retry_flags(bio);
     *done = self.input_.copy(to, size, self.input_used_);
     self.input_used_ += *done;
     if (*done > 0)
@@ -84,12 +84,12 @@ struct tls_stream::buffers {
     self.input_used_ = 0;
     if (self.input_.capacity() > max_idle_tls_input_bytes)
       self.input_.shrink_to_fit();
-    BIO_set_retry_read(x);
+    BIO_set_retry_read(bio);
     return 0;
   }
 
-  static int write(BIO* x, const char* from, size_t size, size_t* done) {
-    auto& output = of(x).output_;
+  static int write(BIO* bio, const char* from, size_t size, size_t* done) {
+    auto& output = of(bio).output_;
     output.insert(output.end(), from, from + size);
     *done = size;
     return 1;
@@ -97,13 +97,13 @@ struct tls_stream::buffers {
 
   static BIO_METHOD* method() {
     static BIO_METHOD* const made = [] {
-      auto* x = ::BIO_meth_new(::BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "synod");
-      if (!x)
+      auto* methods = ::BIO_meth_new(::BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "synod");
+      if (!methods)
         throw std::bad_alloc{};
-      ::BIO_meth_set_read_ex(x, &read);
-      ::BIO_meth_set_write_ex(x, &write);
-      ::BIO_meth_set_ctrl(x, [](BIO*, int command, long, void*) -> long { return command == BIO_CTRL_FLUSH; });
-      return x;
+      ::BIO_meth_set_read_ex(methods, &read);
+      ::BIO_meth_set_write_ex(methods, &write);
+      ::BIO_meth_set_ctrl(methods, [](BIO*, int command, long, void*) -> long { return command == BIO_CTRL_FLUSH; });
+      return methods;
     }();
     return made;
   }
@@ -154,8 +154,8 @@ bool tls_stream::needs_input(int result) {
 bool tls_stream::check_hello_size() {
   auto number = [this](size_t at, size_t size) {
     size_t value = 0;
-    for (auto each : input_.substr(at, size))
-      value = value << 8 | static_cast<unsigned char>(each);
+    for (auto byte : input_.substr(at, size))
+      value = value << 8 | static_cast<unsigned char>(byte);
     return value;
   };
   if (!input_.empty() && input_[0] != SSL3_RT_HANDSHAKE)

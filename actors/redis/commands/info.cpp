@@ -37,7 +37,7 @@ void append_keyspace(const machine& m, std::string& text) {
 }
 
 /// Replies with the sections `memory` and `keyspace`. The gateway adds the others.
-void info(const machine& m, arguments args, reply answer) {
+void info(const machine& m, arguments args, reply result) {
   std::string text;
   if (wants_section(args.subspan(1), "memory"))
     append_memory(m, text);
@@ -46,7 +46,7 @@ void info(const machine& m, arguments args, reply answer) {
       text += "\r\n";
     append_keyspace(m, text);
   }
-  answer.bulk(text);
+  result.bulk(text);
 }
 
 constexpr command table[] = {
@@ -55,7 +55,7 @@ constexpr command table[] = {
 
 } // namespace
 
-std::span<const command> information_commands() {
+std::span<const command> info_commands() {
   return table;
 }
 

@@ -11,47 +11,47 @@ using namespace redis;
 
 namespace {
 
-void answer_value(const entry* x, reply answer) {
-  x ? answer.bulk(x->value()) : answer.nil();
+void write_value(const entry* stored, reply result) {
+  stored ? result.bulk(stored->value()) : result.nil();
 }
 
-bool too_long(const machine& m, size_t size, reply answer) {
+bool too_long(const machine& m, size_t size, reply result) {
   if (size <= m.bounds().value_bytes)
     return false;
-  answer.error(errors::too_long);
+  result.error(errors::too_long);
   return true;
 }
 
 // -- reading ------------------------------------------------------------------
 
-void get(const machine& m, arguments args, reply answer) {
-  answer_value(m.data().find(args[1]), answer);
+void get(const machine& m, arguments args, reply result) {
+  write_value(m.data().find(args[1]), result);
 }
 
-void mget(const machine& m, arguments args, reply answer) {
-  answer.array(args.size() - 1);
+void mget(const machine& m, arguments args, reply result) {
+  result.array(args.size() - 1);
   for (size_t i = 1; i < args.size(); ++i)
-    answer_value(m.data().find(args[i]), answer.element(i - 1));
+    write_value(m.data().find(args[i]), result.element(i - 1));
 }
 
-void strlen(const machine& m, arguments args, reply answer) {
-  auto* x = m.data().find(args[1]);
-  answer.integer(x ? static_cast<int64_t>(x->value().size()) : 0);
+void strlen(const machine& m, arguments args, reply result) {
+  auto* stored = m.data().find(args[1]);
+  result.integer(stored ? static_cast<int64_t>(stored->value().size()) : 0);
 }
 
-void getrange(const machine& m, arguments args, reply answer) {
+void getrange(const machine& m, arguments args, reply result) {
   auto from = parse_integer(args[2]), to = parse_integer(args[3]);
   if (!from || !to)
-    return answer.error(errors::not_an_integer);
-  auto* x = m.data().find(args[1]);
-  auto size = x ? static_cast<int64_t>(x->value().size()) : 0;
+    return result.error(errors::not_an_integer);
+  auto* stored = m.data().find(args[1]);
+  auto size = stored ? static_cast<int64_t>(stored->value().size()) : 0;
   if (*from < 0 && *to < 0 && *from > *to)
-    return answer.bulk("");
+    return result.bulk("");
   auto begin = std::max<int64_t>(*from < 0 ? size + *from : *from, 0);
   auto end = std::min(std::max<int64_t>(*to < 0 ? size + *to : *to, 0), size - 1);
   if (size == 0 || begin > end)
-    return answer.bulk("");
-  answer.bulk(x->value().substr(static_cast<size_t>(begin), static_cast<size_t>(end - begin + 1)));
+    return result.bulk("");
+  result.bulk(stored->value().substr(static_cast<size_t>(begin), static_cast<size_t>(end - begin + 1)));
 }
 
 // -- SET and its variants -----------------------------------------------------
@@ -107,204 +107,204 @@ std::optional<value_options> parse_options(arguments words, bool (*take)(value_o
 }
 
 /// Returns the deadline in log time, or 0 if the options have none. Returns `nullopt` after writing an error.
-std::optional<int64_t> deadline(const machine& m, const value_options& options, std::string_view command, reply answer) {
+std::optional<int64_t> deadline(const machine& m, const value_options& options, std::string_view command, reply result) {
   if (options.expiry_word.empty())
     return 0;
-  return parse_expiry(options.expiry_word, options.expiry_number, m.data().now(), command, answer);
+  return parse_expiry(options.expiry_word, options.expiry_number, m.data().now(), command, result);
 }
 
-void set(machine& m, arguments args, reply answer) {
+void set(machine& m, arguments args, reply result) {
   auto options = parse_options(args.subspan(3), take_set_option);
   if (!options)
-    return answer.error(errors::syntax);
-  auto expires = deadline(m, *options, args[0], answer);
-  if (!expires || too_long(m, args[2].size(), answer))
+    return result.error(errors::syntax);
+  auto expires = deadline(m, *options, args[0], result);
+  if (!expires || too_long(m, args[2].size(), result))
     return;
   auto* old = m.data().find(args[1]);
   if (options->get)
-    answer_value(old, answer);
+    write_value(old, result);
   if ((options->only_if_absent && old) || (options->only_if_present && !old)) {
     if (!options->get)
-      answer.nil();
+      result.nil();
     return;
   }
   m.data().put(args[1], args[2], options->keep_expiry && old ? old->expires() : *expires);
   if (!options->get)
-    answer.status("OK");
+    result.status("OK");
 }
 
-void setnx(machine& m, arguments args, reply answer) {
-  if (too_long(m, args[2].size(), answer))
+void setnx(machine& m, arguments args, reply result) {
+  if (too_long(m, args[2].size(), result))
     return;
   auto absent = m.data().find(args[1]) == nullptr;
   if (absent)
     m.data().put(args[1], args[2], 0);
-  answer.integer(absent);
+  result.integer(absent);
 }
 
-void set_with_expiry(machine& m, arguments args, std::string_view unit, reply answer) {
-  auto expires = parse_expiry(unit, args[2], m.data().now(), args[0], answer);
-  if (!expires || too_long(m, args[3].size(), answer))
+void set_with_expiry(machine& m, arguments args, std::string_view unit, reply result) {
+  auto expires = parse_expiry(unit, args[2], m.data().now(), args[0], result);
+  if (!expires || too_long(m, args[3].size(), result))
     return;
   m.data().put(args[1], args[3], *expires);
-  answer.status("OK");
+  result.status("OK");
 }
 
-void setex(machine& m, arguments args, reply answer) {
-  set_with_expiry(m, args, "ex", answer);
+void setex(machine& m, arguments args, reply result) {
+  set_with_expiry(m, args, "ex", result);
 }
 
-void psetex(machine& m, arguments args, reply answer) {
-  set_with_expiry(m, args, "px", answer);
+void psetex(machine& m, arguments args, reply result) {
+  set_with_expiry(m, args, "px", result);
 }
 
-void getset(machine& m, arguments args, reply answer) {
-  if (too_long(m, args[2].size(), answer))
+void getset(machine& m, arguments args, reply result) {
+  if (too_long(m, args[2].size(), result))
     return;
-  answer_value(m.data().find(args[1]), answer);
+  write_value(m.data().find(args[1]), result);
   m.data().put(args[1], args[2], 0);
 }
 
-void getdel(machine& m, arguments args, reply answer) {
-  auto* x = m.data().find(args[1]);
-  answer_value(x, answer);
-  if (x)
+void getdel(machine& m, arguments args, reply result) {
+  auto* stored = m.data().find(args[1]);
+  write_value(stored, result);
+  if (stored)
     m.data().erase(args[1]);
 }
 
-void getex(machine& m, arguments args, reply answer) {
+void getex(machine& m, arguments args, reply result) {
   auto options = parse_options(args.subspan(2), take_getex_option);
   if (!options)
-    return answer.error(errors::syntax);
-  auto* x = m.data().find(args[1]);
-  if (!x)
-    return answer.nil();
-  auto expires = deadline(m, *options, args[0], answer);
+    return result.error(errors::syntax);
+  auto* stored = m.data().find(args[1]);
+  if (!stored)
+    return result.nil();
+  auto expires = deadline(m, *options, args[0], result);
   if (!expires)
     return;
-  answer.bulk(x->value());
+  result.bulk(stored->value());
   if (*expires != 0 && *expires <= m.data().now())
     m.data().erase(args[1]);
-  else if (*expires != 0 || (options->persist && x->expires() != 0)) // A no-op must keep the version, for WATCH.
+  else if (*expires != 0 || (options->persist && stored->expires() != 0)) // A no-op must keep the version, for WATCH.
     m.data().set_expiry(args[1], *expires);
 }
 
 // -- several keys -------------------------------------------------------------
 
-bool check_pairs(machine& m, arguments args, reply answer) {
+bool check_pairs(machine& m, arguments args, reply result) {
   if (args.size() % 2 == 0) {
-    answer.error(wrong_arity_error(args[0]));
+    result.error(wrong_arity_error(args[0]));
     return false;
   }
   for (size_t i = 2; i < args.size(); i += 2)
-    if (too_long(m, args[i].size(), answer))
+    if (too_long(m, args[i].size(), result))
       return false;
   return true;
 }
 
-void mset(machine& m, arguments args, reply answer) {
-  if (!check_pairs(m, args, answer))
+void mset(machine& m, arguments args, reply result) {
+  if (!check_pairs(m, args, result))
     return;
   for (size_t i = 1; i < args.size(); i += 2)
     m.data().put(args[i], args[i + 1], 0);
-  answer.status("OK");
+  result.status("OK");
 }
 
-void msetnx(machine& m, arguments args, reply answer) {
-  if (!check_pairs(m, args, answer))
+void msetnx(machine& m, arguments args, reply result) {
+  if (!check_pairs(m, args, result))
     return;
   for (size_t i = 1; i < args.size(); i += 2)
     if (m.data().find(args[i]))
-      return answer.integer(0);
+      return result.integer(0);
   for (size_t i = 1; i < args.size(); i += 2)
     m.data().put(args[i], args[i + 1], 0);
-  answer.integer(1);
+  result.integer(1);
 }
 
 // -- changing in place --------------------------------------------------------
 
-void append(machine& m, arguments args, reply answer) {
-  auto* x = m.data().find(args[1]);
-  auto before = x ? x->value().size() : 0;
-  if (too_long(m, before + args[2].size(), answer))
+void append(machine& m, arguments args, reply result) {
+  auto* stored = m.data().find(args[1]);
+  auto before = stored ? stored->value().size() : 0;
+  if (too_long(m, before + args[2].size(), result))
     return;
-  if (x) {
+  if (stored) {
     std::copy(args[2].begin(), args[2].end(), m.data().grow(args[1], before + args[2].size()) + before);
   } else {
     m.data().put(args[1], args[2], 0);
   }
-  answer.integer(static_cast<int64_t>(before + args[2].size()));
+  result.integer(static_cast<int64_t>(before + args[2].size()));
 }
 
-void setrange(machine& m, arguments args, reply answer) {
+void setrange(machine& m, arguments args, reply result) {
   auto offset = parse_integer(args[2]);
   if (!offset)
-    return answer.error(errors::not_an_integer);
+    return result.error(errors::not_an_integer);
   if (*offset < 0)
-    return answer.error("ERR offset is out of range");
-  auto* x = m.data().find(args[1]);
+    return result.error("ERR offset is out of range");
+  auto* stored = m.data().find(args[1]);
   if (args[3].empty())
-    return answer.integer(x ? static_cast<int64_t>(x->value().size()) : 0);
+    return result.integer(stored ? static_cast<int64_t>(stored->value().size()) : 0);
   if (static_cast<uint64_t>(*offset) > m.bounds().value_bytes)
-    return answer.error(errors::too_long);
-  if (too_long(m, static_cast<size_t>(*offset) + args[3].size(), answer))
+    return result.error(errors::too_long);
+  if (too_long(m, static_cast<size_t>(*offset) + args[3].size(), result))
     return;
-  if (!x)
+  if (!stored)
     m.data().put(args[1], "", 0);
   auto begin = static_cast<size_t>(*offset);
-  auto size = std::max(x ? x->value().size() : 0, begin + args[3].size());
+  auto size = std::max(stored ? stored->value().size() : 0, begin + args[3].size());
   std::copy(args[3].begin(), args[3].end(), m.data().grow(args[1], size) + begin);
-  answer.integer(static_cast<int64_t>(size));
+  result.integer(static_cast<int64_t>(size));
 }
 
-void add(machine& m, std::string_view key, int64_t difference, reply answer) {
-  auto* x = m.data().find(key);
-  auto number = x ? parse_integer(x->value()) : 0;
+void add(machine& m, std::string_view key, int64_t difference, reply result) {
+  auto* stored = m.data().find(key);
+  auto number = stored ? parse_integer(stored->value()) : 0;
   if (!number)
-    return answer.error(errors::not_an_integer);
+    return result.error(errors::not_an_integer);
   int64_t sum = 0;
   if (__builtin_add_overflow(*number, difference, &sum))
-    return answer.error("ERR increment or decrement would overflow");
-  m.data().put(key, std::to_string(sum), x ? x->expires() : 0);
-  answer.integer(sum);
+    return result.error("ERR increment or decrement would overflow");
+  m.data().put(key, std::to_string(sum), stored ? stored->expires() : 0);
+  result.integer(sum);
 }
 
-void incr(machine& m, arguments args, reply answer) {
-  add(m, args[1], 1, answer);
+void incr(machine& m, arguments args, reply result) {
+  add(m, args[1], 1, result);
 }
 
-void decr(machine& m, arguments args, reply answer) {
-  add(m, args[1], -1, answer);
+void decr(machine& m, arguments args, reply result) {
+  add(m, args[1], -1, result);
 }
 
-void incrby(machine& m, arguments args, reply answer) {
+void incrby(machine& m, arguments args, reply result) {
   auto number = parse_integer(args[2]);
-  number ? add(m, args[1], *number, answer) : answer.error(errors::not_an_integer);
+  number ? add(m, args[1], *number, result) : result.error(errors::not_an_integer);
 }
 
-void decrby(machine& m, arguments args, reply answer) {
+void decrby(machine& m, arguments args, reply result) {
   auto number = parse_integer(args[2]);
   if (!number)
-    return answer.error(errors::not_an_integer);
+    return result.error(errors::not_an_integer);
   if (*number == INT64_MIN)
-    return answer.error("ERR decrement would overflow");
-  add(m, args[1], -*number, answer);
+    return result.error("ERR decrement would overflow");
+  add(m, args[1], -*number, result);
 }
 
-void incrbyfloat(machine& m, arguments args, reply answer) {
-  auto* x = m.data().find(args[1]);
-  auto number = x ? parse_float(x->value()) : 0.0L;
+void incrbyfloat(machine& m, arguments args, reply result) {
+  auto* stored = m.data().find(args[1]);
+  auto number = stored ? parse_float(stored->value()) : 0.0L;
   auto difference = parse_float(args[2]);
   if (!number || !difference)
-    return answer.error("ERR value is not a valid float");
+    return result.error("ERR value is not a valid float");
   auto sum = *number + *difference;
   if (!std::isfinite(sum))
-    return answer.error("ERR increment would produce NaN or Infinity");
+    return result.error("ERR increment would produce NaN or Infinity");
   auto text = format_float(sum);
-  if (too_long(m, text.size(), answer))
+  if (too_long(m, text.size(), result))
     return;
-  m.data().put(args[1], text, x ? x->expires() : 0);
-  answer.bulk(text);
+  m.data().put(args[1], text, stored ? stored->expires() : 0);
+  result.bulk(text);
 }
 
 } // namespace

@@ -44,25 +44,25 @@ void client_setinfo(local_context& caller, arguments args, resp::writer out) {
 // -- all clients of this node -------------------------------------------------------
 
 /// A client's line in CLIENT LIST, with all fields of Redis 7. Fields that mean nothing for Synod are constant.
-std::string description(const client_view& x, client_state::time_point now) {
+std::string description(const client_view& client_info, client_state::time_point now) {
   using std::chrono::duration_cast, std::chrono::seconds;
-  auto& client = x.state;
-  auto& queue = x.queue;
+  auto& client = client_info.state;
+  auto& queue = client_info.queue;
   return fmt::format("id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db=0 sub=0 psub=0 ssub=0 multi={} watch={} "
                      "qbuf={} qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r cmd={} "
                      "user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
                      client.id, client.remote_address, client.local_address, client.name,
                      duration_cast<seconds>(now - client.created).count(), duration_cast<seconds>(now - client.used).count(),
                      queue.open() ? "x" : "N", queue.open() ? static_cast<int64_t>(queue.commands().size()) : -1,
-                     queue.watched().size(), x.unparsed_bytes, queue.queued_bytes(), x.unsent_bytes,
-                     x.unparsed_bytes + x.unsent_bytes + queue.queued_bytes(), client.last_command, client.user(), client.version,
-                     client.library_name, client.library_version);
+                     queue.watched().size(), client_info.unparsed_bytes, queue.queued_bytes(), client_info.unsent_bytes,
+                     client_info.unparsed_bytes + client_info.unsent_bytes + queue.queued_bytes(), client.last_command,
+                     client.user(), client.version, client.library_name, client.library_version);
 }
 
 void client_info(local_context& caller, arguments, resp::writer out) {
-  for (auto& each : caller.services.clients())
-    if (each.state.id == caller.client.id)
-      return out.verbatim(description(each, caller.services.now()));
+  for (auto& client : caller.services.clients())
+    if (client.state.id == caller.client.id)
+      return out.verbatim(description(client, caller.services.now()));
   out.verbatim({}); // Another client has just disconnected this one.
 }
 
@@ -70,13 +70,13 @@ void client_list(local_context& caller, arguments args, resp::writer out) {
   if (args.size() > 2) // Redis's filters are not supported.
     return out.error(errors::syntax);
   std::map<uint64_t, client_view> by_id;
-  for (auto& each : caller.services.clients())
-    by_id.emplace(each.state.id, each);
+  for (auto& client : caller.services.clients())
+    by_id.emplace(client.state.id, client);
   std::string text;
-  for (auto& [id, each] : by_id) {
+  for (auto& [id, item] : by_id) {
     if (out.full() || text.size() > reply_limit_bytes)
       break; // An error replaces the reply.
-    text += description(each, caller.services.now());
+    text += description(item, caller.services.now());
   }
   out.verbatim(text);
 }
@@ -109,16 +109,16 @@ std::optional<std::string> read_option(kill_filter& filter, std::string_view opt
 /// Disconnects the matching clients of this node, and returns their number.
 int64_t kill(local_context& caller, const kill_filter& filter) {
   int64_t count = 0;
-  for (auto& each : caller.services.clients()) {
-    auto is_caller = each.state.id == caller.client.id;
-    if ((filter.id && static_cast<uint64_t>(*filter.id) != each.state.id)
-        || (filter.address && *filter.address != each.state.remote_address) || (is_caller && filter.skips_caller))
+  for (auto& client : caller.services.clients()) {
+    auto is_caller = client.state.id == caller.client.id;
+    if ((filter.id && static_cast<uint64_t>(*filter.id) != client.state.id)
+        || (filter.address && *filter.address != client.state.remote_address) || (is_caller && filter.skips_caller))
       continue;
     ++count;
     if (is_caller)
       caller.closes = true; // After the reply.
     else
-      caller.services.disconnect_client(each.state.id);
+      caller.services.disconnect_client(client.state.id);
   }
   return count;
 }

@@ -23,7 +23,7 @@ constexpr const char* no_majority = "TRYAGAIN no majority answers: the command w
 bool needs_no_state_machine(arguments sections) {
   constexpr std::string_view own[] = {"server", "clients", "persistence", "stats", "replication"};
   return !sections.empty() && std::all_of(sections.begin(), sections.end(), [&](auto section) {
-    return std::any_of(std::begin(own), std::end(own), [&](auto x) { return redis::equals_ignoring_case(section, x); });
+    return std::any_of(std::begin(own), std::end(own), [&](auto name) { return redis::equals_ignoring_case(section, name); });
   });
 }
 
@@ -145,8 +145,8 @@ std::optional<std::string> connection::denial_of(const gateway_command& command)
   if (!command.is_permitted(client_.login->rights))
     return std::string{"NOPERM this user has no permissions to run the '"} + command.spec.name + "' command";
   if (command.how == gateway_command::kind::exec) // The rights may have changed since the commands were queued.
-    for (auto& each : transaction_.commands())
-      if (auto denial = denial_of(*each.command))
+    for (auto& waiting : transaction_.commands())
+      if (auto denial = denial_of(*waiting.command))
         return denial;
   return std::nullopt;
 }

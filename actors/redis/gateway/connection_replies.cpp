@@ -36,13 +36,13 @@ void connection::begin_pending(kind reply_kind, bool as_read) {
 connection::pending_reply* connection::find_unanswered(uint64_t ticket) {
   if (pending_.empty() || ticket < pending_.front().ticket || ticket - pending_.front().ticket >= pending_.size())
     return nullptr;
-  auto& x = pending_[ticket - pending_.front().ticket];
-  return x.done ? nullptr : &x;
+  auto& awaited = pending_[ticket - pending_.front().ticket];
+  return awaited.done ? nullptr : &awaited;
 }
 
 void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
-  if (auto* x = find_unanswered(ticket))
-    write_reply(*x, reply);
+  if (auto* awaited = find_unanswered(ticket))
+    write_reply(*awaited, reply);
 }
 
 void connection::write_reply(pending_reply& awaited, schema::Reply::Reader reply) {
@@ -71,32 +71,32 @@ void connection::write_reply(pending_reply& awaited, schema::Reply::Reader reply
 }
 
 void connection::deliver_error(uint64_t ticket, std::string_view text) {
-  auto* x = find_unanswered(ticket);
-  if (!x)
+  auto* awaited = find_unanswered(ticket);
+  if (!awaited)
     return;
-  if (x->what == kind::versions)
+  if (awaited->what == kind::versions)
     transaction_.watch_failed();
   std::string bytes;
-  if (x->what == kind::info)
-    writer_to(bytes, *x).verbatim(x->bytes); // The gateway's own sections need no majority.
+  if (awaited->what == kind::info)
+    writer_to(bytes, *awaited).verbatim(awaited->bytes); // The gateway's own sections need no majority.
   else
-    writer_to(bytes, *x).error(text);
-  end_pending(*x, std::move(bytes));
+    writer_to(bytes, *awaited).error(text);
+  end_pending(*awaited, std::move(bytes));
 }
 
 /// Returns the reply to EXEC. A HELLO in the transaction changes the RESP version of the replies after it.
 std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
   std::string bytes;
   resp::writer all{bytes, version, reply_limit_bytes};
-  transaction_.write_reply(reply, all, [&](const transaction::queued& each, schema::Reply::Reader machine_reply) {
-    std::vector<std::string_view> args{each.args.begin(), each.args.end()};
+  transaction_.write_reply(reply, all, [&](const transaction::queued& command, schema::Reply::Reader machine_reply) {
+    std::vector<std::string_view> args{command.args.begin(), command.args.end()};
     auto out = all.in_version(version);
-    if (!each.local()) {
+    if (!command.local()) {
       out.verbatim(whole_info(services_.info(arguments{args}.subspan(1)), machine_reply));
       return version;
     }
     auto before = client_.version;
-    perform_locally(*each.command, args, out); // Takes effect even if the reply is too large.
+    perform_locally(*command.command, args, out); // Takes effect even if the reply is too large.
     if (client_.version != before)
       version = client_.version;
     return version;

@@ -57,15 +57,15 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
 
 gateway::behavior_type gateway::make_behavior() {
   install_error_handlers(*this, environment_);
-  set_exit_handler([this](caf::exit_msg& x) { on_exit_message(x); });
+  set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
   started_ = clock().now();
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
-    [this](const peer& x) { on_peer(x); },
+    [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
-    [this](const message<schema::Responses>& responses) { on_responses(responses); },
-    [this](const message<schema::Answers>& answers) { on_answers(answers); },
+    [this](const message<schema::CommandReplies>& replies) { on_command_replies(replies); },
+    [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
     [this](tick_atom) { on_tick(); },
   };
 }
@@ -97,7 +97,7 @@ void gateway::exit_if_drained() {
   auto late = clock().now() >= *shutdown_deadline_;
   if (late)
     session_.end(*this);
-  auto has_all = [this](auto& each) { return each.second.state.output().empty() && sockets_->unsent_bytes(each.first) == 0; };
+  auto has_all = [this](auto& entry) { return entry.second.state.output().empty() && sockets_->unsent_bytes(entry.first) == 0; };
   if (late || (session_.idle() && std::all_of(clients_.begin(), clients_.end(), has_all)))
     quit(caf::exit_reason::user_shutdown);
 }
@@ -122,7 +122,7 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
   if (clients_.size() >= options_.max_clients) {
     refusal = "-ERR max number of clients reached\r\n";
     events_.refused("connection", "max-clients is reached", {{"address", remote}, {"clients", clients_.size()}});
-    ++rejected_;
+    ++refused_;
     return false;
   }
   ++connections_;
@@ -222,19 +222,19 @@ void gateway::serve(uint64_t id) {
   auto found = clients_.find(id);
   if (found == clients_.end())
     return;
-  auto& x = found->second;
-  if (x.ended)
+  auto& client = found->second;
+  if (client.ended)
     return sockets_->close(id);
-  x.dirty = false;
+  client.dirty = false;
   do { // Sending the output may unblock further commands, which produce more output.
-    if (!send_output(id, x.state) || x.state.finished())
+    if (!send_output(id, client.state) || client.state.finished())
       return;
-    count_unread(id, x);
-  } while (x.state.resume());
-  if (x.state.finished()) // `resume` has reached the end of the input.
-    send_output(id, x.state);
+    count_unread(id, client);
+  } while (client.state.resume());
+  if (client.state.finished()) // `resume` has reached the end of the input.
+    send_output(id, client.state);
   else
-    sockets_->read(id, !shutdown_deadline_ && !x.state.closing() && !x.state.blocked());
+    sockets_->read(id, !shutdown_deadline_ && !client.state.closing() && !client.state.blocked());
 }
 
 /// Passes the output to the socket, and closes a finished connection. Returns false if it was closed, which destroys `state`.
@@ -270,9 +270,9 @@ bool gateway::submit(ticket origin, arguments command) {
 
 bool gateway::submit_transaction(ticket origin, const transaction& whole) {
   std::vector<std::span<const std::string>> commands;
-  for (auto& each : whole.commands())
-    if (!each.local())
-      commands.push_back(each.args);
+  for (auto& command : whole.commands())
+    if (!command.local())
+      commands.push_back(command.args);
   return flush_when_full(session_.submit(origin, clock().now(), [&](auto& to) { to.transaction(whole.watched(), commands); }));
 }
 
@@ -316,25 +316,25 @@ void gateway::fail(ticket origin, session_failure failure, std::string_view why)
 }
 
 void gateway::on_opened(const message<schema::Opened>& opened) {
-  if (opened->isBehind())
+  if (opened->isLagging())
     return on_replica_lagging();
   if (opened->isSession()) {
-    note_answer();
+    note_reply();
     lagging_backoff_.reset();
   }
   session_.on_opened(opened, clock().now(), *this);
   flush();
 }
 
-void gateway::on_responses(const message<schema::Responses>& responses) {
-  replicas_.note_ack_offset(*this, responses->getAckOffset());
-  if (responses->getAnswered() > 0)
-    note_answer();
-  if (session_.on_responses(responses, clock().now(), *this))
+void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
+  replicas_.note_ack_offset(*this, replies->getAckOffset());
+  if (replies->getReplyCount() > 0)
+    note_reply();
+  if (session_.on_command_replies(replies, clock().now(), *this))
     return;
-  auto* cause = responses->getRefused()        ? "the replica refused a write because of full disks or overload"
-                : responses->getSessionEnded() ? "the session expired"
-                                               : "replies are missing";
+  auto* cause = replies->getRefused()        ? "the replica refused a write because of full disks or overload"
+                : replies->getSessionEnded() ? "the session expired"
+                                             : "replies are missing";
   events_.changed("without a session", cause);
   environment_->log().warn("gateway opens a new session: {}; each write in flight gets an error that states whether it may have "
                            "been performed; replica={}",
@@ -342,13 +342,13 @@ void gateway::on_responses(const message<schema::Responses>& responses) {
   flush();
 }
 
-void gateway::on_answers(const message<schema::Answers>& answers) {
-  replicas_.note_ack_offset(*this, answers->getAckOffset());
-  if (answers->getAnswered() > 0)
-    note_answer(answers->getNumber() == probe_number);
-  if (answers->getNumber() != probe_number)
-    session_.on_answers(answers, clock().now(), *this);
-  else if (answers->getRefused())
+void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
+  replicas_.note_ack_offset(*this, replies->getAckOffset());
+  if (replies->getReplyCount() > 0)
+    note_reply(replies->getNumber() == probe_number);
+  if (replies->getNumber() != probe_number)
+    session_.on_query_replies(replies, clock().now(), *this);
+  else if (replies->getRefused())
     events_.delayed("probe", "the replica refused it");
 }
 
@@ -374,40 +374,40 @@ void gateway::renew_users() {
   auto before = std::exchange(users_, environment_->users());
   if (users_ == before)
     return;
-  for (auto& [id, x] : clients_)
-    if (!x.state.renew_login(*users_)) {
-      warn("disconnected a client because its user or password was deleted", x.state.remote());
+  for (auto& [id, client] : clients_)
+    if (!client.state.renew_login(*users_)) {
+      warn("disconnected a client because its user or password was deleted", client.state.remote());
       disconnect_client(id);
     }
 }
 
 /// Retries blocked connections, and fails commands that have waited for a full session for longer than `request_timeout`.
 void gateway::give_up_waiting(time_point now) {
-  for (auto& [id, x] : clients_) {
-    if (x.state.blocked() || x.state.waits_for_session())
-      mark_dirty(x, id);
-    if (!x.state.waits_for_session() || x.state.paused()) // A paused connection waits for its client instead.
-      x.waits_since.reset();
-    else if (!x.waits_since)
-      x.waits_since = now;
-    else if (now - *x.waits_since > options_.request_timeout)
-      while (x.state.waits_for_session()) // The following commands have waited just as long.
-        x.state.give_up(not_performed);
+  for (auto& [id, client] : clients_) {
+    if (client.state.blocked() || client.state.waits_for_session())
+      mark_dirty(client, id);
+    if (!client.state.waits_for_session() || client.state.paused()) // A paused connection waits for its client instead.
+      client.waits_since.reset();
+    else if (!client.waits_since)
+      client.waits_since = now;
+    else if (now - *client.waits_since > options_.request_timeout)
+      while (client.state.waits_for_session()) // The following commands have waited just as long.
+        client.state.give_up(not_performed);
   }
 }
 
 /// Disconnects clients that are idle, do not read their replies, or do not log in.
 void gateway::close_inactive(time_point now) {
   std::vector<uint64_t> silent;
-  for (auto& [id, x] : clients_) {
-    count_unread(id, x);
-    auto silence = now - x.state.used();
-    auto idle = options_.idle_timeout.count() > 0 && x.state.pending() == 0 && !x.state.waits_for_session()
+  for (auto& [id, client] : clients_) {
+    count_unread(id, client);
+    auto silence = now - client.state.used();
+    auto idle = options_.idle_timeout.count() > 0 && client.state.pending() == 0 && !client.state.waits_for_session()
                 && silence > options_.idle_timeout;
-    auto stuck = x.unsent_bytes > 0 && x.state.paused() && silence >= options_.unread_timeout;
+    auto stuck = client.unsent_bytes > 0 && client.state.paused() && silence >= options_.unread_timeout;
     if (stuck)
-      warn("disconnected a client that read no replies within unread-timeout", x.state.remote());
-    auto late = x.state.is_late_to_log_in(now, login_timeout);
+      warn("disconnected a client that read no replies within unread-timeout", client.state.remote());
+    auto late = client.state.is_late_to_log_in(now, login_timeout);
     if (idle || late)
       events_.changed("disconnecting a client", idle ? "idle-timeout expired" : "it did not log in in time", {{"client", id}});
     if (idle || stuck || late)

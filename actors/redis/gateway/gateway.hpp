@@ -124,8 +124,8 @@ private:
   void exit_if_drained();
   void on_peer(const peer& change);
   void on_opened(const message<schema::Opened>& opened);
-  void on_responses(const message<schema::Responses>& responses);
-  void on_answers(const message<schema::Answers>& answers);
+  void on_command_replies(const message<schema::CommandReplies>& replies);
+  void on_query_replies(const message<schema::QueryReplies>& replies);
   void on_tick();
 
   void mark_dirty(client_entry& entry, uint64_t id);
@@ -145,7 +145,7 @@ private:
   static constexpr uint64_t probe_number = UINT64_MAX; // The session uses no such number for a query.
   void probe_majority(time_point now, bool timed_out);
   void poll_replica_status(time_point now);
-  void note_answer(bool to_probe = false);
+  void note_reply(bool to_probe = false);
   void give_up_waiting(time_point now);
   void close_inactive(time_point now);
   void limit_unread();
@@ -167,9 +167,9 @@ private:
 
   replica_selector replicas_;
   time_point chosen_{};
-  time_point answered_{};                      // last answer of the current replica except to probes; at least `chosen_`
-  time_point last_answer_{};                   // from any replica, also to a probe
-  std::optional<time_point> unanswered_since_; // start of the silence in which a command timed out; reset by any answer
+  time_point answered_{};                      // last reply of the current replica except to probes; at least `chosen_`
+  time_point last_reply_{};                    // from any replica, also to a probe
+  std::optional<time_point> unanswered_since_; // start of the silence in which a command timed out; reset by any reply
   time_point probed_{};                        // when the last probe was sent
   time_point status_requested_{};              // when the replica's status was last requested
   std::string leader_ = "-";                   // name of the active leader's node, for INFO
@@ -183,7 +183,7 @@ private:
   time_point started_{};
   std::optional<time_point> shutdown_deadline_; // set during an orderly shutdown
   uint64_t connections_ = 0;
-  uint64_t rejected_ = 0;
+  uint64_t refused_ = 0;
 };
 
 } // namespace synod

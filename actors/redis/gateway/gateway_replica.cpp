@@ -58,10 +58,10 @@ bool gateway::has_majority() const {
   return !unanswered_since_ || clock().now() - *unanswered_since_ < std::max(options_.request_timeout, shortest);
 }
 
-void gateway::note_answer(bool to_probe) {
-  last_answer_ = clock().now();
+void gateway::note_reply(bool to_probe) {
+  last_reply_ = clock().now();
   if (!to_probe)
-    answered_ = last_answer_;
+    answered_ = last_reply_;
   if (!has_majority())
     environment_->log().info("gateway accepts commands again: a majority answers");
   if (unanswered_since_)
@@ -75,10 +75,10 @@ void gateway::note_answer(bool to_probe) {
 void gateway::probe_majority(time_point now, bool timed_out) {
   constexpr std::chrono::milliseconds interval{500};
   if (timed_out && !unanswered_since_) {
-    unanswered_since_ = std::max(last_answer_, now - options_.request_timeout);
+    unanswered_since_ = std::max(last_reply_, now - options_.request_timeout);
     events_.changed("probing for a majority", "a command timed out");
   }
-  auto waits = !session_.idle() && now - last_answer_ >= interval;
+  auto waits = !session_.idle() && now - last_reply_ >= interval;
   if ((!unanswered_since_ && !waits) || !replicas_.current() || now - probed_ < interval)
     return;
   probed_ = now;

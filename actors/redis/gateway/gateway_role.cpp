@@ -38,11 +38,11 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
 
 caf::error shadowed_command(const state_machine& machine) {
   for (auto& own : local_commands())
-    for (auto& each : machine.commands())
-      if (own.how != gateway_command::kind::info && std::string_view{own.spec.name} == each.name)
+    for (auto& command : machine.commands())
+      if (own.how != gateway_command::kind::info && std::string_view{own.spec.name} == command.name)
         return caf::make_error(
           caf::sec::invalid_argument,
-          fmt::format("the state machine's command '{}' has the same name as a command of the gateway; rename it", each.name));
+          fmt::format("the state machine's command '{}' has the same name as a command of the gateway; rename it", command.name));
   return {};
 }
 

@@ -36,7 +36,7 @@ std::string gateway::info(arguments sections) const {
     line("loading", "0");
   if (begin("stats", "Stats")) {
     line("total_connections_received", std::to_string(connections_));
-    line("rejected_connections", std::to_string(rejected_));
+    line("rejected_connections", std::to_string(refused_));
     line("total_commands_processed", std::to_string(session_.submitted()));
     line("commands_timed_out", std::to_string(session_.timed_out()));
   }
@@ -54,9 +54,9 @@ std::string gateway::info(arguments sections) const {
 
 std::vector<client_view> gateway::clients() const {
   std::vector<client_view> all;
-  for (auto& [id, x] : clients_)
-    if (!x.ended) {
-      all.push_back(x.state.view());
+  for (auto& [id, client] : clients_)
+    if (!client.ended) {
+      all.push_back(client.state.view());
       all.back().unsent_bytes += sockets_->unsent_bytes(id);
     }
   return all;
@@ -71,14 +71,14 @@ void gateway::disconnect_client(uint64_t id) {
 }
 
 message<schema::RoleStatus> gateway::status() const {
-  auto number = [](uint64_t x) { return static_cast<int64_t>(x); };
+  auto number = [](uint64_t value) { return static_cast<int64_t>(value); };
   return role_status("gateway", {{"port", number(sockets_->port())},
                                  {"clients", number(clients_.size())},
                                  {"commands", number(session_.submitted())},
                                  {"commands timed out", number(session_.timed_out())},
                                  {"commands waiting", number(session_.waiting())},
-                                 {"bytes at the replica", number(session_.bytes_at_replica())},
-                                 {"bytes of replies unread", number(unread_bytes_)},
+                                 {"bytes in flight", number(session_.bytes_at_replica())},
+                                 {"unread reply bytes", number(unread_bytes_)},
                                  {"session", number(session_.session())}});
 }
 

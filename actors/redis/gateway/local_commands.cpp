@@ -70,12 +70,12 @@ void hello(local_context& caller, arguments args, resp::writer out) {
   auto& client = caller.client;
   auto version = client.version;
   if (args.size() > 1) {
-    auto asked = redis::parse_integer(args[1]);
-    if (!asked)
+    auto request = redis::parse_integer(args[1]);
+    if (!request)
       return out.error("ERR Protocol version is not an integer or out of range");
-    if (*asked < 2 || *asked > 3)
+    if (*request < 2 || *request > 3)
       return out.error("NOPROTO unsupported protocol version");
-    version = static_cast<int>(*asked);
+    version = static_cast<int>(*request);
   }
   if (!apply_hello_options(caller, args.subspan(std::min<size_t>(args.size(), 2)), out))
     return;
@@ -159,27 +159,27 @@ void time(local_context& caller, arguments, resp::writer out) {
 }
 
 /// Writes COMMAND's entry for one command, in the form of Redis 7.
-void write_command(const gateway_command& x, resp::writer out) {
+void write_command(const gateway_command& command, resp::writer out) {
   if (out.full())
     return;
-  auto of_machine = x.how == gateway_command::kind::machine;
+  auto of_machine = command.how == gateway_command::kind::machine;
   out.array(10);
-  out.bulk(x.spec.name);
-  out.integer(x.spec.arity);
+  out.bulk(command.spec.name);
+  out.integer(command.spec.arity);
   out.set(of_machine); // flags
   if (of_machine)
-    out.status(x.spec.access == command_spec::write ? "write" : "readonly");
-  out.integer(x.spec.first_key);
-  out.integer(x.spec.last_key);
-  out.integer(x.spec.key_step);
+    out.status(command.spec.access == command_spec::write ? "write" : "readonly");
+  out.integer(command.spec.first_key);
+  out.integer(command.spec.last_key);
+  out.integer(command.spec.key_step);
   for (int i = 0; i < 4; ++i) // ACL categories, tips, key specifications, subcommands: clients accept empty ones.
     out.set(0);
 }
 
 void all_commands(local_context& caller, arguments, resp::writer out) {
   out.array(caller.services.commands().size());
-  for (auto& each : caller.services.commands())
-    write_command(each, out);
+  for (auto& command : caller.services.commands())
+    write_command(command, out);
 }
 
 void command_info(local_context& caller, arguments args, resp::writer out) {
@@ -204,11 +204,11 @@ void command_count(local_context& caller, arguments, resp::writer out) {
 void config_get(local_context& caller, arguments args, resp::writer out) {
   uint64_t pattern_bytes_left = 1u << 20; // Limits how long matching blocks other clients.
   std::map<const setting*, std::string_view> matching;
-  for (auto each : args.subspan(2)) {
-    auto pattern = lower_case(each);
-    for (auto& x : caller.services.settings())
-      if (redis::matches(pattern, x.name, pattern_bytes_left))
-        matching.emplace(&x, redis::equals_ignoring_case(each, x.name) ? each : x.name);
+  for (auto word : args.subspan(2)) {
+    auto pattern = lower_case(word);
+    for (auto& setting : caller.services.settings())
+      if (redis::matches(pattern, setting.name, pattern_bytes_left))
+        matching.emplace(&setting, redis::equals_ignoring_case(word, setting.name) ? word : setting.name);
   }
   if (pattern_bytes_left == 0)
     return out.error("ERR the patterns take too long to match");
@@ -294,8 +294,8 @@ std::span<const gateway_command> local_commands() {
 void subcommand_help(local_context& caller, arguments args, resp::writer out) {
   auto subcommands = caller.services.commands().find(args[0])->subcommands();
   out.array(subcommands.size());
-  for (auto& each : subcommands) {
-    std::string_view name = each.spec.name; // "client|id"
+  for (auto& subcommand : subcommands) {
+    std::string_view name = subcommand.spec.name; // "client|id"
     out.status(name.substr(name.find('|') + 1));
   }
 }
@@ -303,7 +303,7 @@ void subcommand_help(local_context& caller, arguments args, resp::writer out) {
 std::optional<std::string> check_client_text(const std::string& subject, std::string_view text) {
   if (text.size() > client_text_limit_bytes)
     return "ERR " + subject + " cannot be longer than " + std::to_string(client_text_limit_bytes) + " bytes.";
-  if (!std::all_of(text.begin(), text.end(), [](char x) { return x >= '!' && x <= '~'; }))
+  if (!std::all_of(text.begin(), text.end(), [](char letter) { return letter >= '!' && letter <= '~'; }))
     return "ERR " + subject + " cannot contain spaces, newlines or special characters.";
   return std::nullopt;
 }

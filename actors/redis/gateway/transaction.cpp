@@ -12,8 +12,8 @@ namespace {
 
 size_t counted_bytes(arguments list) {
   size_t bytes = 0;
-  for (auto each : list)
-    bytes += each.size() + 32;
+  for (auto word : list)
+    bytes += word.size() + 32;
   return bytes;
 }
 
@@ -96,20 +96,20 @@ void transaction::begin_execution() {
   discard();
 }
 
-void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, const local_replier& answer) const {
+void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, const local_replier& write_local) const {
   if (!reply.isArray())
     return out.reply(reply);
   auto replies = reply.getArray();
   out.array(executed_.size());
   unsigned next = 0;
   auto version = out.version();
-  for (auto& each : executed_) {
-    if (each.local())
-      version = answer(each, {});
+  for (auto& queued : executed_) {
+    if (queued.local())
+      version = write_local(queued, {});
     else if (next >= replies.size())
       out.error("ERR the state machine has not answered this command"); // Keeps the announced array length.
-    else if (each.command->how == gateway_command::kind::info)
-      version = answer(each, replies[next++]);
+    else if (queued.command->how == gateway_command::kind::info)
+      version = write_local(queued, replies[next++]);
     else
       out.in_version(version).reply(replies[next++]);
   }

@@ -65,8 +65,8 @@ public:
   void begin_execution();
   /// Writes the reply to a local command or to INFO. Returns the RESP version for the following replies.
   using local_replier = std::function<int(const queued& command, schema::Reply::Reader machine_reply)>;
-  /// Writes the reply to EXEC: the state machine's replies and those of `answer`, in the order of the commands.
-  void write_reply(schema::Reply::Reader reply, resp::writer out, const local_replier& answer) const;
+  /// Writes the reply to EXEC: the state machine's replies and those of `write_local`, in the order of the commands.
+  void write_reply(schema::Reply::Reader reply, resp::writer out, const local_replier& write_local) const;
   void end_execution();
 
   size_t limit_bytes() const { return limit_bytes_; }

@@ -156,9 +156,9 @@ std::optional<std::string> check_database_index(std::string_view number) {
 }
 
 bool wants_section(std::span<const std::string_view> sections, std::string_view section) {
-  auto names_it = [&](std::string_view x) {
-    return equals_ignoring_case(x, section) || equals_ignoring_case(x, "all") || equals_ignoring_case(x, "everything")
-           || equals_ignoring_case(x, "default");
+  auto names_it = [&](std::string_view text) {
+    return equals_ignoring_case(text, section) || equals_ignoring_case(text, "all") || equals_ignoring_case(text, "everything")
+           || equals_ignoring_case(text, "default");
   };
   return sections.empty() || std::any_of(sections.begin(), sections.end(), names_it);
 }

@@ -11,7 +11,7 @@
 
 namespace synod::redis {
 
-/// Returns the integer, or `nullopt` if Redis would reject it. Plus signs, leading zeros and spaces are not allowed.
+/// Returns the integer, or `nullopt` if Redis would refuse it. Plus signs, leading zeros and spaces are not allowed.
 std::optional<int64_t> parse_integer(std::string_view text);
 
 /// Returns the number, or `nullopt` if it is malformed, NaN, out of range, or 5 KiB or longer. Accepts "inf", but no spaces.

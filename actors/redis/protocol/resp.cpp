@@ -124,8 +124,8 @@ parser::outcome parser::next() {
 parser::outcome parser::next_inline(std::string_view line) {
   if (!split_inline(line))
     return fail("Protocol error: unbalanced quotes in request");
-  for (auto& each : unquoted_)
-    arguments_.push_back(each);
+  for (auto& word : unquoted_)
+    arguments_.push_back(word);
   return arguments_.empty() ? outcome::incomplete : outcome::command;
 }
 

@@ -38,10 +38,10 @@ size_t entry::key_size() const {
 }
 
 int64_t entry::expires() const {
-  int64_t x = 0;
+  int64_t number = 0;
   if (may_expire())
-    std::memcpy(&x, bytes() + expiry_offset(), sizeof x);
-  return x;
+    std::memcpy(&number, bytes() + expiry_offset(), sizeof number);
+  return number;
 }
 
 size_t entry::held_bytes() const {

@@ -15,7 +15,7 @@ namespace {
 const command_table<command>& all_commands() {
   static const auto table = [] {
     std::vector<command> rows;
-    for (auto group : {string_commands(), key_commands(), information_commands()})
+    for (auto group : {string_commands(), key_commands(), info_commands()})
       rows.insert(rows.end(), group.begin(), group.end());
     return command_table<command>{rows};
   }();
@@ -52,30 +52,30 @@ void machine::prefetch(std::span<const arguments> commands) const {
   static_assert(state_machine::max_prefetched <= store::max_prefetched);
   std::array<std::string_view, state_machine::max_prefetched> keys;
   size_t count = 0;
-  for (auto& each : commands)
-    if (each.size() > 1 && count < keys.size())
-      keys[count++] = each[1];
+  for (auto& command : commands)
+    if (command.size() > 1 && count < keys.size())
+      keys[count++] = command[1];
   data_.prefetch({keys.data(), count});
 }
 
-void machine::apply(arguments args, reply answer) {
+void machine::apply(arguments args, reply result) {
   ++decided_seed_;
   auto& found = command_of(args);
   if (found.grows && data_.bytes() > limits_.store_bytes)
-    return answer.error(errors::out_of_memory);
+    return result.error(errors::out_of_memory);
   if (found.apply)
-    found.apply(*this, args, answer);
-  else if (answer.wanted()) {
+    found.apply(*this, args, result);
+  else if (result.wanted()) {
     random_.seed(static_cast<std::minstd_rand::result_type>(decided_seed_ % std::minstd_rand::max() + 1));
-    found.query(*this, args, answer);
+    found.query(*this, args, result);
   }
 }
 
-void machine::query(arguments args, reply answer) const {
+void machine::query(arguments args, reply result) const {
   if (auto& found = command_of(args); found.query)
-    found.query(*this, args, answer);
+    found.query(*this, args, result);
   else
-    answer.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+    result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
 }
 
 uint64_t machine::version(std::string_view key) const {
@@ -88,18 +88,18 @@ bool is_expiry(std::string_view word) {
 }
 
 std::optional<int64_t> parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
-                                    reply answer) {
+                                    reply output) {
   auto seconds = equals_ignoring_case(word, "ex") || equals_ignoring_case(word, "exat");
   auto absolute = equals_ignoring_case(word, "exat") || equals_ignoring_case(word, "pxat");
   auto value = parse_integer(number);
   if (!value) {
-    answer.error(errors::not_an_integer);
+    output.error(errors::not_an_integer);
     return std::nullopt;
   }
   int64_t result = *value;
   if (*value <= 0 || (seconds && __builtin_mul_overflow(result, int64_t{1000}, &result))
       || (!absolute && __builtin_add_overflow(result, now, &result))) {
-    answer.error(errors::invalid_expire(command));
+    output.error(errors::invalid_expire(command));
     return std::nullopt;
   }
   return result;

@@ -23,8 +23,8 @@ public:
   std::span<const command_spec> commands() const override;
   void begin_batch(int64_t now, uint64_t sequence) override;
   void prefetch(std::span<const arguments> commands) const override;
-  void apply(arguments command, reply answer) override;
-  void query(arguments command, reply answer) const override;
+  void apply(arguments command, reply result) override;
+  void query(arguments command, reply result) const override;
   uint64_t version(std::string_view key) const override;
   std::optional<int64_t> next_deadline() const override { return data_.next_deadline(); }
   void snapshot(const std::function<void(std::string_view)>& write) const override;
@@ -56,13 +56,13 @@ struct command {
 
 std::span<const command> string_commands();
 std::span<const command> key_commands();
-std::span<const command> information_commands();
+std::span<const command> info_commands();
 
 /// Returns whether `word` is EX, PX, EXAT or PXAT.
 bool is_expiry(std::string_view word);
 /// Returns the deadline in log time for an option such as `EX 10`. Returns `nullopt` after writing an error if the
 /// number is invalid.
 std::optional<int64_t> parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
-                                    reply answer);
+                                    reply result);
 
 } // namespace synod::key_value

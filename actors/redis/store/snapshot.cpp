@@ -62,7 +62,7 @@ std::string head_of(const store& data) {
   put_number(head, data.now());
   put_number(head, data.last_version());
   auto& removals = data.removals();
-  put_number(head, std::count_if(removals.begin(), removals.end(), [](auto x) { return x != 0; }));
+  put_number(head, std::count_if(removals.begin(), removals.end(), [](auto removal) { return removal != 0; }));
   for (uint64_t i = 0; i < removals.size(); ++i)
     if (removals[i] != 0) {
       put_number(head, i);
@@ -86,12 +86,12 @@ public:
 
   std::string_view next() override {
     chunk_ = std::exchange(head_, {});
-    for (; next_shard_ < store::shard_count && chunk_.size() < snapshot_piece_bytes; ++next_shard_) {
+    for (; next_shard_ < store::shard_count && chunk_.size() < snapshot_chunk_bytes; ++next_shard_) {
       write_shard(cleared_.empty() ? store_.at(next_shard_) : cleared_[next_shard_]);
       if (!cleared_.empty())
         store::shard{}.swap(cleared_[next_shard_]);
     }
-    for (; !saved_.empty() && chunk_.size() < snapshot_piece_bytes; saved_.pop_front()) {
+    for (; !saved_.empty() && chunk_.size() < snapshot_chunk_bytes; saved_.pop_front()) {
       chunk_ += saved_.front();
       saved_bytes_ -= saved_.front().size();
     }
@@ -104,9 +104,9 @@ private:
   bool is_unchanged(const entry& stored) const { return stored.version() <= last_version_; }
 
   void write_shard(const store::shard& all) {
-    for (auto* each : store::sorted(all))
-      if (is_unchanged(*each))
-        put_entry(chunk_, *each);
+    for (auto* stored : store::sorted(all))
+      if (is_unchanged(*stored))
+        put_entry(chunk_, *stored);
   }
 
   void before_change(size_t shard_index, const entry& stored) override {
@@ -147,9 +147,9 @@ private:
 void machine::snapshot(const std::function<void(std::string_view)>& write) const {
   auto chunk = head_of(data_);
   for (size_t i = 0; i < store::shard_count; ++i) {
-    for (auto* each : store::sorted(data_.at(i))) {
-      put_entry(chunk, *each);
-      if (chunk.size() >= snapshot_piece_bytes) {
+    for (auto* stored : store::sorted(data_.at(i))) {
+      put_entry(chunk, *stored);
+      if (chunk.size() >= snapshot_chunk_bytes) {
         write(chunk);
         chunk.clear();
       }

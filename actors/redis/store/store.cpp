@@ -67,8 +67,8 @@ void store::prefetch(std::span<const std::string_view> keys) const {
 std::vector<const entry*> store::sorted(const shard& unsorted) {
   std::vector<const entry*> all;
   all.reserve(unsorted.size());
-  for (auto& each : unsorted)
-    all.push_back(each.get());
+  for (auto& stored : unsorted)
+    all.push_back(stored.get());
   std::sort(all.begin(), all.end(), [](auto* a, auto* b) { return a->key() < b->key(); });
   return all;
 }
@@ -92,11 +92,11 @@ int64_t store::mean_time_left() const {
   size_t visited = 0, count = 0;
   double sum = 0;
   for (size_t i = 0; i < shard_count && visited < max_visited; ++i)
-    for (auto* x : sorted(shards_[i])) {
+    for (auto* stored : sorted(shards_[i])) {
       ++visited;
-      if (x->expires() != 0 && !expired(*x)) {
+      if (stored->expires() != 0 && !expired(*stored)) {
         ++count;
-        sum += static_cast<double>(x->expires() - now_);
+        sum += static_cast<double>(stored->expires() - now_);
       }
     }
   return count == 0 ? 0 : static_cast<int64_t>(std::min(sum / static_cast<double>(count), 9e18));
@@ -113,41 +113,42 @@ uint64_t store::version(std::string_view key) const {
   auto where = look_up(key);
   if (!is_stored(where))
     return removals_[where.shard_index];
-  auto& x = **where.position;
-  return expired(x) ? std::max(removals_[where.shard_index], x.version() | absent_bit) : x.version();
+  auto& stored = **where.position;
+  return expired(stored) ? std::max(removals_[where.shard_index], stored.version() | absent_bit) : stored.version();
 }
 
 /// Prepares an entry for a value of `value_bytes` and sets its deadline. Keeps as much of the old value as fits. If the entry
 /// must be reallocated, it gets space for a value of `capacity` bytes.
 entry& store::fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires) {
-  auto& x = const_cast<entry_ptr&>(*where.position); // Safe, because the key and its hash do not change.
-  auto size = x->size_with(value_bytes);
-  auto reallocates = size > x->held_bytes() || x->held_bytes() > max_held(size) || x->may_expire() != (expires != 0);
-  auto reindex = reallocates || x->expires() != expires;
-  if (reindex && x->expires() != 0)
-    deadlines_.erase({x->expires(), x->key()});
+  auto& stored = const_cast<entry_ptr&>(*where.position); // Safe, because the key and its hash do not change.
+  auto size = stored->size_with(value_bytes);
+  auto reallocates =
+    size > stored->held_bytes() || stored->held_bytes() > max_held(size) || stored->may_expire() != (expires != 0);
+  auto reindex = reallocates || stored->expires() != expires;
+  if (reindex && stored->expires() != 0)
+    deadlines_.erase({stored->expires(), stored->key()});
   if (reallocates) {
-    auto moved = entry::make(x->key(), capacity, expires != 0);
-    auto kept = x->value().substr(0, value_bytes);
+    auto moved = entry::make(stored->key(), capacity, expires != 0);
+    auto kept = stored->value().substr(0, value_bytes);
     std::copy(kept.begin(), kept.end(), moved->resize(kept.size()));
-    moved->version(x->version());
-    x = std::move(moved);
+    moved->version(stored->version());
+    stored = std::move(moved);
   }
   if (reindex && expires != 0) {
-    x->expires(expires);
-    deadlines_.insert({expires, x->key()});
+    stored->expires(expires);
+    deadlines_.insert({expires, stored->key()});
   }
-  return *x;
+  return *stored;
 }
 
 char* store::grow(std::string_view key, size_t size) {
   auto where = look_up(key);
   before_change(where);
   auto before = (*where.position)->value().size();
-  auto& x = fit(where, size, size + size / 8, (*where.position)->expires()); // Spare capacity for further appends.
-  x.version(++version_);
+  auto& stored = fit(where, size, size + size / 8, (*where.position)->expires()); // Spare capacity for further appends.
+  stored.version(++version_);
   bytes_ += size - before;
-  auto* value = x.resize(size);
+  auto* value = stored.resize(size);
   std::fill(value + before, value + size, '\0');
   return value;
 }
@@ -167,9 +168,9 @@ void store::restore(std::string_view key, std::string_view value, int64_t expire
     bytes_ += footprint(key.size(), 0);
   }
   bytes_ += value.size();
-  auto& x = fit(where, value.size(), value.size(), expires);
-  std::copy(value.begin(), value.end(), x.resize(value.size()));
-  x.version(version);
+  auto& stored = fit(where, value.size(), value.size(), expires);
+  std::copy(value.begin(), value.end(), stored.resize(value.size()));
+  stored.version(version);
 }
 
 void store::restore_clock(int64_t now, uint64_t version) {
@@ -199,25 +200,25 @@ void store::clear() {
   deadlines_.clear();
   auto version = ++version_;
   for (size_t i = 0; i < shard_count; ++i)
-    for (auto& x : shards_[i]) // Only the removal of a live key counts as a change.
-      removals_[i] = std::max(removals_[i], (expired(*x) ? x->version() : version) | absent_bit);
+    for (auto& shard : shards_[i]) // Only the removal of a live key counts as a change.
+      removals_[i] = std::max(removals_[i], (expired(*shard) ? shard->version() : version) | absent_bit);
   if (watcher_)
     watcher_->before_clear(shards_);
-  for (auto& each : shards_)
-    shard{}.swap(each);
+  for (auto& part : shards_)
+    shard{}.swap(part);
   size_ = bytes_ = 0;
 }
 
 void store::remove(const location& where) {
   before_change(where);
-  auto& x = **where.position;
-  auto version = expired(x) ? x.version() : ++version_;
+  auto& stored = **where.position;
+  auto version = expired(stored) ? stored.version() : ++version_;
   auto& removal = removals_[where.shard_index];
   removal = std::max(removal, version | absent_bit);
-  if (x.expires() != 0)
-    deadlines_.erase({x.expires(), x.key()});
+  if (stored.expires() != 0)
+    deadlines_.erase({stored.expires(), stored.key()});
   --size_;
-  bytes_ -= footprint(x.key().size(), x.value().size());
+  bytes_ -= footprint(stored.key().size(), stored.value().size());
   shards_[where.shard_index].erase(where.position);
 }
 

@@ -19,7 +19,7 @@ void snapshot_copy::reset_download() {
     dropped_.push_back(std::exchange(current_, {}));
   info_ = {};
   offset_ = 0;
-  asked_ = false;
+  is_requested_ = false;
   attempts_ = 0;
 }
 
@@ -37,22 +37,22 @@ std::optional<snapshot_copy::chunk_request> snapshot_copy::to_ask(const node_set
   if (!wanted_ || working_ || !after_failure_.due(now) || (info_.token != 0 && offset_ == info_.bytes))
     return std::nullopt;
   add_credit(now);
-  if (asked_ && !retry_.due(now))
+  if (is_requested_ && !retry_.due(now))
     return std::nullopt;
-  if (!asked_ && (credit_bytes_ <= 0 || (info_.token == 0 && !retry_.due(now))))
+  if (!is_requested_ && (credit_bytes_ <= 0 || (info_.token == 0 && !retry_.due(now))))
     return std::nullopt;
   // Keep a disconnected source for a few attempts if it has sent chunks, because another source starts at offset 0.
   if (source_ && (attempts_ >= max_attempts || (!connected.contains(*source_) && info_.token == 0)))
     next_source();
   if (!source_) {
     std::vector<node_id> order{connected.begin(), connected.end()};
-    std::stable_partition(order.begin(), order.end(), [&](auto each) { return each != leading; });
+    std::stable_partition(order.begin(), order.end(), [&](auto node) { return node != leading; });
     if (order.empty())
       return std::nullopt;
     source_ = order[sources_ % order.size()];
   }
   ++attempts_;
-  if (std::exchange(asked_, true) == false)
+  if (std::exchange(is_requested_, true) == false)
     retry_.reset();
   retry_.tried(now);
   if (!connected.contains(*source_))
@@ -65,7 +65,7 @@ std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader c
     ignore_reason_ = reason;
     return std::nullopt;
   };
-  if (!wanted_ || !asked_ || chunk.getNode() != source_ || working_)
+  if (!wanted_ || !is_requested_ || chunk.getNode() != source_ || working_)
     return ignore("no chunk is expected from this replica");
   if (chunk.getToken() == 0) {
     next_source();
@@ -85,7 +85,7 @@ std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader c
   }
   if (chunk.getOffset() != offset_)
     return ignore("it does not have the requested offset");
-  asked_ = false;
+  is_requested_ = false;
   attempts_ = 0;
   working_ = true;
   writing_bytes_ = bytes.size();
@@ -132,14 +132,14 @@ disk_work snapshot_copy::restore(replicated_state fresh) {
 }
 
 snapshot_copy::restored snapshot_copy::take() {
-  restored x{std::move(*current_.state), info_};
+  restored result{std::move(*current_.state), info_};
   current_ = {};
   after_failure_.reset();
   wanted_ = false;
   source_.reset();
   sources_ = 0;
   reset_download();
-  return x;
+  return result;
 }
 
 void snapshot_copy::give_up() {
@@ -155,9 +155,9 @@ std::optional<disk_work> snapshot_copy::discard() {
     return std::nullopt;
   auto these = std::make_shared<std::vector<download>>(std::exchange(dropped_, {}));
   return disk_work{disk::lane::bulk, [these]() -> caf::error {
-                     for (auto& each : *these)
-                       if (each.file)
-                         each.file->discard();
+                     for (auto& path : *these)
+                       if (path.file)
+                         path.file->discard();
                      these->clear();
                      return caf::none;
                    }};

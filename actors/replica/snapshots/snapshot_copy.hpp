@@ -132,8 +132,8 @@ private:
   uint32_t sources_ = 0; // number of abandoned sources; selects the next one
   uint32_t attempts_ = 0;
   backoff retry_;
-  bool asked_ = false; // a request is in flight
-  snapshot_info info_; // the token is 0 before the first chunk
+  bool is_requested_ = false; // a request is in flight
+  snapshot_info info_;        // the token is 0 before the first chunk
   uint64_t offset_ = 0;
   bool working_ = false;       // a disk job is in flight
   uint64_t writing_bytes_ = 0; // the bytes that this job writes

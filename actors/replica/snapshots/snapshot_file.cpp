@@ -14,8 +14,8 @@ namespace {
 
 constexpr const char* snapshot_suffix = ".snapshot";
 constexpr size_t slot_digits = 20;
-/// Larger pieces of the state machine are split over several records, which bounds the size of a record.
-constexpr size_t max_piece_bytes = 1u << 20;
+/// Larger chunks of the state machine are split over several records, which bounds the size of a record.
+constexpr size_t max_chunk_bytes = 1u << 20;
 constexpr unsigned max_sessions_per_record = 1024;
 constexpr size_t full_sessions_bytes = 256u << 10;
 
@@ -35,12 +35,12 @@ public:
     auto found = bytes_.record(end_);
     if (!found || !*found)
       return found;
-    auto& x = **found;
-    auto* schema = schema_of(x.kind);
-    if (x.sequence != sequence_ + 1 || !schema || !is_sound(x.content, *schema))
+    auto& head = **found;
+    auto* schema = schema_of(head.kind);
+    if (head.sequence != sequence_ + 1 || !schema || !is_sound(head.content, *schema))
       return std::optional<record_view>{};
     ++sequence_;
-    end_ += x.bytes();
+    end_ += head.bytes();
     if (progress_)
       progress_(end_, bytes_.file_bytes());
     return found;
@@ -96,18 +96,18 @@ private:
 };
 
 bool restore_sessions(schema::SnapshotSessions::Reader body, session_table& into) {
-  for (auto each : body.getSessions()) {
-    session_table::session x;
-    x.number = each.getNumber();
-    x.next_cid = each.getNextCid();
-    x.used = each.getUsed();
-    x.keep_results = each.getKeepResults();
-    for (auto result : each.getResults()) {
+  for (auto stored : body.getSessions()) {
+    session_table::session session;
+    session.number = stored.getNumber();
+    session.next_cid = stored.getNextCid();
+    session.used = stored.getUsed();
+    session.keep_results = stored.getKeepResults();
+    for (auto result : stored.getResults()) {
       builder<schema::Reply> copy{result.getReply().totalSize().wordCount * sizeof(capnp::word) + 64};
       reply{*copy}.copy(result.getReply());
-      x.results.emplace_back(result.getCid(), copy.finish());
+      session.results.emplace_back(result.getCid(), copy.finish());
     }
-    if (!into.restore(each.getId(), std::move(x)))
+    if (!into.restore(stored.getId(), std::move(session)))
       return false;
   }
   return true;
@@ -121,33 +121,33 @@ public:
   caf::error run() {
     std::optional<std::string> problem;
     if (into_)
-      problem = into_->machine->restore([this] { return next_piece(); });
+      problem = into_->machine->restore([this] { return next_chunk(); });
     else
-      while (!next_piece().empty()) {
+      while (!next_chunk().empty()) {
       }
     if (problem && !failure_) // A read error takes precedence, because it may have caused the problem.
       failure_ = records_.wrong(*problem);
-    else if (!failure_ && !ended_ && !next_piece().empty()) // The state machine need not read past its last piece.
+    else if (!failure_ && !ended_ && !next_chunk().empty()) // The state machine need not read past its last chunk.
       failure_ = records_.wrong("the state machine did not read all of its data");
     return failure_;
   }
 
 private:
-  /// Returns the state machine's next piece, or an empty string at the end or after an error.
-  std::string next_piece() {
-    std::string piece;
+  /// Returns the state machine's next chunk, or an empty string at the end or after an error.
+  std::string next_chunk() {
+    std::string chunk;
     for (auto continues = false; !failure_ && !ended_;) {
       auto found = records_.next();
       if (!found)
         failure_ = found.error();
       else if (!*found)
         failure_ = records_.wrong("a record is missing or invalid");
-      else if ((*found)->kind == record_kind::snapshot_piece) {
-        borrowed<schema::SnapshotPiece> part{(*found)->content};
-        piece += view(part->getBytes());
+      else if ((*found)->kind == record_kind::snapshot_chunk) {
+        borrowed<schema::SnapshotState> part{(*found)->content};
+        chunk += view(part->getBytes());
         continues = part->getContinues();
         if (!continues)
-          return piece;
+          return chunk;
       } else if (continues || !take(**found)) {
         failure_ = records_.wrong("unexpected record");
       }
@@ -242,16 +242,16 @@ struct head_content {
   uint64_t commands_failed;
 };
 
-void write_head(schema::SnapshotHead::Builder head, const head_content& x) {
+void write_head(schema::SnapshotHead::Builder head, const head_content& content) {
   head.setFormatVersion(snapshot_format_version);
-  head.setCluster(x.origin.cluster);
-  head.setStateMachine(x.origin.machine);
-  head.setToken(x.token);
-  head.setSlotOut(x.slot_out);
-  head.setLogTime(x.log_time);
-  head.setSessionsExpiredAt(x.sessions_expired_at);
-  write(x.members, head.initConfigurations());
-  head.setCommandsFailed(x.commands_failed);
+  head.setCluster(content.origin.cluster);
+  head.setStateMachine(content.origin.machine);
+  head.setToken(content.token);
+  head.setSlotOut(content.slot_out);
+  head.setLogTime(content.log_time);
+  head.setSessionsExpiredAt(content.sessions_expired_at);
+  write(content.members, head.initConfigurations());
+  head.setCommandsFailed(content.commands_failed);
 }
 
 } // namespace
@@ -275,8 +275,8 @@ caf::error copy_rest(snapshot_reader& records, unfinished_file& to, snapshot_inf
       return found.error();
     if (!*found)
       return records.wrong("a record is missing or invalid");
-    auto& x = **found;
-    if (auto failure = append(to, what, sequence, x.kind, check(x.content, *schema_of(x.kind))))
+    auto& head = **found;
+    if (auto failure = append(to, what, sequence, head.kind, check(head.content, *schema_of(head.kind))))
       return failure;
   }
   return caf::none;
@@ -335,10 +335,10 @@ std::vector<snapshot_record> state_snapshot::next() {
     case part::sessions:
       if (auto records = next_sessions(); !records.empty())
         return records;
-      next_ = part::pieces;
+      next_ = part::chunks;
       [[fallthrough]];
-    case part::pieces:
-      if (auto records = next_pieces(); !records.empty())
+    case part::chunks:
+      if (auto records = next_chunks(); !records.empty())
         return records;
       next_ = part::end;
       [[fallthrough]];
@@ -366,32 +366,32 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
   builder<schema::SnapshotSessions> body{batch.size() * 64 + 2 * bytes};
   auto list = body->initSessions(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    auto& [id, x] = batch[i];
+    auto& [id, session] = batch[i];
     list[i].setId(id);
-    list[i].setNumber(x.number);
-    list[i].setNextCid(x.next_cid);
-    list[i].setUsed(x.used);
-    list[i].setKeepResults(x.keep_results);
-    auto results = list[i].initResults(static_cast<unsigned>(x.results.size()));
+    list[i].setNumber(session.number);
+    list[i].setNextCid(session.next_cid);
+    list[i].setUsed(session.used);
+    list[i].setKeepResults(session.keep_results);
+    auto results = list[i].initResults(static_cast<unsigned>(session.results.size()));
     for (unsigned j = 0; j < results.size(); ++j) {
-      results[j].setCid(x.results[j].first);
-      reply{results[j].initReply()}.copy(*x.results[j].second);
+      results[j].setCid(session.results[j].first);
+      reply{results[j].initReply()}.copy(*session.results[j].second);
     }
   }
   sessions_written_ += batch.size();
   return {record(record_kind::snapshot_sessions, body)};
 }
 
-std::vector<snapshot_record> state_snapshot::next_pieces() {
-  auto piece = machine_->next();
+std::vector<snapshot_record> state_snapshot::next_chunks() {
+  auto chunk = machine_->next();
   std::vector<snapshot_record> records;
-  while (!piece.empty()) {
-    auto part = piece.substr(0, max_piece_bytes);
-    piece.remove_prefix(part.size());
-    builder<schema::SnapshotPiece> next{part.size() + 64};
+  while (!chunk.empty()) {
+    auto part = chunk.substr(0, max_chunk_bytes);
+    chunk.remove_prefix(part.size());
+    builder<schema::SnapshotState> next{part.size() + 64};
     next->setBytes(as_data(part));
-    next->setContinues(!piece.empty());
-    records.push_back(record(record_kind::snapshot_piece, next));
+    next->setContinues(!chunk.empty());
+    records.push_back(record(record_kind::snapshot_chunk, next));
   }
   return records;
 }

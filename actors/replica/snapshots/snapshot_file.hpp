@@ -28,7 +28,7 @@ struct snapshot_info {
 };
 
 /// A snapshot is a file `SLOT.snapshot`, where SLOT is its zero-padded slot_out. Its records (role/internal/record.hpp) are a
-/// header, the sessions, the pieces that the state machine wrote, and an end marker (messages/snapshot.capnp).
+/// header, the sessions, the chunks that the state machine wrote, and an end marker (messages/snapshot.capnp).
 constexpr uint32_t snapshot_format_version = 1;
 std::filesystem::path snapshot_path(const std::filesystem::path& directory, slot_number slot_out);
 /// Returns the slot in a snapshot's file name, or `nullopt` if `name` is not such a name.
@@ -73,7 +73,7 @@ class state_snapshot {
 public:
   state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token);
 
-  /// Returns the next records, about `snapshot_piece_bytes` in total, or none at the end.
+  /// Returns the next records, about `snapshot_chunk_bytes` in total, or none at the end.
   std::vector<snapshot_record> next();
 
   slot_number slot_out() const { return slot_out_; }
@@ -85,10 +85,10 @@ private:
   template <class S>
   snapshot_record record(record_kind kind, builder<S>& content);
   std::vector<snapshot_record> next_sessions();
-  std::vector<snapshot_record> next_pieces();
+  std::vector<snapshot_record> next_chunks();
   std::vector<snapshot_record> end();
 
-  enum class part : uint8_t { head, sessions, pieces, end, nothing };
+  enum class part : uint8_t { head, sessions, chunks, end, nothing };
 
   slot_number slot_out_;
   log_token token_;

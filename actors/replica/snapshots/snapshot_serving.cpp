@@ -12,8 +12,8 @@ uint64_t chunk_checksum(capnp::Data::Reader bytes, log_token token, uint64_t off
 
 /// Returns the requester's transfer, which is created if necessary, or null if there are too many.
 snapshot_serving::transfer* snapshot_serving::find(const requester& from, time_point now) {
-  std::erase_if(transfers_, [&](auto& x) { return x.until <= now && !x.reading; });
-  auto known = std::find_if(transfers_.begin(), transfers_.end(), [&](auto& x) { return x.handle == from; });
+  std::erase_if(transfers_, [&](auto& transfer) { return transfer.until <= now && !transfer.reading; });
+  auto known = std::find_if(transfers_.begin(), transfers_.end(), [&](auto& transfer) { return transfer.handle == from; });
   if (known != transfers_.end())
     return &*known;
   if (transfers_.size() >= max_transfers)
@@ -22,19 +22,20 @@ snapshot_serving::transfer* snapshot_serving::find(const requester& from, time_p
 }
 
 bool snapshot_serving::is_reading_for(const requester& from) const {
-  return std::any_of(transfers_.begin(), transfers_.end(), [&](auto& x) { return x.handle == from && x.reading; });
+  return std::any_of(transfers_.begin(), transfers_.end(),
+                     [&](auto& transfer) { return transfer.handle == from && transfer.reading; });
 }
 
-std::optional<disk_work> snapshot_serving::on_ask(const requester& from, schema::AskSnapshot::Reader asked, snapshots& available,
-                                                  time_point now) {
+std::optional<disk_work> snapshot_serving::on_ask(const requester& from, schema::AskSnapshot::Reader request,
+                                                  snapshots& available, time_point now) {
   auto refuse = [this](const char* reason) {
     refusal_reason_ = reason;
     return std::nullopt;
   };
-  auto* wanted = asked.getToken() != 0 ? available.find(asked.getToken()) : nullptr;
-  auto offset = wanted ? asked.getOffset() : 0; // If the requested snapshot is gone, send the latest from its start.
+  auto* wanted = request.getToken() != 0 ? available.find(request.getToken()) : nullptr;
+  auto offset = wanted ? request.getOffset() : 0; // If the requested snapshot is gone, send the latest from its start.
   auto* info = wanted ? wanted : available.latest();
-  if (!info || info->slot_out <= asked.getAbove() || offset >= info->bytes)
+  if (!info || info->slot_out <= request.getAbove() || offset >= info->bytes)
     return refuse(info ? "the snapshot is too old, or the offset is past its end" : "this replica has no snapshot");
   auto* to = find(from, now);
   if (!to || to->reading)
@@ -59,7 +60,8 @@ message<schema::SnapshotChunk> snapshot_serving::empty_reply() const {
 }
 
 message<schema::SnapshotChunk> snapshot_serving::done(const requester& to, const caf::error& failure) {
-  auto found = std::find_if(transfers_.begin(), transfers_.end(), [&](auto& x) { return x.handle == to && x.reading; });
+  auto found =
+    std::find_if(transfers_.begin(), transfers_.end(), [&](auto& transfer) { return transfer.handle == to && transfer.reading; });
   if (found == transfers_.end())
     return empty_reply();
   found->reading = false;

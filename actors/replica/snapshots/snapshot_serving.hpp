@@ -28,7 +28,8 @@ public:
 
   /// Returns the disk job that reads the chunk, or `nullopt` if the request cannot be served. In that case, send `empty_reply`
   /// unless `is_reading_for(from)`.
-  std::optional<disk_work> on_ask(const requester& from, schema::AskSnapshot::Reader asked, snapshots& available, time_point now);
+  std::optional<disk_work> on_ask(const requester& from, schema::AskSnapshot::Reader request, snapshots& available,
+                                  time_point now);
   /// Returns why `on_ask` last returned `nullopt`.
   const char* refusal_reason() const { return refusal_reason_; }
   message<schema::SnapshotChunk> empty_reply() const;

@@ -58,11 +58,11 @@ disk_work snapshots::remove_obsolete() {
   in_flight_ = work::remove;
   return {disk::lane::bulk,
           [&files = files_, these = std::exchange(obsolete_, {}), directory = options_.directory]() -> caf::error {
-            for (auto& each : these.unfinished)
-              each->discard();
+            for (auto& path : these.unfinished)
+              path->discard();
             caf::error last;
-            for (auto& each : these.files)
-              if (auto failure = files.remove(each))
+            for (auto& file : these.files)
+              if (auto failure = files.remove(file))
                 last = std::move(failure);
             return last || these.files.empty() ? last : files.sync_directory(directory);
           }};
@@ -70,14 +70,14 @@ disk_work snapshots::remove_obsolete() {
 
 disk_work snapshots::write(std::vector<snapshot_record> records) {
   in_flight_ = work::write;
-  for (auto& each : records)
-    in_progress_.bytes += record_bytes(each.content);
+  for (auto& record : records)
+    in_progress_.bytes += record_bytes(record.content);
   auto moved = std::make_shared<std::vector<snapshot_record>>(std::move(records));
   return {disk::lane::bulk, [to = file_, moved] {
             std::vector<std::span<const std::byte>> parts;
-            for (auto& each : *moved) {
-              parts.push_back(std::as_bytes(std::span{&each.header, 1}));
-              parts.push_back(std::as_bytes(each.content->words()));
+            for (auto& path : *moved) {
+              parts.push_back(std::as_bytes(std::span{&path.header, 1}));
+              parts.push_back(std::as_bytes(path.content->words()));
             }
             return to->append(parts);
           }};
@@ -112,7 +112,8 @@ void snapshots::give_up(time_point now) {
   if (!source_)
     return;
   source_.reset();
-  auto there = std::any_of(kept_.begin(), kept_.end(), [this](auto& x) { return x.slot_out == in_progress_.slot_out; });
+  auto there =
+    std::any_of(kept_.begin(), kept_.end(), [this](auto& snapshot) { return snapshot.slot_out == in_progress_.slot_out; });
   if (in_flight_ == work::finish && !there) // The job in flight will still give the file its final name.
     obsolete_.files.push_back(path_of(in_progress_));
   if (in_flight_ == work::write || in_flight_ == work::finish)
@@ -123,8 +124,8 @@ void snapshots::give_up(time_point now) {
 }
 
 void snapshots::add(const snapshot_info& info) {
-  std::erase_if(kept_, [&](auto& each) { return each.slot_out == info.slot_out; }); // Its file was replaced.
-  auto position = std::find_if(kept_.begin(), kept_.end(), [&](auto& each) { return each.slot_out > info.slot_out; });
+  std::erase_if(kept_, [&](auto& snapshot) { return snapshot.slot_out == info.slot_out; }); // Its file was replaced.
+  auto position = std::find_if(kept_.begin(), kept_.end(), [&](auto& snapshot) { return snapshot.slot_out > info.slot_out; });
   kept_.insert(position, info);
   set_threshold();
   retire_old();
@@ -138,7 +139,7 @@ void snapshots::add(const snapshot_info& info) {
 // -- kept snapshots -----------------------------------------------------------
 
 const snapshot_info* snapshots::find(log_token token) const {
-  auto found = std::find_if(kept_.begin(), kept_.end(), [&](auto& x) { return x.token == token; });
+  auto found = std::find_if(kept_.begin(), kept_.end(), [&](auto& snapshot) { return snapshot.token == token; });
   return found == kept_.end() ? nullptr : &*found;
 }
 
@@ -153,14 +154,14 @@ void snapshots::retire_old() {
 }
 
 void snapshots::expire_pins(time_point now) {
-  if (std::erase_if(pinned_, [&](auto& x) { return x.second <= now; }) > 0)
+  if (std::erase_if(pinned_, [&](auto& entry) { return entry.second <= now; }) > 0)
     retire_old();
 }
 
 uint64_t snapshots::bytes() const {
   uint64_t sum = 0;
-  for (auto& each : kept_)
-    sum += each.bytes;
+  for (auto& snapshot : kept_)
+    sum += snapshot.bytes;
   return sum;
 }
 

@@ -2,8 +2,8 @@ synod_sources(synod
   digest.cpp
   durable_message.cpp
   error_text.cpp
-  explained.cpp
   message_types.cpp
   record.cpp
   record_window.cpp
+  slot_description.cpp
 )

@@ -34,8 +34,8 @@ digest secure_random_bytes() {
 
 std::string to_hex(const digest& bytes) {
   std::string text;
-  for (unsigned each : bytes)
-    text += fmt::format("{:02x}", each);
+  for (unsigned byte : bytes)
+    text += fmt::format("{:02x}", byte);
   return text;
 }
 

@@ -13,7 +13,7 @@ caf::error damaged_message(const std::filesystem::path& path) {
 }
 
 caf::error write_message(disk& files, const std::filesystem::path& path, const block_ptr& content) {
-  if (content->size_bytes() + sizeof(uint64_t) > durable_message_limit_bytes) // Readers would reject the file.
+  if (content->size_bytes() + sizeof(uint64_t) > durable_message_limit_bytes) // Readers would refuse the file.
     return caf::make_error(caf::sec::runtime_error,
                            path.string() + ": would be larger than " + std::to_string(durable_message_limit_bytes) + " bytes");
   std::vector<uint64_t> words{XXH3_64bits(content->words().data(), content->size_bytes())};

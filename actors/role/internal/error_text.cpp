@@ -51,13 +51,13 @@ std::string text_of(const std::exception_ptr& thrown) {
     std::rethrow_exception(thrown);
   } catch (const std::bad_alloc&) {
     return "out of memory";
-  } catch (const std::system_error& x) {
-    if (x.code() != std::errc::resource_unavailable_try_again)
-      return x.what();
-    return std::string{"cannot create a thread: "} + x.what()
+  } catch (const std::system_error& failure) {
+    if (failure.code() != std::errc::resource_unavailable_try_again)
+      return failure.what();
+    return std::string{"cannot create a thread: "} + failure.what()
            + "; check the limits on processes (ulimit -u, TasksMax of a service) and on memory (ulimit -v)";
-  } catch (const std::exception& x) {
-    return x.what();
+  } catch (const std::exception& failure) {
+    return failure.what();
   } catch (...) {
     return "unknown exception";
   }

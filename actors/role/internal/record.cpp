@@ -29,8 +29,8 @@ const capnp::StructSchema* schema_of(record_kind kind) {
   static const capnp::StructSchema schemas[] = {
     capnp::Schema::from<schema::SegmentStart>(),     capnp::Schema::from<schema::Pvalue>(),
     capnp::Schema::from<schema::Promise>(),          capnp::Schema::from<schema::SegmentStart>(),
-    capnp::Schema::from<schema::Collected>(),        capnp::Schema::from<schema::SnapshotHead>(),
-    capnp::Schema::from<schema::SnapshotSessions>(), capnp::Schema::from<schema::SnapshotPiece>(),
+    capnp::Schema::from<schema::Truncation>(),       capnp::Schema::from<schema::SnapshotHead>(),
+    capnp::Schema::from<schema::SnapshotSessions>(), capnp::Schema::from<schema::SnapshotState>(),
     capnp::Schema::from<schema::SnapshotEnd>()};
   auto index = static_cast<uint32_t>(kind) - 1;
   return index < std::size(schemas) ? &schemas[index] : nullptr;

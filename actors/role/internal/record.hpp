@@ -15,11 +15,11 @@ enum class record_kind : uint32_t {
   pvalue = 2,        ///< schema::Pvalue, accepted
   promise = 3,       ///< schema::Promise
   closed = 4,        ///< schema::SegmentStart; marks a clean shutdown: all earlier records are durable
-  collected = 5,     ///< schema::Collected; records a log truncation
+  truncation = 5,    ///< schema::Truncation; records a log truncation
   // The records of a snapshot, in this order:
   snapshot_head = 6,     ///< schema::SnapshotHead
   snapshot_sessions = 7, ///< schema::SnapshotSessions, any number of them
-  snapshot_piece = 8,    ///< schema::SnapshotPiece, any number of them
+  snapshot_chunk = 8,    ///< schema::SnapshotState, any number of them
   snapshot_end = 9,      ///< schema::SnapshotEnd
 };
 

@@ -13,9 +13,9 @@ namespace synod::simulation {
 
 namespace {
 
-uint64_t sum_of(const operation& x) {
+uint64_t sum_of(const operation& op) {
   uint64_t sum = 0;
-  for (auto& command : x.commands)
+  for (auto& command : op.commands)
     sum = add_to_sum(sum, std::vector<std::string_view>(command.begin(), command.end()));
   return sum;
 }
@@ -27,48 +27,48 @@ struct write_counts {
   std::vector<std::string> replies;
 };
 
-bool is_acknowledged(const operation& x) {
-  return x.returned != operation::never && !x.withdrawn && x.reply != "none";
+bool is_acknowledged(const operation& op) {
+  return op.returned != operation::never && !op.withdrawn && op.reply != "none";
 }
 
 std::unordered_map<uint64_t, write_counts> count(const history& all) {
   std::unordered_map<uint64_t, write_counts> counts;
-  for (auto& x : all) {
-    if (is_read(x))
+  for (auto& op : all) {
+    if (is_read(op))
       continue;
-    auto& same = counts[sum_of(x)];
-    same.sent += !x.withdrawn;
-    same.acknowledged += is_acknowledged(x);
-    if (is_acknowledged(x) && x.reply)
-      same.replies.push_back(*x.reply);
+    auto& same = counts[sum_of(op)];
+    same.sent += !op.withdrawn;
+    same.acknowledged += is_acknowledged(op);
+    if (is_acknowledged(op) && op.reply)
+      same.replies.push_back(*op.reply);
   }
   return counts;
 }
 
-/// Checks that each write was performed at most as often as it was sent without rejection, and at least as often as it was
+/// Checks that each write was performed at most as often as it was sent without refusal, and at least as often as it was
 /// acknowledged. Also fills in the position and log time of unique writes.
 bool check_once(history& all, invariants& checks) {
   auto counts = count(all);
-  for (auto& x : all) {
-    if (is_read(x))
+  for (auto& op : all) {
+    if (is_read(op))
       continue;
-    auto& same = counts[sum_of(x)];
-    auto found = checks.expected().find(sum_of(x));
+    auto& same = counts[sum_of(op)];
+    auto found = checks.expected().find(sum_of(op));
     if (found.times > same.sent) {
       checks.fail("exactly-once", fmt::format("performed {} times{}: {}", found.times,
-                                              x.withdrawn ? " although it was rejected" : "", describe(x)));
+                                              op.withdrawn ? " although it was refused" : "", describe(op)));
       return false;
     }
     if (found.times < same.acknowledged) {
       checks.fail("exactly-once", fmt::format("a write was acknowledged but {} performed: {}",
-                                              found.times == 0 ? "not" : "less often", describe(x)));
+                                              found.times == 0 ? "not" : "less often", describe(op)));
       return false;
     }
     if (same.sent != 1)
       continue; // Identical writes cannot be matched to their positions.
-    x.position = found.position;
-    if (x.position != 0)
-      x.earliest_log_time = x.latest_log_time = found.log_time;
+    op.position = found.position;
+    if (op.position != 0)
+      op.earliest_log_time = op.latest_log_time = found.log_time;
   }
   return true;
 }
@@ -78,10 +78,10 @@ bool check_once(history& all, invariants& checks) {
 bool check_order(const client_histories& histories, invariants& checks, bool are_unique) {
   std::vector<const operation*> performed;
   for (auto& all : histories.groups)
-    for (auto& x : all)
-      if (x.position != 0 && x.stream != 0 && (are_unique || is_acknowledged(x)))
-        performed.push_back(&x);
-  auto key = [](const operation* x) { return std::tuple{x->client, x->stream, x->number}; };
+    for (auto& op : all)
+      if (op.position != 0 && op.stream != 0 && (are_unique || is_acknowledged(op)))
+        performed.push_back(&op);
+  auto key = [](const operation* op) { return std::tuple{op->client, op->stream, op->number}; };
   std::sort(performed.begin(), performed.end(), [&](auto* a, auto* b) { return key(a) < key(b); });
   auto wrong = std::adjacent_find(performed.begin(), performed.end(), [](auto* a, auto* b) {
     return a->client == b->client && a->stream == b->stream && a->position >= b->position;
@@ -94,11 +94,11 @@ bool check_order(const client_histories& histories, invariants& checks, bool are
 }
 
 /// Returns whether the command certainly changes `key`. Commands that depend on the key's existence do not count.
-bool changes(const std::vector<std::string>& command, const std::string& key, const operation& x) {
+bool changes(const std::vector<std::string>& command, const std::string& key, const operation& op) {
   auto& name = command.front();
   auto mentions_key = std::find(command.begin() + 1, command.end(), key) != command.end();
   if (name == "INCRBY") // The value may not have been a number.
-    return mentions_key && x.what == operation::kind::command && x.reply && !x.reply->starts_with("ERR");
+    return mentions_key && op.what == operation::kind::command && op.reply && !op.reply->starts_with("ERR");
   auto sure =
     name == "GETSET" || name == "APPEND" || name == "SETRANGE" || name == "MSET" || (name == "SET" && command.size() == 3);
   return mentions_key && sure;
@@ -118,51 +118,51 @@ int64_t expiry_time_of(const std::vector<std::string>& command, const std::strin
   return 0;
 }
 
-/// Returns whether `other` may have changed a key while the transaction `x` watched it.
-bool may_conflict(const operation& other, const operation& x) {
-  auto& watch = *x.watched;
+/// Returns whether `other` may have changed a key while the transaction `op` watched it.
+bool may_conflict(const operation& other, const operation& op) {
+  auto& watch = *op.watched;
   auto mentions_key = [&](auto& command) {
     return std::any_of(command.begin() + 1, command.end(),
                        [&](auto& word) { return std::find(watch.keys.begin(), watch.keys.end(), word) != watch.keys.end(); });
   };
-  if (&other == &x || is_read(other) || other.reply == "none"
+  if (&other == &op || is_read(other) || other.reply == "none"
       || std::none_of(other.commands.begin(), other.commands.end(), mentions_key))
     return false;
   for (auto& command : other.commands)
     for (auto& key : watch.keys)
       if (auto ends = other.position != 0 ? expiry_time_of(command, key, other.latest_log_time) : 0;
-          ends > watch.earliest_log_time && ends <= x.latest_log_time)
+          ends > watch.earliest_log_time && ends <= op.latest_log_time)
         return true;
-  auto in_order = other.client == x.client && other.stream == x.stream && other.returned != operation::never;
-  if (in_order && (other.number > x.number || (watch.in_stream && other.number < watch.number)))
+  auto in_order = other.client == op.client && other.stream == op.stream && other.returned != operation::never;
+  if (in_order && (other.number > op.number || (watch.in_stream && other.number < watch.number)))
     return false;
-  return other.called <= x.returned && other.returned >= watch.called;
+  return other.called <= op.returned && other.returned >= watch.called;
 }
 
-/// Returns whether `other` certainly changed a key while the transaction `x` watched it.
-bool certainly_conflicts(const operation& other, const operation& x) {
-  if (other.position == 0 || other.position >= x.position || other.called <= x.watched->returned)
+/// Returns whether `other` certainly changed a key while the transaction `op` watched it.
+bool certainly_conflicts(const operation& other, const operation& op) {
+  if (other.position == 0 || other.position >= op.position || other.called <= op.watched->returned)
     return false;
   return std::any_of(other.commands.begin(), other.commands.end(), [&](auto& command) {
-    return std::any_of(x.watched->keys.begin(), x.watched->keys.end(), [&](auto& key) { return changes(command, key, other); });
+    return std::any_of(op.watched->keys.begin(), op.watched->keys.end(), [&](auto& key) { return changes(command, key, other); });
   });
 }
 
 /// Checks that a transaction is performed if and only if its watched keys are unchanged.
 bool check_watches(const history& all, invariants& checks) {
-  for (auto& x : all) {
-    if (!x.watched || x.returned == operation::never)
+  for (auto& op : all) {
+    if (!op.watched || op.returned == operation::never)
       continue;
-    auto performed = x.reply != "none";
+    auto performed = op.reply != "none";
     auto wrong =
-      performed ? std::find_if(all.begin(), all.end(), [&](auto& other) { return certainly_conflicts(other, x); }) : all.end();
+      performed ? std::find_if(all.begin(), all.end(), [&](auto& other) { return certainly_conflicts(other, op); }) : all.end();
     if (wrong != all.end()) {
       checks.fail("watch",
-                  fmt::format("performed although a watched key was changed:\n    {}\n    {}", describe(*wrong), describe(x)));
+                  fmt::format("performed although a watched key was changed:\n    {}\n    {}", describe(*wrong), describe(op)));
       return false;
     }
-    if (!performed && std::none_of(all.begin(), all.end(), [&](auto& other) { return may_conflict(other, x); })) {
-      checks.fail("watch", fmt::format("not performed although no watched key was changed: {}", describe(x)));
+    if (!performed && std::none_of(all.begin(), all.end(), [&](auto& other) { return may_conflict(other, op); })) {
+      checks.fail("watch", fmt::format("not performed although no watched key was changed: {}", describe(op)));
       return false;
     }
   }
@@ -170,18 +170,18 @@ bool check_watches(const history& all, invariants& checks) {
 }
 
 /// Returns whether the operation had no observable effect.
-bool has_no_effect(const operation& x) {
-  return x.withdrawn || (x.position == 0 && x.returned == operation::never);
+bool has_no_effect(const operation& op) {
+  return op.withdrawn || (op.position == 0 && op.returned == operation::never);
 }
 
 /// Checks the replies against the reference: a read in some state between its call and return, a write in the decided order. This
 /// implies linearizability, because a write is decided after its call and before its return.
 bool check_replies(const history& all, invariants& checks) {
-  for (auto& x : all)
-    if (is_read(x) && x.returned != operation::never && !x.withdrawn && !x.valid_replies.contains(x.reply.value_or(""))) {
+  for (auto& op : all)
+    if (is_read(op) && op.returned != operation::never && !op.withdrawn && !op.valid_replies.contains(op.reply.value_or(""))) {
       checks.fail("linearizability",
                   fmt::format("a read returned an impossible reply; the states between call and return give {}: {}",
-                              fmt::join(x.valid_replies, " or "), describe(x)));
+                              fmt::join(op.valid_replies, " or "), describe(op)));
       return false;
     }
   for (auto& [sum, same] : count(all)) {
@@ -192,7 +192,8 @@ bool check_replies(const history& all, invariants& checks) {
         left.erase(found);
         continue;
       }
-      auto one = std::find_if(all.begin(), all.end(), [&, sum = sum](auto& x) { return sum_of(x) == sum && x.reply == reply; });
+      auto one =
+        std::find_if(all.begin(), all.end(), [&, sum = sum](auto& op) { return sum_of(op) == sum && op.reply == reply; });
       checks.fail("linearizability", fmt::format("a write returned an impossible reply; the decided order gives {}: {}",
                                                  fmt::join(checks.expected().find(sum).replies, ", "), describe(*one)));
       return false;
@@ -204,12 +205,12 @@ bool check_replies(const history& all, invariants& checks) {
 void check_user_workload(const workload& user_workload, const history& all, invariants& checks) {
   if (!check_replies(all, checks) || !user_workload.check)
     return;
-  std::vector<asked_command> sent_commands;
-  for (auto& x : all)
-    if (!x.withdrawn) {
-      auto known = x.returned != operation::never;
+  std::vector<issued_command> sent_commands;
+  for (auto& op : all)
+    if (!op.withdrawn) {
+      auto known = op.returned != operation::never;
       sent_commands.push_back(
-        {x.commands.front(), x.client, x.called, known ? std::optional{x.returned} : std::nullopt, x.reply});
+        {op.commands.front(), op.client, op.called, known ? std::optional{op.returned} : std::nullopt, op.reply});
     }
   if (auto problem = user_workload.check(checks.expected().machine(), sent_commands))
     checks.fail("workload", *problem);
@@ -227,8 +228,8 @@ void check_histories(client_histories& histories, invariants& checks, const work
     return check_user_workload(*user_workload, histories.groups.front(), checks);
   for (auto& all : histories.groups) {
     std::erase_if(all, has_no_effect);
-    for (auto& x : all)
-      x.latest_log_time = std::min(x.latest_log_time, checks.latest_time());
+    for (auto& op : all)
+      op.latest_log_time = std::min(op.latest_log_time, checks.latest_time());
     if (!check_watches(all, checks))
       return;
     auto found = check_linearizable(all);

@@ -20,8 +20,8 @@ std::string reply_text(schema::Reply::Reader reply) {
       return '"' + std::string{view(reply.getBulk())} + '"';
     case schema::Reply::ARRAY: {
       std::string all;
-      for (auto each : reply.getArray())
-        all += (all.empty() ? "" : " ") + reply_text(each);
+      for (auto element : reply.getArray())
+        all += (all.empty() ? "" : " ") + reply_text(element);
       return '[' + all + ']';
     }
     case schema::Reply::NO_ARRAY:
@@ -30,20 +30,21 @@ std::string reply_text(schema::Reply::Reader reply) {
   return {};
 }
 
-std::string describe(const operation& x) {
-  std::string text = x.what == operation::kind::transaction ? "MULTI" : "";
-  if (x.expects)
-    text = fmt::format("MULTI (if {} is still {})", x.commands.front()[1], *x.expects);
-  for (auto& command : x.commands) {
+std::string describe(const operation& op) {
+  std::string text = op.what == operation::kind::transaction ? "MULTI" : "";
+  if (op.expects)
+    text = fmt::format("MULTI (if {} is still {})", op.commands.front()[1], *op.expects);
+  for (auto& command : op.commands) {
     for (auto& word : command)
       text += (text.empty() ? "" : " ") + word;
-    if (x.what == operation::kind::transaction)
+    if (op.what == operation::kind::transaction)
       text += ";";
   }
   auto ms = [](duration t) { return static_cast<double>(t.count()) / 1e6; };
-  return fmt::format("client {} at {:.3f} ms: {} -> {}", x.client, ms(x.called), text,
-                     x.returned == operation::never ? std::string{"outcome unknown"}
-                                                    : fmt::format("{} at {:.3f} ms", x.reply.value_or("(lost)"), ms(x.returned)));
+  return fmt::format("client {} at {:.3f} ms: {} -> {}", op.client, ms(op.called), text,
+                     op.returned == operation::never
+                       ? std::string{"outcome unknown"}
+                       : fmt::format("{} at {:.3f} ms", op.reply.value_or("(lost)"), ms(op.returned)));
 }
 
 } // namespace synod::simulation

@@ -70,9 +70,9 @@ invariants::invariants(timeline& time, trace& tracer, int64_t true_time_ms, cons
     replicas_(all.nodes.size()),
     durable_(all.nodes.size(), 1),
     true_time_ms_{true_time_ms} {
-  for (auto& each : all.nodes) {
-    names_.push_back(each.name);
-    ids_.push_back(each.id);
+  for (auto& node : all.nodes) {
+    names_.push_back(node.name);
+    ids_.push_back(node.id);
   }
 }
 
@@ -200,8 +200,8 @@ void invariants::on_send(uint32_t from, const caf::message& content) {
       on_vote(from, pvalue->getSlot(), ballot_of(pvalue->getBallot()));
     }
   } else if (auto* learned = as<schema::Learned>(content)) {
-    for (auto x : (*learned)->getAccepted())
-      on_vote(from, x.getSlot(), ballot_of(x.getBallot()));
+    for (auto vote : (*learned)->getAccepted())
+      on_vote(from, vote.getSlot(), ballot_of(vote.getBallot()));
   } else if (auto* highest = as<schema::Highest>(content)) {
     on_highest(from, (*highest)->getSlot());
   } else if (auto* leased = as<schema::Leased>(content)) {
@@ -326,15 +326,15 @@ void invariants::on_p1a(uint32_t from, const message<schema::P1a>& request) {
 }
 
 /// Tracks the p1b chunks that a candidate has received. Ignores duplicates and answers to other scouts.
-void invariants::on_p1b(uint32_t to, const message<schema::P1b>& answer) {
+void invariants::on_p1b(uint32_t to, const message<schema::P1b>& p1b) {
   auto* candidate = leaders_[to].role;
-  auto known = candidates_.find(ballot_of(answer->getBallot()));
+  auto known = candidates_.find(ballot_of(p1b->getBallot()));
   if (!candidate || known == candidates_.end() || candidate->own_ballot() != known->first
-      || answer->getScout() != known->second.scout)
+      || p1b->getScout() != known->second.scout)
     return;
-  auto& next_slot = known->second.next_p1b_slot.try_emplace(answer->getAcceptor(), known->second.first_slot).first->second;
-  if (next_slot == answer->getFirstSlot())
-    next_slot = answer->getNextSlot();
+  auto& next_slot = known->second.next_p1b_slot.try_emplace(p1b->getAcceptor(), known->second.first_slot).first->second;
+  if (next_slot == p1b->getFirstSlot())
+    next_slot = p1b->getNextSlot();
 }
 
 /// Checks that a promise is durable before it is sent.
@@ -383,7 +383,7 @@ void invariants::on_vote(uint32_t acceptor, slot_number slot, ballot under) {
   entry.reported_under = entry.reported ? std::max(entry.reported_under, under) : under;
   entry.reported = true;
   auto& view = view_of(slot);
-  auto found = std::find_if(view.values.begin(), view.values.end(), [&](auto& x) { return x.under == under; });
+  auto found = std::find_if(view.values.begin(), view.values.end(), [&](auto& value) { return value.under == under; });
   if (found == view.values.end())
     return fail("A4", fmt::format("acceptor {} reported slot {} as accepted under ballot {}, which no leader proposed",
                                   name(acceptor), slot, to_string(under)));

@@ -30,7 +30,7 @@ struct violation {
 /// A1-A5, C1, C2 and R1-R5 are the invariants of "Paxos Made Moderately Complex", section 2. The additional ones are:
 /// - "stable storage": an acceptor reports only durable state, and its answers to reads cover all its votes.
 /// - "adopted": a leader sends p2a only after a complete p1b from a majority.
-/// - "collected": acceptors truncate only slots that enough replicas hold durably.
+/// - "truncated": acceptors truncate only slots that enough replicas hold durably.
 /// - "lease": a leader that holds a lease knows every chosen slot.
 /// - "members": each slot uses the configuration that applies to it, and a removed node stays while it is needed.
 /// - "log time": log time follows the true time.
@@ -135,7 +135,7 @@ private:
   void on_p2a(uint32_t from, const message<schema::Pvalue>& pvalue);
   void on_vote(uint32_t acceptor, slot_number slot, ballot under);
   void on_p1a(uint32_t from, const message<schema::P1a>& request);
-  void on_p1b(uint32_t to, const message<schema::P1b>& answer);
+  void on_p1b(uint32_t to, const message<schema::P1b>& p1b);
   void on_promised(uint32_t acceptor, ballot promised);
   void on_highest(uint32_t acceptor, slot_number highest);
   void on_leased(uint32_t from, const message<schema::Leased>& leased);

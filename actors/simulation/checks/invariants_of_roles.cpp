@@ -50,22 +50,22 @@ void invariants::check_acceptor(uint32_t node) {
   check_bound(node, "durable values in the acceptor's memory, bytes",
               role.accepted().cached_bytes() - role.accepted().not_durable_bytes(), role.accepted().cache_limit_bytes());
   check_bound(node, "unacknowledged bytes from the acceptor to a replica", role.max_unacknowledged_bytes(),
-              role.limits().peer_limit_bytes + max_probes * (role.limits().piece_bytes + max_message_bytes_));
+              role.limits().peer_limit_bytes + max_probes * (role.limits().chunk_bytes + max_message_bytes_));
 }
 
 /// Checks that enough replicas durably hold the slots that an acceptor has truncated.
 void invariants::check_truncation(uint32_t node, slot_number first_kept) {
   auto& view = acceptors_[node];
   if (first_kept < view.first_kept)
-    fail("collected", fmt::format("acceptor {} keeps slots from {}, but had truncated the slots below {}", name(node), first_kept,
+    fail("truncated", fmt::format("acceptor {} keeps slots from {}, but had truncated the slots below {}", name(node), first_kept,
                                   view.first_kept));
   // The acceptor may not know the latest configuration. The previous configuration's replicas also suffice, because they stay
   // until the new ones hold the slots.
   auto& latest = reference_.latest();
   auto& before = reference_.for_slot(std::max<slot_number>(1, reference_.latest_from() - 1));
-  auto enough = [&](const configuration& x) { return holders(x, first_kept) >= durable_needed(x); };
+  auto enough = [&](const configuration& members) { return holders(members, first_kept) >= durable_needed(members); };
   if (first_kept > truncated_below_ && !enough(latest) && !enough(before))
-    fail("collected", fmt::format("acceptor {} truncated slots below {}, which only {} replicas hold durably", name(node),
+    fail("truncated", fmt::format("acceptor {} truncated slots below {}, which only {} replicas hold durably", name(node),
                                   first_kept, holders(latest, first_kept)));
   truncated_below_ = std::max(truncated_below_, first_kept);
   if (first_kept != view.first_kept)
@@ -113,10 +113,10 @@ bool invariants::check_entry(uint32_t node, slot_number slot, bool restarted) {
   if (!entry.pvalue)
     return true;
   auto sum = fingerprint(entry.pvalue->getValue());
-  for (auto& each : view_of(slot).values)
-    if (each.under == entry.under && each.fingerprint != sum)
+  for (auto& value : view_of(slot).values)
+    if (value.under == entry.under && value.fingerprint != sum)
       fail("A4", fmt::format("acceptor {} accepted {}, but {} was proposed", name(node), describe(*entry.pvalue),
-                             describe(*each.pvalue)));
+                             describe(*value.pvalue)));
   if (!restarted)
     trace_.record(timeline_.now(), "acceptor {} accepts {}", name(node), describe(*entry.pvalue));
   return true;

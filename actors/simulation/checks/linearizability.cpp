@@ -15,7 +15,7 @@ namespace {
 using hash = std::pair<uint64_t, uint64_t>;
 
 struct hash_of_hash {
-  size_t operator()(const hash& x) const { return x.first; }
+  size_t operator()(const hash& digest) const { return digest.first; }
 };
 
 hash hash_of(const void* bytes, size_t size, uint64_t seed) {
@@ -24,13 +24,13 @@ hash hash_of(const void* bytes, size_t size, uint64_t seed) {
 }
 
 /// Returns whether the reply proves that the operation changed nothing, at any position in the order.
-bool changes_nothing(const operation& x) {
-  if (!x.reply)
+bool changes_nothing(const operation& op) {
+  if (!op.reply)
     return false;
-  if (is_read(x) || *x.reply == "none")
+  if (is_read(op) || *op.reply == "none")
     return true;
-  return x.what == operation::kind::command
-         && (x.reply->starts_with("ERR") || (x.commands.front().front() == "DEL" && *x.reply == "0"));
+  return op.what == operation::kind::command
+         && (op.reply->starts_with("ERR") || (op.commands.front().front() == "DEL" && *op.reply == "0"));
 }
 
 class search {
@@ -43,7 +43,7 @@ public:
     std::sort(decided_.begin(), decided_.end(), [&](auto a, auto b) { return all[a].position < all[b].position; });
     link_streams();
     remaining_ =
-      static_cast<size_t>(std::count_if(all.begin(), all.end(), [](auto& x) { return x.returned != operation::never; }));
+      static_cast<size_t>(std::count_if(all.begin(), all.end(), [](auto& op) { return op.returned != operation::never; }));
   }
 
   verdict run() {
@@ -102,42 +102,42 @@ private:
   frame begin_frame(model state) {
     while (first_ < all_.size() && done_[first_])
       ++first_;
-    frame x{std::move(state), first_, {}, {}};
-    while (gather(x))
-      x.choices.clear();
-    return x;
+    frame frame{std::move(state), first_, {}, {}};
+    while (gather(frame))
+      frame.choices.clear();
+    return frame;
   }
 
   /// Collects the candidates: operations called before the earliest return of any remaining operation. Returns true if it applied
   /// one immediately, in which case the caller must collect again.
-  bool gather(frame& x) {
-    auto here = x.state.text();
+  bool gather(frame& frame) {
+    auto here = frame.state.text();
     auto first_return = operation::never;
-    for (size_t i = x.first; i < all_.size() && all_[i].called <= first_return; ++i)
+    for (size_t i = frame.first; i < all_.size() && all_[i].called <= first_return; ++i)
       if (!done_[i])
         first_return = std::min(first_return, all_[i].returned);
-    for (size_t i = x.first; i < all_.size() && all_[i].called <= first_return; ++i) {
+    for (size_t i = frame.first; i < all_.size() && all_[i].called <= first_return; ++i) {
       if (done_[i] || !is_in_turn(i))
         continue;
       ++steps_;
-      for (auto& state : x.state.after(all_[i], i)) {
+      for (auto& state : frame.state.after(all_[i], i)) {
         auto text = state.text();
         if (changes_nothing(all_[i]) && text == here) {
           mark_done(i);
-          x.taken.push_back(i);
+          frame.taken.push_back(i);
           return true;
         }
-        x.choices.push_back({i, std::move(state), std::move(text)});
+        frame.choices.push_back({i, std::move(state), std::move(text)});
       }
     }
-    std::stable_sort(x.choices.begin(), x.choices.end(),
+    std::stable_sort(frame.choices.begin(), frame.choices.end(),
                      [this](auto& a, auto& b) { return all_[a.index].position < all_[b.index].position; });
     return false;
   }
 
-  choice* next_choice(frame& x) {
-    while (x.next < x.choices.size()) {
-      auto& candidate = x.choices[x.next++];
+  choice* next_choice(frame& frame) {
+    while (frame.next < frame.choices.size()) {
+      auto& candidate = frame.choices[frame.next++];
       auto sum = hash_of(candidate.text.data(), candidate.text.size(), 1);
       auto set = done_hash_with(candidate.index);
       auto log_time = candidate.state.log_time();

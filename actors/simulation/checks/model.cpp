@@ -117,7 +117,7 @@ std::optional<std::string> model::read(const words& command) {
     return std::to_string(found ? found->bytes.size() : 0);
   if (name == "EXISTS")
     return std::to_string(
-      std::count_if(command.begin() + 1, command.end(), [this](auto& each) { return find(each) != nullptr; }));
+      std::count_if(command.begin() + 1, command.end(), [this](auto& word) { return find(word) != nullptr; }));
   if (name == "MGET") {
     std::string all;
     for (auto key = command.begin() + 1; key != command.end(); ++key)
@@ -228,8 +228,8 @@ std::optional<std::string> model::delete_or_move(const words& command) {
   auto* found = find(key);
   if (name == "DEL") {
     size_t removed = 0;
-    for (auto each = command.begin() + 1; each != command.end(); ++each)
-      removed += find(*each) != nullptr && values_.erase(*each) > 0;
+    for (auto position = command.begin() + 1; position != command.end(); ++position)
+      removed += find(*position) != nullptr && values_.erase(*position) > 0;
     return std::to_string(removed);
   }
   if (name == "GETDEL") {
@@ -250,9 +250,9 @@ std::optional<std::string> model::delete_or_move(const words& command) {
     return "ERR no such key";
   if (name == "RENAMENX" && find(command[2]))
     return "0";
-  auto x = *found;
+  auto stored = *found;
   values_.erase(key);
-  write(command[2], x.bytes, x.expires);
+  write(command[2], stored.bytes, stored.expires);
   return name == "RENAMENX" ? "1" : "OK";
 }
 
@@ -284,14 +284,14 @@ std::optional<std::string> model::expire(const words& command) {
 
 std::string model::text() const {
   std::string all;
-  auto add = [&](const auto& x) { all.append(reinterpret_cast<const char*>(&x), sizeof x); };
-  for (auto& [key, x] : values_) {
+  auto add = [&](const auto& value) { all.append(reinterpret_cast<const char*>(&value), sizeof value); };
+  for (auto& [key, stored] : values_) {
     all += key;
     all += '\0';
-    add(x.bytes.size());
-    all += x.bytes;
-    add(x.expires);
-    add(x.written_by);
+    add(stored.bytes.size());
+    all += stored.bytes;
+    add(stored.expires);
+    add(stored.written_by);
   }
   return all;
 }

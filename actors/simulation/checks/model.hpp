@@ -29,7 +29,7 @@ private:
 
   using words = std::vector<std::string>;
 
-  bool expired(const value& x) const { return x.expires != 0 && x.expires <= now_; }
+  bool expired(const value& stored) const { return stored.expires != 0 && stored.expires <= now_; }
   value* find(const std::string& key);
   std::string get_reply(const std::string& key);
   void write(const std::string& key, std::string bytes, int64_t expires);

@@ -9,8 +9,8 @@
 namespace synod::simulation {
 
 uint64_t add_to_sum(uint64_t sum, arguments command) {
-  for (auto& each : command)
-    sum = XXH3_64bits_withSeed(each.data(), each.size(), sum + 1);
+  for (auto& word : command)
+    sum = XXH3_64bits_withSeed(word.data(), word.size(), sum + 1);
   return sum + command.size();
 }
 
@@ -21,17 +21,18 @@ void performed_slot::add(arguments command) {
 
 uint64_t digest(const state_machine& machine) {
   uint64_t sum = 0;
-  machine.snapshot([&](std::string_view piece) { sum = XXH3_64bits_withSeed(piece.data(), piece.size(), sum); });
+  machine.snapshot([&](std::string_view chunk) { sum = XXH3_64bits_withSeed(chunk.data(), chunk.size(), sum); });
   return sum;
 }
 
 uint64_t digest(const session_table& sessions) {
   uint64_t sum = 0;
   auto add = [&](const void* bytes, size_t size) { sum = XXH3_64bits_withSeed(bytes, size, sum); };
-  for (auto& [id, x] : sessions.all()) {
-    for (uint64_t each : {id, x.number, x.next_cid, static_cast<uint64_t>(x.used), uint64_t{x.keep_results}})
-      add(&each, sizeof each);
-    for (auto& [cid, result] : x.results) {
+  for (auto& [id, session] : sessions.all()) {
+    for (uint64_t number :
+         {id, session.number, session.next_cid, static_cast<uint64_t>(session.used), uint64_t{session.keep_results}})
+      add(&number, sizeof number);
+    for (auto& [cid, result] : session.results) {
       add(&cid, sizeof cid);
       auto text = reply_text(*result);
       add(text.data(), text.size());
@@ -71,26 +72,26 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
 }
 
 void reference::begin_read(uint64_t number, std::vector<std::string> command) {
-  auto& x = reads_[number];
-  x.command = std::move(command);
-  evaluate_read(x.command, x.answers);
+  auto& read = reads_[number];
+  read.command = std::move(command);
+  evaluate_read(read.command, read.replies);
 }
 
 std::set<std::string> reference::end_read(uint64_t number) {
   auto found = reads_.extract(number);
-  return found ? std::move(found.mapped().answers) : std::set<std::string>{};
+  return found ? std::move(found.mapped().replies) : std::set<std::string>{};
 }
 
 /// Evaluates all open reads. Also runs within a batch, because a gateway may put a read into the slot of a preceding write.
 void reference::evaluate_open_reads() {
-  for (auto& [number, x] : reads_)
-    evaluate_read(x.command, x.answers);
+  for (auto& [number, read] : reads_)
+    evaluate_read(read.command, read.replies);
 }
 
-void reference::evaluate_read(const std::vector<std::string>& command, std::set<std::string>& answers) const {
+void reference::evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const {
   builder<schema::Reply> output;
   machine_->query(std::vector<std::string_view>(command.begin(), command.end()), reply{*output});
-  answers.insert(reply_text(output->asReader()));
+  reports.insert(reply_text(output->asReader()));
 }
 
 reference::occurrence reference::find(uint64_t sum) const {
@@ -99,16 +100,17 @@ reference::occurrence reference::find(uint64_t sum) const {
 }
 
 /// Accepts only the successor of the latest configuration, and only once the latest one applies.
-void reference::reconfigure(schema::Configuration::Reader x) {
-  if (slot_out() >= latest_from() && x.getNumber() == latest().number() + 1)
-    members_[slot_out() + window_] = configuration_of(x);
+void reference::reconfigure(schema::Configuration::Reader members) {
+  if (slot_out() >= latest_from() && members.getNumber() == latest().number() + 1)
+    members_[slot_out() + window_] = configuration_of(members);
 }
 
-void reference::open(schema::Open::Reader x, uint64_t id) {
-  sessions_.erase(x.getReplaces());
-  auto exists = std::any_of(sessions_.begin(), sessions_.end(), [&](auto& each) { return each.second.number == x.getNumber(); });
+void reference::open(schema::Open::Reader opening, uint64_t id) {
+  sessions_.erase(opening.getReplaces());
+  auto exists =
+    std::any_of(sessions_.begin(), sessions_.end(), [&](auto& entry) { return entry.second.number == opening.getNumber(); });
   if (!exists)
-    sessions_[id] = {x.getNumber(), 1, log_time_};
+    sessions_[id] = {opening.getNumber(), 1, log_time_};
 }
 
 void reference::perform(schema::Commands::Reader commands) {
@@ -124,22 +126,22 @@ void reference::perform(schema::Commands::Reader commands) {
   }
 }
 
-void reference::apply(const synod::operation& x, uint64_t session_id) {
+void reference::apply(const synod::operation& op, uint64_t session_id) {
   using kind = synod::operation::kind;
   uint64_t sum = 0;
   builder<schema::Reply> output;
-  reply answer{*output};
-  if (x.what() == kind::command)
-    apply(x.texts(), answer, sum);
-  if (x.what() == kind::close)
+  reply result{*output};
+  if (op.what() == kind::command)
+    apply(op.texts(), result, sum);
+  if (op.what() == kind::close)
     sessions_.erase(session_id);
-  if (x.what() == kind::transaction) {
-    for (auto& [key, version] : x.watched())
+  if (op.what() == kind::transaction) {
+    for (auto& [key, version] : op.watched())
       if (machine_->version(key) != version)
         return;
-    answer.array(x.commands());
-    for (size_t i = 0; i < x.commands(); ++i)
-      apply(x.command(i), answer.element(i), sum);
+    result.array(op.commands());
+    for (size_t i = 0; i < op.commands(); ++i)
+      apply(op.command(i), result.element(i), sum);
   }
   ++operations_;
   auto& found = occurrences_[sum];
@@ -150,14 +152,14 @@ void reference::apply(const synod::operation& x, uint64_t session_id) {
   evaluate_open_reads();
 }
 
-void reference::apply(arguments command, reply answer, uint64_t& sum) {
+void reference::apply(arguments command, reply result, uint64_t& sum) {
   current_.add(command);
   sum = add_to_sum(sum, command);
-  auto taken = answer.taken();
+  auto taken = result.taken();
   try {
-    machine_->apply(command, answer);
+    machine_->apply(command, result);
   } catch (const std::exception&) {
-    answer.replace_by_error(command_failed_error, taken);
+    result.replace_by_error(command_failed_error, taken);
     ++commands_failed_;
   }
 }
@@ -167,7 +169,7 @@ void reference::expire_sessions() {
   if (log_time_ - expired_at_ < session_lifetime_ms_ / 100)
     return;
   expired_at_ = log_time_;
-  std::erase_if(sessions_, [&](auto& x) { return log_time_ - x.second.used > session_lifetime_ms_; });
+  std::erase_if(sessions_, [&](auto& entry) { return log_time_ - entry.second.used > session_lifetime_ms_; });
 }
 
 } // namespace synod::simulation

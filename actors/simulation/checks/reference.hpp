@@ -49,12 +49,12 @@ public:
     observer_->on_begin_batch(now, sequence);
     inner_->begin_batch(now, sequence);
   }
-  void apply(arguments command, reply answer) override {
+  void apply(arguments command, reply result) override {
     observer_->on_apply(command);
-    inner_->apply(command, answer);
+    inner_->apply(command, result);
   }
   void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
-  void query(arguments command, reply answer) const override { inner_->query(command, answer); }
+  void query(arguments command, reply result) const override { inner_->query(command, result); }
   uint64_t version(std::string_view key) const override { return inner_->version(key); }
   std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
   void snapshot(const std::function<void(std::string_view)>& write) const override { inner_->snapshot(write); }
@@ -127,14 +127,14 @@ private:
     int64_t used = 0;
   };
 
-  void reconfigure(schema::Configuration::Reader x);
-  void open(schema::Open::Reader x, uint64_t id);
+  void reconfigure(schema::Configuration::Reader members);
+  void open(schema::Open::Reader opening, uint64_t id);
   void perform(schema::Commands::Reader commands);
-  void apply(const synod::operation& x, uint64_t session_id);
-  void apply(arguments command, reply answer, uint64_t& sum);
+  void apply(const synod::operation& op, uint64_t session_id);
+  void apply(arguments command, reply result, uint64_t& sum);
   void expire_sessions();
   void evaluate_open_reads();
-  void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& answers) const;
+  void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const;
 
   std::unique_ptr<state_machine> machine_;
   int64_t session_lifetime_ms_;
@@ -152,7 +152,7 @@ private:
   bool keeps_replies_ = false;
   struct open_read {
     std::vector<std::string> command;
-    std::set<std::string> answers;
+    std::set<std::string> replies;
   };
   std::map<uint64_t, open_read> reads_; // by number
 };

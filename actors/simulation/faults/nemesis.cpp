@@ -53,14 +53,14 @@ void nemesis::stop() {
       link.extra = duration{0};
     }
   for (uint32_t i = 0; i < hosts_.size(); ++i) {
-    auto& x = *hosts_[i];
-    x.disk().behaviour().error_per_million = 0;
-    x.disk().fill(std::nullopt);
-    x.stall = duration{0};
-    x.slow_down(duration{0});
-    x.pause(false);
-    x.set_clock(0, 0);
-    x.set_rate(1'000'000);
+    auto& host = *hosts_[i];
+    host.disk().behaviour().error_per_million = 0;
+    host.disk().fill(std::nullopt);
+    host.stall = duration{0};
+    host.slow_down(duration{0});
+    host.pause(false);
+    host.set_clock(0, 0);
+    host.set_rate(1'000'000);
     start_node(i);
   }
 }
@@ -68,12 +68,12 @@ void nemesis::stop() {
 void nemesis::restart(const std::vector<uint32_t>& nodes) {
   auto& random = stream(fault::kill);
   context_.tracer.record(context_.time.now(), "ALL NODES STOP; {} will restart", nodes.size());
-  for (auto* each : hosts_)
-    if (each->runs())
-      each->stop(simulated_host::stop_mode::kill);
-  for (auto each : nodes)
+  for (auto* host : hosts_)
+    if (host->runs())
+      host->stop(simulated_host::stop_mode::kill);
+  for (auto node : nodes)
     context_.time.after(random.around(random.of<milliseconds>({milliseconds{50}, milliseconds{4000}})),
-                        [this, each] { start_node(each); });
+                        [this, node] { start_node(node); });
 }
 
 void nemesis::start_all() {
@@ -231,8 +231,8 @@ void nemesis::start_process_faults() {
       return power_cut(random, worst_victim(random));
     auto together = random.below(2) == 0; // Power returns to all hosts at once.
     auto time = downtime(random);
-    for (auto each : victims_)
-      stop_node(each, simulated_host::stop_mode::power, together ? time : downtime(random));
+    for (auto victim : victims_)
+      stop_node(victim, simulated_host::stop_mode::power, together ? time : downtime(random));
   });
   every(fault::pause, seconds{8}, [this](auto& random) {
     auto node = random_victim(random);
@@ -253,9 +253,9 @@ uint32_t nemesis::worst_victim(random_stream& random) const {
   auto node = random_victim(random);
   if (random.below(2) == 0)
     return node;
-  for (auto each : victims_)
-    if (hosts_[each]->leads())
-      node = each;
+  for (auto victim : victims_)
+    if (hosts_[victim]->leads())
+      node = victim;
   return node;
 }
 
@@ -279,8 +279,8 @@ void nemesis::power_cut(random_stream& random, uint32_t node) {
 
 /// Stops a node for `length`, either immediately or during its next durable write.
 void nemesis::stop_node(uint32_t node, simulated_host::stop_mode how, duration length) {
-  auto& x = *hosts_[node];
-  if (!x.runs())
+  auto& host = *hosts_[node];
+  if (!host.runs())
     return;
   auto now = [this, node, how, length] {
     if (stopped_ || !hosts_[node]->runs())
@@ -290,9 +290,9 @@ void nemesis::stop_node(uint32_t node, simulated_host::stop_mode how, duration l
   };
   if (stream(how == simulated_host::stop_mode::power ? fault::power : fault::kill).below(2) == 0)
     return now();
-  x.on_next_write = now;
-  later(seconds{1}, [&x, now] {
-    if (std::exchange(x.on_next_write, nullptr))
+  host.on_next_write = now;
+  later(seconds{1}, [&host, now] {
+    if (std::exchange(host.on_next_write, nullptr))
       now(); // The node has not written for a second.
   });
 }
@@ -309,10 +309,10 @@ void nemesis::start_node(uint32_t node) {
 }
 
 void nemesis::start_disk_faults() {
-  for (auto each : victims_) {
-    hosts_[each]->disk().behaviour().torn = has(fault::torn);
+  for (auto victim : victims_) {
+    hosts_[victim]->disk().behaviour().torn = has(fault::torn);
     if (has(fault::disk_error))
-      hosts_[each]->disk().behaviour().error_per_million =
+      hosts_[victim]->disk().behaviour().error_per_million =
         static_cast<uint32_t>(stream(fault::disk_error).of<int>({20, 100, 500}));
   }
   every(fault::lost_disk, seconds{30}, [this](auto& random) {
@@ -365,14 +365,15 @@ bool nemesis::can_lose_disk(uint32_t node) const {
   };
   auto acceptors = context_.drawn.config->nodes_with("acceptor").size();
   return acceptors >= 3 && rest_has("leader") && rest_has("replica") && (!hosts_[node]->has("gateway") || rest_has("gateway"))
-         && std::all_of(hosts_.begin(), hosts_.end(),
-                        [&](auto* x) { return !x->has_lost_its_disk() && (x == hosts_[node] || x->knows(*hosts_[node])); });
+         && std::all_of(hosts_.begin(), hosts_.end(), [&](auto* host) {
+              return !host->has_lost_its_disk() && (host == hosts_[node] || host->knows(*hosts_[node]));
+            });
 }
 
 void nemesis::start_host_faults() {
   every(fault::clock, seconds{30}, [this](auto& random) {
-    for (auto* each : hosts_)
-      each->set_clock(0, 0);
+    for (auto* host : hosts_)
+      host->set_clock(0, 0);
     auto turn = ++clock_turns_; // Cancels a clock fault that is still scheduled.
     auto node = random_victim(random);
     if (is_only_acceptor(node))
@@ -412,9 +413,9 @@ void nemesis::drift(uint32_t node, random_stream& random) {
   context_.tracer.record(context_.time.now(), "{}'s LEASE CLOCK runs at {} millionths of the true rate", hosts_[node]->name(),
                          rate);
   hosts_[node]->set_rate(rate);
-  for (auto* each : hosts_)
+  for (auto* host : hosts_)
     if (auto beyond = int64_t{context_.drawn.options.drift_beyond}; beyond > 0)
-      each->set_rate(each->leads() ? true_rate / beyond : true_rate * beyond);
+      host->set_rate(host->leads() ? true_rate / beyond : true_rate * beyond);
 }
 
 void nemesis::start_membership_changes() {
@@ -431,15 +432,15 @@ void nemesis::change_members(random_stream& random) {
     return;
   auto& now = origin->members().all().latest();
   node_set reached;
-  for (auto* each : hosts_)
-    if (each->alive() && each->has_started())
-      reached.insert(each->id());
+  for (auto* host : hosts_)
+    if (host->alive() && host->has_started())
+      reached.insert(host->id());
   std::vector<member> joined;
   for (uint32_t i = 0; i < hosts_.size(); ++i) {
-    auto& x = *hosts_[i];
-    if (context_.drawn.joins(i) && reached.contains(x.id()) && !origin->members().all().knows(x.id()) && !now.find(x.id())
-        && x.slot_out().value_or(0) + 256 > *out && random.below(4) > 0)
-      joined.push_back({x.id(), x.name(), "127.0.0.1", 1, context_.drawn.config->nodes[i].roles, now.number() + 1});
+    auto& target = *hosts_[i];
+    if (context_.drawn.joins(i) && reached.contains(target.id()) && !origin->members().all().knows(target.id())
+        && !now.find(target.id()) && target.slot_out().value_or(0) + 256 > *out && random.below(4) > 0)
+      joined.push_back({target.id(), target.name(), "127.0.0.1", 1, context_.drawn.config->nodes[i].roles, now.number() + 1});
   }
   auto next = now.nodes();
   auto kind = random.below(3);
@@ -452,7 +453,7 @@ void nemesis::change_members(random_stream& random) {
   if (kind != 1 && !joined.empty())
     next.push_back(joined[random.below(joined.size())]);
   configuration made{now.number() + 1, std::move(next), std::move(removed)};
-  auto serves = [](auto& x) { return x.has("gateway"); }; // Clients need a gateway.
+  auto serves = [](auto& description) { return description.has("gateway"); }; // Clients need a gateway.
   if (std::any_of(now.nodes().begin(), now.nodes().end(), serves)
       && std::none_of(made.nodes().begin(), made.nodes().end(), serves))
     return;

@@ -7,10 +7,10 @@ void client_endpoint::enqueue(caf::mailbox_element_ptr element, caf::execution_u
   auto number = element->mid.request_id().integer_value();
   auto content = element->move_content_to_message();
   on_message_(number, content);
-  if (content.match_elements<message<schema::Responses>>())
-    send_ack(from, content.get_as<message<schema::Responses>>(0)->getAckOffset());
-  else if (content.match_elements<message<schema::Answers>>())
-    send_ack(from, content.get_as<message<schema::Answers>>(0)->getAckOffset());
+  if (content.match_elements<message<schema::CommandReplies>>())
+    send_ack(from, content.get_as<message<schema::CommandReplies>>(0)->getAckOffset());
+  else if (content.match_elements<message<schema::QueryReplies>>())
+    send_ack(from, content.get_as<message<schema::QueryReplies>>(0)->getAckOffset());
 }
 
 void client_endpoint::send_ack(const caf::strong_actor_ptr& to, uint64_t ack_offset) {

@@ -31,9 +31,9 @@ caf::actor make_client_endpoint(timeline& time, client_endpoint::handler on_mess
 
 /// Sends a message to `replica` with `client` as the sender.
 template <class... Ts>
-void send_as_client(const caf::actor& client, const caf::strong_actor_ptr& replica, const Ts&... xs) {
+void send_as_client(const caf::actor& client, const caf::strong_actor_ptr& replica, const Ts&... values) {
   caf::actor_cast<caf::abstract_actor*>(replica)->enqueue(caf::actor_cast<caf::strong_actor_ptr>(client), caf::make_message_id(),
-                                                          caf::make_message(xs...), nullptr);
+                                                          caf::make_message(values...), nullptr);
 }
 
 } // namespace synod::simulation

@@ -12,8 +12,8 @@ constexpr const char* reply_not_kept = "ERR the command was performed, its reply
 
 std::string encode(const std::vector<std::string>& command) {
   auto text = fmt::format("*{}\r\n", command.size());
-  for (auto& each : command)
-    text += fmt::format("${}\r\n{}\r\n", each.size(), each);
+  for (auto& word : command)
+    text += fmt::format("${}\r\n{}\r\n", word.size(), word);
   return text;
 }
 
@@ -62,18 +62,18 @@ void resp_client::send_random() {
   }
 }
 
-void resp_client::send_operation(unsigned group, operation x) {
-  auto commands = x.commands;
-  auto transaction = x.what == operation::kind::transaction;
+void resp_client::send_operation(unsigned group, operation op) {
+  auto commands = op.commands;
+  auto transaction = op.what == operation::kind::transaction;
   auto wrong =
     transaction && final_operations_.empty() && random_.below(8) == 0; // An invalid command must abort the transaction.
-  x.stream = connection_;
-  auto id = record_call(group, std::move(x));
+  op.stream = connection_;
+  auto id = record_call(group, std::move(op));
   if (!transaction)
     return send(commands.front(), id);
   send({"MULTI"});
-  for (auto& each : commands)
-    send(each);
+  for (auto& command : commands)
+    send(command);
   if (wrong)
     send({"GET"});
   send({"EXEC"}, id);
@@ -87,9 +87,9 @@ void resp_client::start_watch(unsigned group) {
   auto watch = watched_;
   watch.insert(watch.begin(), "WATCH");
   send(watch, {}, true);
-  operation x{index_, operation::kind::command, {{"GET", key('r', group)}}};
-  x.stream = connection_;
-  watch_read_ = record_call(group, std::move(x));
+  operation op{index_, operation::kind::command, {{"GET", key('r', group)}}};
+  op.stream = connection_;
+  watch_read_ = record_call(group, std::move(op));
   send({"GET", key('r', group)}, watch_read_);
 }
 
@@ -123,8 +123,8 @@ void resp_client::send_final_operations() {
   connected_since_ = std::chrono::hours{1000}; // Exempts the existing connection from checks: its gateway may be dead.
   context_.connections->slow_down(connection_, duration{0});
   final_operations_.emplace_back(0, std::nullopt);
-  for (auto& each : final_reads())
-    final_operations_.emplace_back(std::move(each));
+  for (auto& final_read : final_reads())
+    final_operations_.emplace_back(std::move(final_read));
   send_next_final();
 }
 
@@ -133,8 +133,8 @@ void resp_client::send_next_final() {
     return;
   auto& read = final_operations_.front().second;
   auto group = read ? final_operations_.front().first : random_group();
-  auto x = read ? read : final_write(group);
-  if (!x) { // The user's workload never writes.
+  auto op = read ? read : final_write(group);
+  if (!op) { // The user's workload never writes.
     final_operations_.pop_front();
     return send_next_final();
   }
@@ -144,9 +144,9 @@ void resp_client::send_next_final() {
     send({"GET", name_}); // This key never exists.
     send({"UNWATCH"});
     send({"WATCH", name_}, {}, true);
-    x->what = operation::kind::transaction;
+    op->what = operation::kind::transaction;
   }
-  send_operation(group, std::move(*x));
+  send_operation(group, std::move(*op));
   send({"PING"});
   send({"PING"});
   if (random_.below(8) == 0)
@@ -155,9 +155,9 @@ void resp_client::send_next_final() {
 }
 
 std::string resp_client::describe_pending() const {
-  for (auto& each : pending_)
-    if (each.id)
-      return describe(at(*each.id));
+  for (auto& entry : pending_)
+    if (entry.id)
+      return describe(at(*entry.id));
   return final_operations_.empty() ? "" : fmt::format("{} has {} final operations left", name_, final_operations_.size());
 }
 
@@ -302,9 +302,9 @@ void resp_client::disconnect() {
     gateway_ = (gateway_ + 1) % gateways_.size(); // The gateway may be down or cut off from the majority.
   connection_ = 0;
   connected_ = closing_ = false;
-  for (auto& each : std::exchange(pending_, {}))
-    if (each.id && !final_operations_.empty() && is_read(at(*each.id)))
-      withdraw(*each.id);
+  for (auto& pending : std::exchange(pending_, {}))
+    if (pending.id && !final_operations_.empty() && is_read(at(*pending.id)))
+      withdraw(*pending.id);
   watch_read_.reset();
   in_.clear();
   out_.clear();

@@ -35,7 +35,7 @@ private:
 
   void next();
   void send_random();
-  void send_operation(unsigned group, operation x);
+  void send_operation(unsigned group, operation op);
   void start_watch(unsigned group);
   void send_next_final();
   void send(const std::vector<std::string>& command, std::optional<operation_id> id = {}, bool watch = false);

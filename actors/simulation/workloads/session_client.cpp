@@ -14,11 +14,11 @@ constexpr uint64_t in_order = 1; // all writes of a client form one ordered stre
 
 using watched_keys = std::vector<std::pair<std::string, uint64_t>>;
 
-void put(const operation& x, const watched_keys& watched, operation_writer& into) {
-  if (x.what == operation::kind::command)
-    into.command(x.commands.front());
+void put(const operation& op, const watched_keys& watched, operation_writer& into) {
+  if (op.what == operation::kind::command)
+    into.command(op.commands.front());
   else
-    into.transaction(watched, x.commands);
+    into.transaction(watched, op.commands);
 }
 
 } // namespace
@@ -52,8 +52,7 @@ private:
 session_client::session_client(run_context& context, uint32_t index, client_histories& histories)
   : workload_client{context, index, histories}, name_{fmt::format("client-{}", index)} {
   strand_.process = ++context.processes;
-  user_ =
-    make_client_endpoint(context.time, [this](uint64_t number, const caf::message& content) { on_response(number, content); });
+  user_ = make_client_endpoint(context.time, [this](uint64_t number, const caf::message& content) { on_reply(number, content); });
   client::options options;
   options.session.replica_timeout = std::chrono::duration_cast<milliseconds>(context.drawn.client_timeout);
   options.session.lifetime = context.drawn.config->options_of("replica").duration("session-lifetime");
@@ -107,20 +106,20 @@ void session_client::send_random() {
     send_random_writes();
 }
 
-void session_client::send_read(unsigned group, operation x) {
+void session_client::send_read(unsigned group, operation op) {
   operation_writer writer;
-  put(x, {}, writer);
-  send(query_atom_v, {.operations = {record_call(group, std::move(x))}}, writer);
+  put(op, {}, writer);
+  send(query_atom_v, {.operations = {record_call(group, std::move(op))}}, writer);
 }
 
 /// Reads the register and the versions of the watched keys. The transaction follows when the reply arrives.
 void session_client::start_watch(unsigned group) {
-  operation x{index_, operation::kind::command, {{"GET", key('r', group)}}};
+  operation op{index_, operation::kind::command, {{"GET", key('r', group)}}};
   auto watched = draw_watched(group);
   operation_writer both;
-  put(x, {}, both);
+  put(op, {}, both);
   both.versions(watched);
-  send(query_atom_v, {.operations = {record_call(group, std::move(x))}, .watched = std::move(watched)}, both);
+  send(query_atom_v, {.operations = {record_call(group, std::move(op))}, .watched = std::move(watched)}, both);
 }
 
 /// Sends one to three operations in one request.
@@ -136,10 +135,10 @@ void session_client::send_random_writes() {
 void session_client::send_user_operations() {
   std::vector<std::pair<unsigned, operation>> writes;
   for (auto left = random_.below(4) == 0 ? random_.between(2, 3) : 1; left > 0; --left)
-    if (auto x = draw_user_operation(); is_read(x))
-      send_read(0, std::move(x));
+    if (auto op = draw_user_operation(); is_read(op))
+      send_read(0, std::move(op));
     else
-      writes.emplace_back(0, std::move(x));
+      writes.emplace_back(0, std::move(op));
   if (!writes.empty())
     send_writes(std::move(writes));
 }
@@ -147,10 +146,10 @@ void session_client::send_user_operations() {
 void session_client::send_writes(std::vector<std::pair<unsigned, operation>>&& drawn) {
   operation_writer operations;
   request pending;
-  for (auto& [group, x] : drawn) {
-    x.stream = in_order;
-    put(x, {}, operations);
-    pending.operations.push_back(record_call(group, std::move(x)));
+  for (auto& [group, op] : drawn) {
+    op.stream = in_order;
+    put(op, {}, operations);
+    pending.operations.push_back(record_call(group, std::move(op)));
   }
   send(perform_atom_v, std::move(pending), operations);
 }
@@ -160,33 +159,33 @@ void session_client::send_checked_transaction(const request& watch_read, schema:
   auto count = versions.isArray() ? versions.getArray().size() : 0;
   if (count != watch_read.watched.size())
     return;
-  auto x = checked_transaction(watch_read.operations.front(), watch_read.watched);
-  x.stream = in_order;
+  auto op = checked_transaction(watch_read.operations.front(), watch_read.watched);
+  op.stream = in_order;
   watched_keys watched;
   for (unsigned i = 0; i < count; ++i)
     watched.emplace_back(watch_read.watched[i], static_cast<uint64_t>(versions.getArray()[i].getInteger()));
   operation_writer writer;
-  put(x, watched, writer);
-  send(perform_atom_v, {.operations = {record_call(watch_read.operations.front().group, std::move(x))}}, writer);
+  put(op, watched, writer);
+  send(perform_atom_v, {.operations = {record_call(watch_read.operations.front().group, std::move(op))}}, writer);
 }
 
 void session_client::send_final_operations() {
   send_final_write();
-  for (auto& [group, x] : final_reads())
-    send_read(group, std::move(x));
+  for (auto& [group, op] : final_reads())
+    send_read(group, std::move(op));
 }
 
 /// `on_fault` calls this again until a write succeeds.
 void session_client::send_final_write() {
   auto group = random_group();
-  auto x = final_write(group);
-  final_write_pending_ = x.has_value(); // A user's workload may have no writes.
-  if (!x)
+  auto op = final_write(group);
+  final_write_pending_ = op.has_value(); // A user's workload may have no writes.
+  if (!op)
     return;
-  x->stream = in_order;
+  op->stream = in_order;
   operation_writer writer;
-  put(*x, {}, writer);
-  send(perform_atom_v, {.operations = {record_call(group, *x)}, .last = true}, writer);
+  put(*op, {}, writer);
+  send(perform_atom_v, {.operations = {record_call(group, *op)}, .last = true}, writer);
 }
 
 std::string session_client::describe_pending() const {
@@ -207,7 +206,7 @@ void session_client::send(Atom what, request pending, const operation_writer& op
 
 // -- replies ------------------------------------------------------------------
 
-void session_client::on_response(uint64_t number, const caf::message& content) {
+void session_client::on_reply(uint64_t number, const caf::message& content) {
   auto found = in_flight_.extract(number);
   if (!found)
     return;
@@ -217,8 +216,8 @@ void session_client::on_response(uint64_t number, const caf::message& content) {
     on_fault(found.mapped(), content.get_as<caf::error>(0));
 }
 
-void session_client::on_replies(const request& pending, const message<schema::Replies>& response) {
-  auto replies = response->getReplies();
+void session_client::on_replies(const request& pending, const message<schema::Replies>& results) {
+  auto replies = results->getReplies();
   for (unsigned i = 0; i < pending.operations.size(); ++i) {
     auto reply = reply_text(replies[i]);
     record_return(pending.operations[i], reply == result_gone ? std::nullopt : std::optional{reply});
@@ -228,7 +227,7 @@ void session_client::on_replies(const request& pending, const message<schema::Re
     send_checked_transaction(pending, replies[static_cast<unsigned>(pending.operations.size())]);
 }
 
-/// A request rejected for lack of a session or by overload has no effect. A request in flight when its session closed may have
+/// A request refused for lack of a session or by overload has no effect. A request in flight when its session closed may have
 /// one.
 void session_client::on_fault(const request& pending, const caf::error& why) {
   auto what = fault_of(why);
@@ -236,8 +235,8 @@ void session_client::on_fault(const request& pending, const caf::error& why) {
     return context_.checks->fail("client",
                                  fmt::format("{} received an unexpected error: {}", name_, context_.time.system().render(why)));
   if (what == client_fault::not_performed)
-    for (auto each : pending.operations)
-      withdraw(each);
+    for (auto operation : pending.operations)
+      withdraw(operation);
   if (pending.last)
     send_final_write();
 }

@@ -36,8 +36,8 @@ private:
     bool last = false;                    // the final write
   };
 
-  void on_response(uint64_t number, const caf::message& content);
-  void on_replies(const request& pending, const message<schema::Replies>& response);
+  void on_reply(uint64_t number, const caf::message& content);
+  void on_replies(const request& pending, const message<schema::Replies>& replies);
   void on_fault(const request& pending, const caf::error& why);
 
   void next();
@@ -46,7 +46,7 @@ private:
   void send_user_operations();
   void send_writes(std::vector<std::pair<unsigned, operation>>&& drawn);
   void send_final_write();
-  void send_read(unsigned group, operation x);
+  void send_read(unsigned group, operation op);
   void start_watch(unsigned group);
   void send_checked_transaction(const request& watch_read, schema::Reply::Reader versions);
   template <class Atom>

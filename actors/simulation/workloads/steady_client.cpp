@@ -22,11 +22,11 @@ steady_client::steady_client(run_context& context) : context_{context}, random_{
 
 void steady_client::on_message(const caf::message& content) {
   if (content.match_elements<message<schema::Opened>>()) {
-    if (auto& x = content.get_as<message<schema::Opened>>(0); x->isSession() || x->isTooMany())
-      on_answer(x->getNumber(), &probe::opened);
-  } else if (content.match_elements<message<schema::Answers>>()) {
-    if (auto& x = content.get_as<message<schema::Answers>>(0); !x->getRefused())
-      on_answer(x->getNumber(), &probe::read);
+    if (auto& opened = content.get_as<message<schema::Opened>>(0); opened->isSession() || opened->isTooMany())
+      on_reply(opened->getNumber(), &probe::opened);
+  } else if (content.match_elements<message<schema::QueryReplies>>()) {
+    if (auto& replies = content.get_as<message<schema::QueryReplies>>(0); !replies->getRefused())
+      on_reply(replies->getNumber(), &probe::read);
   }
 }
 
@@ -43,19 +43,20 @@ void steady_client::start() {
 void steady_client::probe_replicas() {
   if (finished_)
     return;
-  for (auto& [node, x] : probes_) {
+  for (auto& [node, probe] : probes_) {
     if (!context_.drawn.spares(node))
       continue;
-    if (x.number == 0) {
-      x.number = random_.next() | 1; // Never 0.
-      x.since = context_.time.now();
-      x.opened = x.read = false;
-    } else if (context_.time.now() - x.since > max_wait) {
-      return context_.checks->fail(
-        "liveness", fmt::format("a majority is healthy and connected, but replica {} has not answered {} for {} s",
-                                context_.drawn.config->nodes[node].name, x.opened ? "a read" : "a request", max_wait.count()));
+    if (probe.number == 0) {
+      probe.number = random_.next() | 1; // Never 0.
+      probe.since = context_.time.now();
+      probe.opened = probe.read = false;
+    } else if (context_.time.now() - probe.since > max_wait) {
+      return context_.checks->fail("liveness",
+                                   fmt::format("a majority is healthy and connected, but replica {} has not answered {} for {} s",
+                                               context_.drawn.config->nodes[node].name, probe.opened ? "a read" : "a request",
+                                               max_wait.count()));
     }
-    send_probe(x);
+    send_probe(probe);
   }
   context_.time.after(pause, [this] { probe_replicas(); });
 }
@@ -63,11 +64,11 @@ void steady_client::probe_replicas() {
 void steady_client::start_final_reads(const std::vector<uint32_t>& nodes) {
   final_nodes_ = nodes;
   for (auto node : nodes) {
-    auto& x = probes_[node];
-    x.number = random_.next() | 1;
-    x.since = context_.time.now();
-    x.opened = true; // Skip opening a session, which would be a write.
-    x.read = false;
+    auto& probe = probes_[node];
+    probe.number = random_.next() | 1;
+    probe.since = context_.time.now();
+    probe.opened = true; // Skip opening a session, which would be a write.
+    probe.read = false;
   }
   retry_final_reads();
 }
@@ -87,33 +88,33 @@ std::string steady_client::describe_pending() const {
   return names;
 }
 
-void steady_client::send_probe(probe& x) {
-  if (!x.replica)
+void steady_client::send_probe(probe& probe) {
+  if (!probe.replica)
     return;
-  if (!x.opened) {
+  if (!probe.opened) {
     builder<schema::Request> open;
-    open->initOpen().setNumber(x.number);
-    send_as_client(roles_.front().handle, x.replica, open.finish());
+    open->initOpen().setNumber(probe.number);
+    send_as_client(roles_.front().handle, probe.replica, open.finish());
   }
-  if (!x.read) {
+  if (!probe.read) {
     builder<schema::Query> query;
-    query->setNumber(x.number);
+    query->setNumber(probe.number);
     operation_writer versions;
     versions.versions({"r0"});
     versions.write(query->initOperations());
-    send_as_client(roles_.front().handle, x.replica, query.finish());
+    send_as_client(roles_.front().handle, probe.replica, query.finish());
   }
 }
 
-void steady_client::on_answer(uint64_t number, bool probe::*which) {
-  for (auto& [node, x] : probes_)
-    if (x.number == number) {
-      x.*which = true;
-      if (!x.opened || !x.read)
+void steady_client::on_reply(uint64_t number, bool probe::*which) {
+  for (auto& [node, pending_probe] : probes_)
+    if (pending_probe.number == number) {
+      pending_probe.*which = true;
+      if (!pending_probe.opened || !pending_probe.read)
         continue;
-      x.number = 0;
+      pending_probe.number = 0;
       if (final_nodes_.empty())
-        longest_ = std::max(longest_, context_.time.now() - x.since);
+        longest_ = std::max(longest_, context_.time.now() - pending_probe.since);
     }
 }
 

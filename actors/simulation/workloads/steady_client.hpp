@@ -47,8 +47,8 @@ private:
   void on_message(const caf::message& content);
   void probe_replicas();
   void retry_final_reads();
-  void send_probe(probe& x);
-  void on_answer(uint64_t number, bool probe::*which);
+  void send_probe(probe& probe);
+  void on_reply(uint64_t number, bool probe::*which);
 
   run_context& context_;
   std::string name_ = "steady client";

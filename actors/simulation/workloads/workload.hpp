@@ -14,7 +14,7 @@
 namespace synod::simulation {
 
 /// A command of one client, with its outcome.
-struct asked_command {
+struct issued_command {
   std::span<const std::string> command;
   uint32_t client;
   duration called;                  ///< virtual time
@@ -42,7 +42,7 @@ struct workload {
 
   /// An optional check at the end of a run. `state` results from the decided commands. `all` has the clients' commands in the
   /// order of their calls. Returns a description of the problem, or `nullopt` if there is none.
-  std::function<std::optional<std::string>(const state_machine& state, std::span<const asked_command> all)> check;
+  std::function<std::optional<std::string>(const state_machine& state, std::span<const issued_command> all)> check;
 };
 
 } // namespace synod::simulation

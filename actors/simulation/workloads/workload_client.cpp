@@ -32,12 +32,12 @@ operation workload_client::draw_read(unsigned group) {
 operation workload_client::checked_transaction(operation_id watch_read, std::vector<std::string> watched) {
   auto group = watch_read.group;
   auto& before = at(watch_read);
-  operation x{index_,
-              operation::kind::transaction,
-              {{"SET", key('r', group), unique_value()}, {"INCRBY", key('c', group), unique_number()}}};
-  x.expects = before.reply;
-  x.watched = {std::move(watched), before.called, before.returned, before.number, before.stream != 0, before.earliest_log_time};
-  return x;
+  operation op{index_,
+               operation::kind::transaction,
+               {{"SET", key('r', group), unique_value()}, {"INCRBY", key('c', group), unique_number()}}};
+  op.expects = before.reply;
+  op.watched = {std::move(watched), before.called, before.returned, before.number, before.stream != 0, before.earliest_log_time};
+  return op;
 }
 
 /// Returns the register, alone or with the counter in either order.
@@ -57,52 +57,52 @@ std::optional<operation> workload_client::final_write(unsigned group) {
 std::vector<std::pair<unsigned, operation>> workload_client::final_reads() {
   std::vector<std::pair<unsigned, operation>> all;
   if (has_user_workload()) {
-    if (auto x = draw_user_operation(true))
-      all.emplace_back(0, std::move(*x));
+    if (auto op = draw_user_operation(true))
+      all.emplace_back(0, std::move(*op));
     return all;
   }
   for (unsigned group = 0; group < context_.drawn.groups; ++group)
     for (auto kind : {'r', 'c', 'l'}) {
-      operation x{index_, operation::kind::command, {{"GET", key(kind, group)}}};
-      all.emplace_back(group, x);
+      operation op{index_, operation::kind::command, {{"GET", key(kind, group)}}};
+      all.emplace_back(group, op);
     }
   return all;
 }
 
 operation workload_client::draw_user_operation() {
-  operation x{index_, operation::kind::command, {context_.drawn.options.user_workload->next(random_, index_)}};
-  auto& command = x.commands.front();
+  operation op{index_, operation::kind::command, {context_.drawn.options.user_workload->next(random_, index_)}};
+  auto& command = op.commands.front();
   const command_table<> known{context_.checks->expected().machine().commands()};
   auto found = known.look_up(std::vector<std::string_view>{command.begin(), command.end()});
   auto size =
-    std::accumulate(command.begin(), command.end(), size_t{0}, [](size_t sum, auto& each) { return sum + each.size(); });
+    std::accumulate(command.begin(), command.end(), size_t{0}, [](size_t sum, auto& word) { return sum + word.size(); });
   if (found.error || size > workload::max_command_bytes)
     context_.checks->fail("workload",
                           "the workload generated a command that is unknown, too large or has the wrong number of arguments: "
-                            + describe(x));
-  x.reads = found.command && found.command->access == command_spec::read;
-  return x;
+                            + describe(op));
+  op.reads = found.command && found.command->access == command_spec::read;
+  return op;
 }
 
 std::optional<operation> workload_client::draw_user_operation(bool reads) {
   constexpr int max_draws = 1000;
   for (int i = 0; i < max_draws && !context_.checks->broken(); ++i)
-    if (auto x = draw_user_operation(); x.reads == reads)
-      return x;
+    if (auto op = draw_user_operation(); op.reads == reads)
+      return op;
   return std::nullopt;
 }
 
 operation workload_client::draw_write(unsigned group) {
   if (random_.below(40) == 0)
     return draw_read(group); // A session client sends this read through the log.
-  operation x;
-  x.client = index_;
+  operation op;
+  op.client = index_;
   auto count = random_.below(6) == 0 ? random_.between(2, 3) : 1;
-  x.what = count > 1 ? operation::kind::transaction : operation::kind::command;
-  x.commands.push_back(draw_command(group));
+  op.what = count > 1 ? operation::kind::transaction : operation::kind::command;
+  op.commands.push_back(draw_command(group));
   for (; count > 1; --count)
-    x.commands.push_back(random_.below(2) == 0 ? draw_command(group) : draw_non_unique(group));
-  return x;
+    op.commands.push_back(random_.below(2) == 0 ? draw_command(group) : draw_non_unique(group));
+  return op;
 }
 
 /// Draws a unique write, so that each performed command identifies its operation. The write has a unique value, a unique
@@ -211,23 +211,23 @@ std::string workload_client::unique_number() {
   return std::to_string(100 * ++values_ + index_);
 }
 
-workload_client::operation_id workload_client::record_call(unsigned group, operation x) {
-  x.called = context_.time.now();
-  x.earliest_log_time = context_.checks->expected().log_time();
-  x.number = ++histories_.operations;
+workload_client::operation_id workload_client::record_call(unsigned group, operation op) {
+  op.called = context_.time.now();
+  op.earliest_log_time = context_.checks->expected().log_time();
+  op.number = ++histories_.operations;
   ++histories_.unknown;
-  if (has_user_workload() && is_read(x))
-    context_.checks->expected().begin_read(x.number, x.commands.front());
-  histories_.groups[group].push_back(std::move(x));
+  if (has_user_workload() && is_read(op))
+    context_.checks->expected().begin_read(op.number, op.commands.front());
+  histories_.groups[group].push_back(std::move(op));
   return {group, histories_.groups[group].size() - 1};
 }
 
 void workload_client::record_return(operation_id where, std::optional<std::string> reply) {
-  auto& x = at(where);
-  x.returned = context_.time.now();
-  x.reply = std::move(reply);
-  x.latest_log_time = context_.checks->latest_time();
-  x.valid_replies = context_.checks->expected().end_read(x.number);
+  auto& recorded = at(where);
+  recorded.returned = context_.time.now();
+  recorded.reply = std::move(reply);
+  recorded.latest_log_time = context_.checks->latest_time();
+  recorded.valid_replies = context_.checks->expected().end_read(recorded.number);
   --histories_.unknown;
 }
 

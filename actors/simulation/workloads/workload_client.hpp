@@ -50,7 +50,7 @@ protected:
   /// Draws the keys that a transaction watches.
   std::vector<std::string> draw_watched(unsigned group);
 
-  operation_id record_call(unsigned group, operation x);
+  operation_id record_call(unsigned group, operation op);
   /// Records that the operation took effect. `reply` is `nullopt` if the result was lost.
   void record_return(operation_id where, std::optional<std::string> reply);
   /// Records that the operation has no effect, now or later.

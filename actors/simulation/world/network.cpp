@@ -17,8 +17,8 @@ constexpr milliseconds max_silence{3700};
 /// Returns whether this is a client message, which needs ordered and reliable delivery.
 bool needs_order(const caf::message& content) {
   return content.match_elements<message<schema::Request>>() || content.match_elements<message<schema::Query>>()
-         || content.match_elements<message<schema::Opened>>() || content.match_elements<message<schema::Responses>>()
-         || content.match_elements<message<schema::Answers>>();
+         || content.match_elements<message<schema::Opened>>() || content.match_elements<message<schema::CommandReplies>>()
+         || content.match_elements<message<schema::QueryReplies>>();
 }
 
 template <class Schema>
@@ -33,16 +33,16 @@ uint64_t bytes_of(const caf::message& content) {
   for (size_t i = 0; i < content.size(); ++i)
     bytes += bytes_of_one<schema::Pvalue>(content, i) + bytes_of_one<schema::Request>(content, i)
              + bytes_of_one<schema::P1b>(content, i) + bytes_of_one<schema::Learned>(content, i)
-             + bytes_of_one<schema::Query>(content, i) + bytes_of_one<schema::Responses>(content, i)
-             + bytes_of_one<schema::Answers>(content, i);
+             + bytes_of_one<schema::Query>(content, i) + bytes_of_one<schema::CommandReplies>(content, i)
+             + bytes_of_one<schema::QueryReplies>(content, i);
   return bytes;
 }
 
 /// Returns the role of `process` that `actor` is, or null.
 const participant::role* role_of(const participant& process, const caf::strong_actor_ptr& actor) {
-  for (auto& each : process.roles())
-    if (caf::actor_cast<caf::actor_control_block*>(each.handle) == actor.get())
-      return &each;
+  for (auto& role : process.roles())
+    if (caf::actor_cast<caf::actor_control_block*>(role.handle) == actor.get())
+      return &role;
   return nullptr;
 }
 
@@ -60,11 +60,11 @@ public:
                   caf::strong_actor_ptr target)
     : caf::monitorable_actor{config}, network_{net}, connection_{connection}, side_{side}, target_{std::move(target)} {}
 
-  static bool is_proxy(const caf::strong_actor_ptr& x) {
-    auto* actor = x ? x->get() : nullptr;
+  static bool is_proxy(const caf::strong_actor_ptr& handle) {
+    auto* actor = handle ? handle->get() : nullptr;
     return actor && typeid(*actor) == typeid(simulated_proxy);
   }
-  static simulated_proxy& of(const caf::strong_actor_ptr& x) { return *static_cast<simulated_proxy*>(x->get()); }
+  static simulated_proxy& of(const caf::strong_actor_ptr& handle) { return *static_cast<simulated_proxy*>(handle->get()); }
 
   /// Returns the real actor, or null after `close`.
   const caf::strong_actor_ptr& target() const { return target_; }
@@ -80,7 +80,7 @@ public:
       refuse_requests();
   }
 
-  void forget_request(caf::actor_id sender, caf::message_id response) { requests_.erase({sender, response.integer_value()}); }
+  void forget_request(caf::actor_id sender, caf::message_id id) { requests_.erase({sender, id.integer_value()}); }
 
   /// Fails the pending requests and notifies the monitors.
   void close(caf::error reason = caf::exit_reason::remote_link_unreachable) {
@@ -138,100 +138,100 @@ void network::on_start(uint32_t index) {
   create_role_proxies(own, 0);
   for (size_t role = 0; role < own.proxies[0].size(); ++role)
     all_[index]->on_peer(index, all_[index]->roles()[role].name, own.proxies[0][role]);
-  for (auto& x : connections_)
-    if (x.ends[0] == index || x.ends[1] == index)
-      reconnect_later(x, random_.between(milliseconds{1}, milliseconds{100}));
+  for (auto& connection : connections_)
+    if (connection.ends[0] == index || connection.ends[1] == index)
+      reconnect_later(connection, random_.between(milliseconds{1}, milliseconds{100}));
 }
 
 void network::on_stop(uint32_t index, bool silently) {
   disconnect(own_[index], 0);
-  for (auto& x : connections_)
+  for (auto& connection : connections_)
     for (auto side : {0, 1})
-      if (x.ends[side] == index) {
-        disconnect(x, side);
-        auto& back = between(index, x.ends[1 - side]);
+      if (connection.ends[side] == index) {
+        disconnect(connection, side);
+        auto& back = between(index, connection.ends[1 - side]);
         // If the host is still up and the link works, its kernel closes the connection promptly.
         auto is_notified = !silently && back.cuts == 0;
-        disconnect_later(x, 1 - side,
+        disconnect_later(connection, 1 - side,
                          is_notified ? back.latency + random_.between(duration{0}, milliseconds{20})
                                      : random_.between(min_silence, max_silence));
       }
 }
 
-void network::reconnect_later(connection& x, duration pause) {
-  if (std::exchange(x.reconnecting, true))
+void network::reconnect_later(connection& conn, duration pause) {
+  if (std::exchange(conn.reconnecting, true))
     return;
-  timeline_.after(pause, [this, &x] {
-    x.reconnecting = false;
-    if (x.up[0] && x.up[1])
+  timeline_.after(pause, [this, &conn] {
+    conn.reconnecting = false;
+    if (conn.up[0] && conn.up[1])
       return;
-    auto passes = between(x.ends[0], x.ends[1]).cuts == 0 && between(x.ends[1], x.ends[0]).cuts == 0;
-    if (!all_[x.ends[0]]->alive() || !all_[x.ends[1]]->alive())
+    auto passes = between(conn.ends[0], conn.ends[1]).cuts == 0 && between(conn.ends[1], conn.ends[0]).cuts == 0;
+    if (!all_[conn.ends[0]]->alive() || !all_[conn.ends[1]]->alive())
       return; // The next start of the process retries.
     if (passes)
-      establish(x);
+      establish(conn);
     else
-      reconnect_later(x, random_.between(milliseconds{50}, milliseconds{1500}));
+      reconnect_later(conn, random_.between(milliseconds{50}, milliseconds{1500}));
   });
 }
 
-void network::establish(connection& x) {
+void network::establish(connection& conn) {
   for (auto side : {0, 1})
-    disconnect(x, side);
-  auto& one = *all_[x.ends[0]];
-  auto& other = *all_[x.ends[1]];
+    disconnect(conn, side);
+  auto& one = *all_[conn.ends[0]];
+  auto& other = *all_[conn.ends[1]];
   if (!one.admits(other) || !other.admits(one))
-    return reconnect_later(x, random_.between(milliseconds{500}, milliseconds{1500}));
-  ++x.number;
-  trace_.record(timeline_.now(), "{} and {} are connected", all_[x.ends[0]]->name(), all_[x.ends[1]]->name());
+    return reconnect_later(conn, random_.between(milliseconds{500}, milliseconds{1500}));
+  ++conn.number;
+  trace_.record(timeline_.now(), "{} and {} are connected", all_[conn.ends[0]]->name(), all_[conn.ends[1]]->name());
   for (auto side : {0, 1}) {
-    x.up[side] = true;
-    create_role_proxies(x, side);
-    auto pause = between(x.ends[1 - side], x.ends[side]).latency + random_.between(duration{0}, milliseconds{2});
-    timeline_.after(pause, [this, &x, side, number = x.number] {
-      auto& to = *all_[x.ends[side]];
-      if (x.number != number || !x.up[side])
+    conn.up[side] = true;
+    create_role_proxies(conn, side);
+    auto pause = between(conn.ends[1 - side], conn.ends[side]).latency + random_.between(duration{0}, milliseconds{2});
+    timeline_.after(pause, [this, &conn, side, number = conn.number] {
+      auto& to = *all_[conn.ends[side]];
+      if (conn.number != number || !conn.up[side])
         return;
-      auto& names = all_[x.ends[1 - side]]->roles();
-      for (size_t role = 0; role < names.size() && role < x.proxies[side].size(); ++role)
-        to.on_peer(x.ends[1 - side], x.announced[side].emplace_back(names[role].name), x.proxies[side][role]);
+      auto& names = all_[conn.ends[1 - side]]->roles();
+      for (size_t role = 0; role < names.size() && role < conn.proxies[side].size(); ++role)
+        to.on_peer(conn.ends[1 - side], conn.announced[side].emplace_back(names[role].name), conn.proxies[side][role]);
     });
   }
 }
 
 /// Creates proxies for the roles at the other end.
-void network::create_role_proxies(connection& x, int side) {
-  for (auto& role : all_[x.ends[1 - side]]->roles())
-    proxy_for(x, side, caf::actor_cast<handle>(role.handle));
+void network::create_role_proxies(connection& conn, int side) {
+  for (auto& role : all_[conn.ends[1 - side]]->roles())
+    proxy_for(conn, side, caf::actor_cast<handle>(role.handle));
 }
 
 /// Returns the proxy at `side` for an actor at the other end, and creates it if necessary.
-network::handle network::proxy_for(connection& x, int side, const handle& actor) {
-  for (auto& each : x.proxies[side])
-    if (simulated_proxy::of(each).target().get() == actor.get())
-      return each;
+network::handle network::proxy_for(connection& conn, int side, const handle& actor) {
+  for (auto& proxy : conn.proxies[side])
+    if (simulated_proxy::of(proxy).target().get() == actor.get())
+      return proxy;
   auto& system = timeline_.system();
   caf::actor_config config;
   auto made =
-    caf::make_actor<simulated_proxy, handle>(system.next_actor_id(), system.node(), &system, config, *this, x, side, actor);
-  if (!x.up[side]) {
+    caf::make_actor<simulated_proxy, handle>(system.next_actor_id(), system.node(), &system, config, *this, conn, side, actor);
+  if (!conn.up[side]) {
     simulated_proxy::of(made).close();
     return made;
   }
-  x.proxies[side].push_back(made);
-  if (!role_of(*all_[x.ends[1 - side]], actor)) // A role only stops with its process.
-    report_exit(x, side, actor, made);
+  conn.proxies[side].push_back(made);
+  if (!role_of(*all_[conn.ends[1 - side]], actor)) // A role only stops with its process.
+    report_exit(conn, side, actor, made);
   return made;
 }
 
 /// Closes `substitute` when `actor` has stopped and its earlier messages have arrived.
-void network::report_exit(connection& x, int side, const handle& actor, const handle& substitute) {
-  actor->get()->attach_functor([this, &x, side, substitute](const caf::error& reason) {
-    if (!simulated_proxy::of(substitute).target() || !x.up[1 - side])
+void network::report_exit(connection& conn, int side, const handle& actor, const handle& substitute) {
+  actor->get()->attach_functor([this, &conn, side, substitute](const caf::error& reason) {
+    if (!simulated_proxy::of(substitute).target() || !conn.up[1 - side])
       return;
-    carry_bytes(x.ends[1 - side], x.ends[side], [this, &x, side, substitute, reason] {
-      if (std::erase(x.proxies[side], substitute) > 0)
-        on_strand_of(x.ends[side], [&] { simulated_proxy::of(substitute).close(reason); });
+    carry_bytes(conn.ends[1 - side], conn.ends[side], [this, &conn, side, substitute, reason] {
+      if (std::erase(conn.proxies[side], substitute) > 0)
+        on_strand_of(conn.ends[side], [&] { simulated_proxy::of(substitute).close(reason); });
     });
   });
 }
@@ -246,8 +246,8 @@ network::handle network::as_seen_by(uint32_t viewer, uint32_t holder, handle act
     return nullptr;
   if (viewer == holder)
     return role_of(*all_[viewer], actor) ? proxy_for(own_[viewer], 0, actor) : actor;
-  auto& x = of(viewer, holder);
-  return proxy_for(x, x.ends[0] == viewer ? 0 : 1, actor);
+  auto& link = of(viewer, holder);
+  return proxy_for(link, link.ends[0] == viewer ? 0 : 1, actor);
 }
 
 void network::on_strand_of(uint32_t index, const std::function<void()>& action) {
@@ -256,42 +256,42 @@ void network::on_strand_of(uint32_t index, const std::function<void()>& action) 
 }
 
 /// Makes one end notice the loss of the connection after a delay.
-void network::disconnect_later(connection& x, int side, duration after) {
-  timeline_.after(after, [this, &x, side, number = x.number] {
-    if (x.number != number || !x.up[side])
+void network::disconnect_later(connection& conn, int side, duration after) {
+  timeline_.after(after, [this, &conn, side, number = conn.number] {
+    if (conn.number != number || !conn.up[side])
       return;
-    disconnect(x, side);
-    reconnect_later(x, random_.between(milliseconds{50}, milliseconds{1000}));
+    disconnect(conn, side);
+    reconnect_later(conn, random_.between(milliseconds{50}, milliseconds{1000}));
   });
 }
 
-void network::disconnect(connection& x, int side) {
-  if (!std::exchange(x.up[side], false))
+void network::disconnect(connection& conn, int side) {
+  if (!std::exchange(conn.up[side], false))
     return;
-  auto& self = *all_[x.ends[side]];
-  auto& other = *all_[x.ends[1 - side]];
+  auto& self = *all_[conn.ends[side]];
+  auto& other = *all_[conn.ends[1 - side]];
   if (self.alive())
     trace_.record(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
-  for (auto& each : std::exchange(x.proxies[side], {}))
-    on_strand_of(x.ends[side], [&] { simulated_proxy::of(each).close(); });
-  auto announced = std::exchange(x.announced[side], {}); // Not `other.roles()`, which is empty if the peer has stopped.
+  for (auto& proxy : std::exchange(conn.proxies[side], {}))
+    on_strand_of(conn.ends[side], [&] { simulated_proxy::of(proxy).close(); });
+  auto announced = std::exchange(conn.announced[side], {}); // Not `other.roles()`, which is empty if the peer has stopped.
   if (self.alive())
     for (auto& role : announced)
-      self.on_peer(x.ends[1 - side], role, nullptr);
+      self.on_peer(conn.ends[1 - side], role, nullptr);
 }
 
 void network::reset(uint32_t a, uint32_t b) {
-  auto& x = of(a, b);
+  auto& link = of(a, b);
   for (auto side : {0, 1})
-    disconnect_later(x, side, random_.between(duration{0}, milliseconds{50}));
+    disconnect_later(link, side, random_.between(duration{0}, milliseconds{50}));
 }
 
 void network::cut(uint32_t from, uint32_t to, bool holds) {
-  auto& x = between(from, to);
-  if (x.cuts++ > 0)
+  auto& link = between(from, to);
+  if (link.cuts++ > 0)
     return;
-  x.holds = holds;
-  auto cut_number = ++x.cut_number;
+  link.holds = holds;
+  auto cut_number = ++link.cut_number;
   // The receiver closes a silent connection. The sender notices if the opposite direction works.
   timeline_.after(random_.between(min_silence, max_silence), [this, from, to, cut_number] {
     auto& still = between(from, to);
@@ -306,79 +306,80 @@ void network::cut(uint32_t from, uint32_t to, bool holds) {
 }
 
 void network::repair(uint32_t from, uint32_t to) {
-  auto& x = between(from, to);
-  if (x.cuts == 0 || --x.cuts > 0)
+  auto& link = between(from, to);
+  if (link.cuts == 0 || --link.cuts > 0)
     return;
-  for (auto& send : std::exchange(x.held, {}))
+  for (auto& send : std::exchange(link.held, {}))
     send();
 }
 
 // -- messages -----------------------------------------------------------------
 
 /// Delivers, drops or holds back a message that a proxy has received.
-void network::carry(packet x) {
-  auto from = x.via->ends[x.from], to = x.via->ends[1 - x.from];
+void network::carry(packet packet) {
+  auto from = packet.via->ends[packet.from], to = packet.via->ends[1 - packet.from];
   auto& direction = between(from, to);
   ++messages_;
-  if (!x.via->up[x.from] || !all_[from]->alive())
+  if (!packet.via->up[packet.from] || !all_[from]->alive())
     return;
-  on_send(from, x.content);
+  on_send(from, packet.content);
   if (from == to)
-    return arrive(x);
-  auto is_protocol = is_protocol_message(x.content);
-  if (!serialize(x, is_protocol))
+    return arrive(packet);
+  auto is_protocol = is_protocol_message(packet.content);
+  if (!serialize(packet, is_protocol))
     return;
-  x.in_order = !is_protocol || !x.id.is_async() || needs_order(x.content);
-  if (!x.in_order && (direction.cuts > 0 ? !direction.holds : random_.chance(direction.drop_per_million))) {
+  packet.in_order = !is_protocol || !packet.id.is_async() || needs_order(packet.content);
+  if (!packet.in_order && (direction.cuts > 0 ? !direction.holds : random_.chance(direction.drop_per_million))) {
     ++lost_;
     if (trace_.on())
       trace_.record(timeline_.now(), "{} -> {} {}: {} IS LOST", all_[from]->name(), all_[to]->name(),
-                    role_name(*all_[to], x.receiver), describe(x.content));
+                    role_name(*all_[to], packet.receiver), describe(packet.content));
     return;
   }
   if (direction.cuts > 0)
-    direction.held.push_back([this, held = std::move(x)] { send(held); });
+    direction.held.push_back([this, held = std::move(packet)] { send(held); });
   else
-    send(std::move(x));
+    send(std::move(packet));
 }
 
 /// Checks the types of every message, and serializes some (see the class comment). Returns false if a real link would refuse it.
-bool network::serialize(packet& x, bool is_protocol) {
+bool network::serialize(packet& packet, bool is_protocol) {
   auto chosen = !is_protocol || sampling_.chance(10'000);
-  for (size_t i = 0; i < x.content.size(); ++i)
-    if (auto* type = x.content.type(i).second; type && serialized_[type] < always_serialized) {
+  for (size_t i = 0; i < packet.content.size(); ++i)
+    if (auto* type = packet.content.type(i).second; type && serialized_[type] < always_serialized) {
       ++serialized_[type];
       chosen = true;
     }
-  auto problem = check_sendable(timeline_.system(), x.content);
+  auto problem = check_sendable(timeline_.system(), packet.content);
   if (!problem && chosen) {
-    if (auto copy = wire_copy::of(timeline_.system(), x.content))
-      x.bytes = std::make_shared<const wire_copy>(std::move(*copy));
+    if (auto copy = wire_copy::of(timeline_.system(), packet.content))
+      packet.bytes = std::make_shared<const wire_copy>(std::move(*copy));
     else
       problem = copy.error();
   }
   if (problem)
-    on_unsendable(
-      fmt::format("{} sends a message that no link can carry: {}", all_[x.via->ends[x.from]]->name(), text_of(problem)));
+    on_unsendable(fmt::format("{} sends a message that no link can carry: {}", all_[packet.via->ends[packet.from]]->name(),
+                              text_of(problem)));
   return !problem;
 }
 
 /// Decides when the message arrives, and how often.
-void network::send(packet x) {
-  auto& direction = between(x.via->ends[x.from], x.via->ends[1 - x.from]);
-  auto in_order = x.in_order;
+void network::send(packet packet) {
+  auto& direction = between(packet.via->ends[packet.from], packet.via->ends[1 - packet.from]);
+  auto in_order = packet.in_order;
   auto left = timeline_.now();
   if (direction.bytes_per_second > 0)
-    left = direction.busy_until = std::max(left, direction.busy_until)
-                                  + duration{static_cast<int64_t>((x.bytes ? x.bytes->size_bytes() : bytes_of(x.content))
-                                                                  * 1'000'000'000 / direction.bytes_per_second)};
+    left = direction.busy_until =
+      std::max(left, direction.busy_until)
+      + duration{static_cast<int64_t>((packet.bytes ? packet.bytes->size_bytes() : bytes_of(packet.content)) * 1'000'000'000
+                                      / direction.bytes_per_second)};
   auto delay = direction.latency + direction.extra + random_.between(duration{0}, direction.jitter);
   auto arrival = std::max(left + delay, direction.last_arrival);
   if (!in_order && random_.chance(direction.reorder_per_million))
     arrival = left + delay + random_.between(duration{0}, direction.reorder_by); // Later messages overtake this one.
   else
     direction.last_arrival = arrival;
-  auto deliver = [this, sent = std::move(x)] { arrive(sent); };
+  auto deliver = [this, sent = std::move(packet)] { arrive(sent); };
   if (!in_order && random_.chance(direction.duplicate_per_million))
     timeline_.at(arrival + random_.between(duration{0}, milliseconds{50}), deliver);
   timeline_.at(arrival, std::move(deliver));
@@ -394,23 +395,23 @@ void network::carry_bytes(uint32_t from, uint32_t to, std::function<void()> arri
   timeline_.at(direction.last_arrival, std::move(arrive));
 }
 
-void network::arrive(const packet& x) {
-  auto from = x.via->ends[x.from], to = x.via->ends[1 - x.from];
-  if (from != to && (x.via->number != x.number || !x.via->up[1 - x.from] || !all_[to]->alive()))
+void network::arrive(const packet& packet) {
+  auto from = packet.via->ends[packet.from], to = packet.via->ends[1 - packet.from];
+  if (from != to && (packet.via->number != packet.number || !packet.via->up[1 - packet.from] || !all_[to]->alive()))
     return;
   auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };
-  auto content = x.bytes ? x.bytes->read(timeline_.system(), translate) : x.content;
+  auto content = packet.bytes ? packet.bytes->read(timeline_.system(), translate) : packet.content;
   if (trace_.on() && from == to)
-    trace_.record(timeline_.now(), "{} {} -> {}: {}", all_[to]->name(), role_name(*all_[to], x.sender),
-                  role_name(*all_[to], x.receiver), describe(content));
+    trace_.record(timeline_.now(), "{} {} -> {}: {}", all_[to]->name(), role_name(*all_[to], packet.sender),
+                  role_name(*all_[to], packet.receiver), describe(content));
   else if (trace_.on())
-    trace_.record(timeline_.now(), "{} -> {} {}: {}", all_[from]->name(), all_[to]->name(), role_name(*all_[to], x.receiver),
+    trace_.record(timeline_.now(), "{} -> {} {}: {}", all_[from]->name(), all_[to]->name(), role_name(*all_[to], packet.receiver),
                   describe(content));
   on_arrival(to, content);
-  auto sender = translate(x.sender);
-  if (x.id.is_response() && simulated_proxy::is_proxy(sender))
-    simulated_proxy::of(sender).forget_request(x.receiver->id(), x.id);
-  x.receiver->enqueue(std::move(sender), x.id, std::move(content), nullptr);
+  auto sender = translate(packet.sender);
+  if (packet.id.is_response() && simulated_proxy::is_proxy(sender))
+    simulated_proxy::of(sender).forget_request(packet.receiver->id(), packet.id);
+  packet.receiver->enqueue(std::move(sender), packet.id, std::move(content), nullptr);
 }
 
 } // namespace synod::simulation

@@ -121,19 +121,19 @@ private:
   };
 
   connection& of(uint32_t a, uint32_t b);
-  void reconnect_later(connection& x, duration pause);
-  void establish(connection& x);
-  void create_role_proxies(connection& x, int side);
-  void disconnect_later(connection& x, int side, duration after);
-  void disconnect(connection& x, int side);
-  handle proxy_for(connection& x, int side, const handle& actor);
+  void reconnect_later(connection& conn, duration pause);
+  void establish(connection& conn);
+  void create_role_proxies(connection& conn, int side);
+  void disconnect_later(connection& conn, int side, duration after);
+  void disconnect(connection& conn, int side);
+  handle proxy_for(connection& conn, int side, const handle& actor);
   handle as_seen_by(uint32_t viewer, uint32_t holder, handle actor);
-  void report_exit(connection& x, int side, const handle& actor, const handle& substitute);
+  void report_exit(connection& conn, int side, const handle& actor, const handle& substitute);
   void on_strand_of(uint32_t index, const std::function<void()>& action);
-  void carry(packet x);
-  bool serialize(packet& x, bool is_protocol);
-  void send(packet x);
-  void arrive(const packet& x);
+  void carry(packet packet);
+  bool serialize(packet& packet, bool is_protocol);
+  void send(packet packet);
+  void arrive(const packet& packet);
 
   timeline& timeline_;
   trace& trace_;

@@ -26,8 +26,9 @@ caf::error full(const fs::path& path, const char* what) {
 
 class plugged_file : public disk::file {
 public:
-  plugged_file(platter& on, std::shared_ptr<platter::plug_state> plug, platter::content_ptr content, fs::path path)
-    : platter_{on}, plug_{std::move(plug)}, content_{std::move(content)}, path_{std::move(path)} {}
+  plugged_file(simulated_disk& on, std::shared_ptr<simulated_disk::plug_state> plug, simulated_disk::content_ptr content,
+               fs::path path)
+    : disk_{on}, plug_{std::move(plug)}, content_{std::move(content)}, path_{std::move(path)} {}
 
   size_t size() const override { return content_->cached.size(); }
 
@@ -35,17 +36,17 @@ public:
     if (!plug_->on)
       return caf::none;
     auto unplugged = !plug_->count_operation();
-    auto fails = !unplugged && platter_.fails();
-    for (auto& each : parts) {
-      auto end = offset + each.size();
-      if (auto grows = end - std::min(end, content_->cached.size()); grows > platter_.free_bytes()) {
-        platter_.write(*content_, offset, each.first(each.size() - std::min<size_t>(each.size(), grows - platter_.free_bytes())));
+    auto fails = !unplugged && disk_.fails();
+    for (auto& part : parts) {
+      auto end = offset + part.size();
+      if (auto grows = end - std::min(end, content_->cached.size()); grows > disk_.free_bytes()) {
+        disk_.write(*content_, offset, part.first(part.size() - std::min<size_t>(part.size(), grows - disk_.free_bytes())));
         return full(path_, "cannot write");
       }
-      if ((fails || unplugged) && platter_.random_.chance(500'000))
+      if ((fails || unplugged) && disk_.random_.chance(500'000))
         break; // A partial write.
-      platter_.write(*content_, offset, each);
-      offset += each.size();
+      disk_.write(*content_, offset, part);
+      offset += part.size();
     }
     return fails ? io_error(path_, "cannot write: Input/output error (simulated)") : caf::error{};
   }
@@ -53,18 +54,18 @@ public:
   caf::error sync() override {
     if (!plug_->count_operation())
       return caf::none;
-    if (platter_.on_sync)
-      platter_.on_sync();
-    auto fails = platter_.fails();
-    auto& x = *content_;
+    if (disk_.on_sync)
+      disk_.on_sync();
+    auto fails = disk_.fails();
+    auto& file = *content_;
     if (!fails)
-      x.stored.resize(x.cached.size());
-    for (auto sector : x.dirty) {
-      if (!fails || platter_.random_.chance(500'000))
-        platter_.store(x, sector);
-      x.is_dirty[sector] = false;
+      file.stored.resize(file.cached.size());
+    for (auto sector : file.dirty) {
+      if (!fails || disk_.random_.chance(500'000))
+        disk_.store(file, sector);
+      file.is_dirty[sector] = false;
     }
-    x.dirty.clear();
+    file.dirty.clear();
     return fails ? io_error(path_, "cannot sync: Input/output error (simulated)") : caf::error{};
   }
 
@@ -77,9 +78,9 @@ public:
   }
 
 private:
-  platter& platter_;
-  std::shared_ptr<platter::plug_state> plug_;
-  platter::content_ptr content_;
+  simulated_disk& disk_;
+  std::shared_ptr<simulated_disk::plug_state> plug_;
+  simulated_disk::content_ptr content_;
   fs::path path_;
 };
 
@@ -90,8 +91,8 @@ public:
 
   caf::error write(size_t offset, std::span<const std::span<const std::byte>> parts) override {
     auto end = offset;
-    for (auto& each : parts)
-      end += each.size();
+    for (auto& part : parts)
+      end += part.size();
     auto block_end = std::min((end + disk::block_bytes - 1) / disk::block_bytes * disk::block_bytes, size());
     const std::vector<std::byte> zeros(block_end - std::min(end, block_end));
     std::vector<std::span<const std::byte>> all{parts.begin(), parts.end()};
@@ -102,14 +103,14 @@ public:
 
 class plugged_disk : public disk {
 public:
-  plugged_disk(platter& on, std::shared_ptr<platter::plug_state> plug, platter::submit_function on_submit)
-    : platter_{on}, plug_{std::move(plug)}, on_submit_{std::move(on_submit)} {}
+  plugged_disk(simulated_disk& on, std::shared_ptr<simulated_disk::plug_state> plug, simulated_disk::submit_function on_submit)
+    : disk_{on}, plug_{std::move(plug)}, on_submit_{std::move(on_submit)} {}
 
   caf::expected<std::vector<std::string>> list(const fs::path& directory) override {
     // Lists files and subdirectories. Empty directories are not visible.
     std::set<std::string> found;
     auto inside = directory.string() + "/";
-    for (auto& [path, content] : platter_.cached_names_)
+    for (auto& [path, content] : disk_.cached_names_)
       if (path.starts_with(inside))
         found.insert(path.substr(inside.size(), path.find('/', inside.size()) - inside.size()));
     return std::vector<std::string>{found.begin(), found.end()};
@@ -118,64 +119,64 @@ public:
   caf::error make_directory(const fs::path& directory) override { return sync_directory(directory); }
 
   caf::expected<std::unique_ptr<file>> open(const fs::path& path) override {
-    auto found = platter_.cached_names_.find(path.string());
-    if (found == platter_.cached_names_.end())
+    auto found = disk_.cached_names_.find(path.string());
+    if (found == disk_.cached_names_.end())
       return io_error(path, "cannot open: No such file (simulated)");
     return file_of(found->second, path);
   }
 
   caf::expected<std::unique_ptr<file>> open_to_append(const fs::path& path) override {
-    auto found = platter_.cached_names_.find(path.string());
-    if (found == platter_.cached_names_.end())
+    auto found = disk_.cached_names_.find(path.string());
+    if (found == disk_.cached_names_.end())
       return io_error(path, "cannot open: No such file (simulated)");
-    return std::unique_ptr<file>{new records_file{platter_, plug_, found->second, path}};
+    return std::unique_ptr<file>{new records_file{disk_, plug_, found->second, path}};
   }
 
   caf::expected<std::unique_ptr<file>> create(const fs::path& path) override {
-    auto made = std::make_shared<platter::content>();
+    auto made = std::make_shared<simulated_disk::content>();
     if (!plug_->count_operation())
       return file_of(made, path);
-    if (platter_.fails())
+    if (disk_.fails())
       return io_error(path, "cannot create: Input/output error (simulated)");
-    if (platter_.free_bytes() == 0)
+    if (disk_.free_bytes() == 0)
       return full(path, "cannot create");
-    platter_.change({{}, path.string(), made});
+    disk_.change({{}, path.string(), made});
     return file_of(made, path);
   }
 
   caf::error rename(const fs::path& from, const fs::path& to) override {
     if (!plug_->count_operation())
       return caf::none;
-    auto found = platter_.cached_names_.find(from.string());
-    if (found == platter_.cached_names_.end())
+    auto found = disk_.cached_names_.find(from.string());
+    if (found == disk_.cached_names_.end())
       return io_error(from, "cannot rename: No such file (simulated)");
-    if (platter_.fails())
+    if (disk_.fails())
       return io_error(from, "cannot rename: Input/output error (simulated)");
-    platter_.change({from.string(), to.string(), found->second});
+    disk_.change({from.string(), to.string(), found->second});
     return caf::none;
   }
 
   caf::error remove(const fs::path& path) override {
     if (plug_->count_operation())
-      platter_.change({path.string(), {}, nullptr});
+      disk_.change({path.string(), {}, nullptr});
     return caf::none;
   }
 
   caf::error sync_directory(const fs::path& directory) override {
     if (!plug_->count_operation())
       return caf::none;
-    if (platter_.fails())
+    if (disk_.fails())
       return io_error(directory, "cannot sync: Input/output error (simulated)");
-    std::erase_if(platter_.not_synced_, [&](auto& x) {
-      auto is_here = fs::path{x.new_name.empty() ? x.old_name : x.new_name}.parent_path() == directory;
+    std::erase_if(disk_.not_synced_, [&](auto& change) {
+      auto is_here = fs::path{change.new_name.empty() ? change.old_name : change.new_name}.parent_path() == directory;
       if (is_here)
-        platter::apply(x, platter_.stored_names_);
+        simulated_disk::apply(change, disk_.stored_names_);
       return is_here;
     });
     return caf::none;
   }
 
-  caf::expected<uint64_t> free_bytes(const fs::path&) override { return platter_.free_bytes(); }
+  caf::expected<uint64_t> free_bytes(const fs::path&) override { return disk_.free_bytes(); }
 
   void submit(lane where, std::function<caf::error()> work, completion done) override {
     if (!plug_->on)
@@ -186,48 +187,48 @@ public:
   }
 
 private:
-  std::unique_ptr<file> file_of(platter::content_ptr content, const fs::path& path) {
-    return std::make_unique<plugged_file>(platter_, plug_, std::move(content), path);
+  std::unique_ptr<file> file_of(simulated_disk::content_ptr content, const fs::path& path) {
+    return std::make_unique<plugged_file>(disk_, plug_, std::move(content), path);
   }
 
-  platter& platter_;
-  std::shared_ptr<platter::plug_state> plug_;
-  platter::submit_function on_submit_;
+  simulated_disk& disk_;
+  std::shared_ptr<simulated_disk::plug_state> plug_;
+  simulated_disk::submit_function on_submit_;
 };
 
-std::unique_ptr<disk> platter::plug(submit_function on_submit) {
+std::unique_ptr<disk> simulated_disk::plug(submit_function on_submit) {
   unplug();
   plug_ = std::make_shared<plug_state>();
   return std::make_unique<plugged_disk>(*this, plug_, std::move(on_submit));
 }
 
-void platter::unplug() {
+void simulated_disk::unplug() {
   if (plug_)
     plug_->on = false;
 }
 
-void platter::unplug_after(uint64_t operations) {
+void simulated_disk::unplug_after(uint64_t operations) {
   if (plug_)
     plug_->operations_left = operations;
 }
 
-void platter::fill(std::optional<uint64_t> left_bytes) {
+void simulated_disk::fill(std::optional<uint64_t> left_bytes) {
   size_bytes_ = left_bytes ? std::optional{used_bytes() + *left_bytes} : std::nullopt;
 }
 
 /// Returns the total size of all files that have a name, including unsynced growth.
-uint64_t platter::used_bytes() const {
+uint64_t simulated_disk::used_bytes() const {
   uint64_t used = 0;
-  for (auto& [path, x] : cached_names_)
-    used += x->cached.size();
+  for (auto& [path, file] : cached_names_)
+    used += file->cached.size();
   return used;
 }
 
-uint64_t platter::free_bytes() const {
+uint64_t simulated_disk::free_bytes() const {
   return size_bytes_ ? *size_bytes_ - std::min(*size_bytes_, used_bytes()) : unlimited_bytes;
 }
 
-void platter::write(content& to, size_t offset, std::span<const std::byte> bytes) {
+void simulated_disk::write(content& to, size_t offset, std::span<const std::byte> bytes) {
   if (bytes.empty())
     return;
   if (auto end = offset + bytes.size(); end > to.cached.size()) {
@@ -243,26 +244,26 @@ void platter::write(content& to, size_t offset, std::span<const std::byte> bytes
 }
 
 /// Copies one sector from the cache to the stored content, up to the stored file size.
-void platter::store(content& of, size_t sector) {
+void simulated_disk::store(content& of, size_t sector) {
   auto begin = sector * sector_bytes;
   auto end = std::min({begin + sector_bytes, of.cached.size(), of.stored.size()});
   if (begin < end)
     std::memcpy(of.stored.data() + begin, of.cached.data() + begin, end - begin);
 }
 
-void platter::change(name_change x) {
-  apply(x, cached_names_);
-  not_synced_.push_back(std::move(x));
+void simulated_disk::change(name_change change) {
+  apply(change, cached_names_);
+  not_synced_.push_back(std::move(change));
 }
 
-void platter::apply(const name_change& x, names& to) {
-  if (!x.old_name.empty())
-    to.erase(x.old_name);
-  if (!x.new_name.empty())
-    to[x.new_name] = x.file;
+void simulated_disk::apply(const name_change& change, names& to) {
+  if (!change.old_name.empty())
+    to.erase(change.old_name);
+  if (!change.new_name.empty())
+    to[change.new_name] = change.file;
 }
 
-void platter::lose_sectors(content& of) {
+void simulated_disk::lose_sectors(content& of) {
   if (of.stored.size() != of.cached.size() && random_.chance(500'000))
     of.stored.resize(of.cached.size()); // The new size survived; unwritten parts read as zeros.
   auto surviving = random_.below(of.dirty.size() + 1);
@@ -271,26 +272,26 @@ void platter::lose_sectors(content& of) {
       store(of, of.dirty[i]);
 }
 
-void platter::erase() {
+void simulated_disk::erase() {
   not_synced_.clear();
   cached_names_.clear();
   stored_names_.clear();
 }
 
-void platter::cut_power() {
+void simulated_disk::cut_power() {
   auto surviving = random_.below(not_synced_.size() + 1);
   for (size_t i = 0; i < not_synced_.size(); ++i)
     if (faults_.torn ? random_.chance(500'000) : i < surviving)
       apply(not_synced_[i], stored_names_);
   not_synced_.clear();
-  for (auto& [path, x] : stored_names_) {
+  for (auto& [path, file] : stored_names_) {
     // Copy the content, so that files that are still open keep their view. The next process reads the stored content.
-    auto kept = std::make_shared<content>(*x);
+    auto kept = std::make_shared<content>(*file);
     lose_sectors(*kept);
     kept->cached = kept->stored;
     kept->dirty.clear();
     kept->is_dirty.assign(kept->cached.size() / sector_bytes + 1, false);
-    x = kept;
+    file = kept;
   }
   cached_names_ = stored_names_;
 }

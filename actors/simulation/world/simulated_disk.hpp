@@ -24,7 +24,7 @@ namespace synod::simulation {
 /// - A failed file sync stores some sectors but marks all as clean, as a real kernel does. The others must be written again.
 /// - A failed directory sync changes nothing and can be retried.
 /// - On a full disk, files cannot grow but can be overwritten in place.
-class platter {
+class simulated_disk {
 public:
   static constexpr size_t sector_bytes = 512;
   static constexpr uint64_t unlimited_bytes = uint64_t{1} << 40; ///< free space reported without `fill`
@@ -37,7 +37,7 @@ public:
   /// Schedules a job that a process has submitted.
   using submit_function = std::function<void(disk::lane, std::function<caf::error()> work, disk::completion done)>;
 
-  explicit platter(uint64_t seed, uint64_t host) : random_{seed, "disk", host} {}
+  explicit simulated_disk(uint64_t seed, uint64_t host) : random_{seed, "disk", host} {}
 
   /// Returns a process's view of the disk, and unplugs the previous view. After `unplug`, modifications through the view are
   /// silently ignored. Without `on_submit`, submitted jobs run immediately.
@@ -98,8 +98,8 @@ private:
   void write(content& to, size_t offset, std::span<const std::byte> bytes);
   void store(content& of, size_t sector);
   void lose_sectors(content& of);
-  void change(name_change x);
-  static void apply(const name_change& x, names& to);
+  void change(name_change change);
+  static void apply(const name_change& change, names& to);
   uint64_t used_bytes() const;
   bool fails() { return random_.chance(faults_.error_per_million); }
 

@@ -19,9 +19,9 @@ public:
   trace_sink(const timeline& time, trace& tracer) : time_{time}, trace_{tracer} {}
 
 protected:
-  void sink_it_(const spdlog::details::log_msg& x) override {
-    trace_.record(time_.now(), "{} logs: {}", std::string_view{x.logger_name.data(), x.logger_name.size()},
-                  std::string_view{x.payload.data(), x.payload.size()});
+  void sink_it_(const spdlog::details::log_msg& record) override {
+    trace_.record(time_.now(), "{} logs: {}", std::string_view{record.logger_name.data(), record.logger_name.size()},
+                  std::string_view{record.payload.data(), record.payload.size()});
   }
   void flush_() override {}
 
@@ -46,7 +46,7 @@ simulated_host::simulated_host(run_context& context, uint32_t index)
 simulated_host::~simulated_host() = default;
 
 int64_t simulated_host::wall_clock_us() const {
-  auto us = [](duration x) { return std::chrono::duration_cast<std::chrono::microseconds>(x).count(); };
+  auto us = [](duration length) { return std::chrono::duration_cast<std::chrono::microseconds>(length).count(); };
   auto now = context_.time.now();
   return start_time_us + us(now) + ahead_us_ + us(now - drift_since_) * drift_per_million_ / 1'000'000;
 }
@@ -75,8 +75,8 @@ duration simulated_host::boot_clock() const {
 void simulated_host::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
   auto& nodes = context_.drawn.config->nodes;
   auto id = other < nodes.size() ? nodes[other].id : node_id{0}; // Clients have no node id.
-  for (auto& each : roles_)
-    context_.time.as(*each.on, [&] { caf::anon_send(each.handle, peer{id, role_name, handle}); });
+  for (auto& role : roles_)
+    context_.time.as(*role.on, [&] { caf::anon_send(role.handle, peer{id, role_name, handle}); });
 }
 
 /// The environment of one process. Roles of a dead process may still hold it.
@@ -105,7 +105,7 @@ public:
     return is_replica ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
   spdlog::logger& log() override { return *host_.log_; }
-  void report(const event& x) override { log().debug(to_string(x, host_.context_.drawn.config.get())); }
+  void report(const event& reported) override { log().debug(to_string(reported, host_.context_.drawn.config.get())); }
   void fatal(const std::string& why) override { host_.die(why); }
 
 private:
@@ -216,11 +216,11 @@ public:
 
   caf::behavior make_behavior() override {
     return {
-      [this](const peer& x) {
-        if (x.role == "node" && x.handle)
-          others_[x.node] = x.handle;
-        else if (x.role == "node")
-          others_.erase(x.node);
+      [this](const peer& change) {
+        if (change.role == "node" && change.handle)
+          others_[change.node] = change.handle;
+        else if (change.role == "node")
+          others_.erase(change.node);
       },
       [this](const message<schema::Performed>& report) { host_->learn(configurations_of(report->getConfigurations())); },
       [this](const message<schema::Durable>& report) { host_->on_durable(report, others_); },
@@ -292,9 +292,9 @@ void simulated_host::leave() {
 void simulated_host::propose(const configuration& next) {
   builder<schema::Request> request{4096};
   write(next, request->initConfiguration());
-  for (auto& each : roles_)
-    if (each.name == "replica")
-      context_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(each.handle), request.finish()); });
+  for (auto& role : roles_)
+    if (role.name == "replica")
+      context_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(role.handle), request.finish()); });
 }
 
 /// Stops the process if `problem` is an error. Returns whether the process has stopped or lost power.
@@ -311,7 +311,7 @@ bool simulated_host::admits(participant& other) {
     return true; // A client.
   auto peer_hello = node->hello_->opening();
   if (auto why = hello_->check(*peer_hello)) {
-    context_.tracer.record(context_.time.now(), "{} rejects {}: {}", name(), node->name(), *why);
+    context_.tracer.record(context_.time.now(), "{} refuses {}: {}", name(), node->name(), *why);
     return false;
   }
   learn(configurations_of(peer_hello->getConfigurations()));
@@ -334,14 +334,14 @@ void simulated_host::lose_disk() {
 
 /// Queues a job, which runs after a random delay and after the earlier jobs of its lane. Jobs of a paused process also run; the
 /// process handles their completions when it resumes.
-void simulated_host::submit(disk::lane where, lane::job x) {
+void simulated_host::submit(disk::lane where, lane::job job) {
   if (!alive_)
     return;
   auto& to = lanes_[static_cast<size_t>(where)];
   auto usual = where == disk::lane::durable ? std::chrono::microseconds{200} : std::chrono::microseconds{2000};
   // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
   auto stalls = stall > duration{0} && to.free_at <= context_.time.now() && disk_times_.chance(200'000);
-  to.jobs.push_back(std::move(x));
+  to.jobs.push_back(std::move(job));
   auto begins = std::max(to.free_at, context_.time.now());
   to.free_at = begins + disk_times_.around(stalls ? stall : usual);
   if (on_next_write && where == disk::lane::durable)
@@ -362,9 +362,9 @@ void simulated_host::finish_one(lane& from) {
 /// Runs none, a part or all of the queued jobs of a dying process. A durable write has up to three operations (open, write,
 /// sync), and may be interrupted at any of them.
 void simulated_host::interrupt_disk_jobs() {
-  for (auto& each : lanes_) {
-    auto jobs = std::exchange(each.jobs, {});
-    each.free_at = duration{0};
+  for (auto& lane : lanes_) {
+    auto jobs = std::exchange(lane.jobs, {});
+    lane.free_at = duration{0};
     auto how_far = disk_times_.below(4);
     if (jobs.empty() || how_far == 0)
       continue;
@@ -378,8 +378,8 @@ void simulated_host::interrupt_disk_jobs() {
 
 template <class Role>
 const Role* simulated_host::find() const {
-  for (auto& each : roles_)
-    if (auto* found = dynamic_cast<const Role*>(caf::actor_cast<caf::abstract_actor*>(each.handle)))
+  for (auto& role : roles_)
+    if (auto* found = dynamic_cast<const Role*>(caf::actor_cast<caf::abstract_actor*>(role.handle)))
       return found;
   return nullptr;
 }
@@ -440,8 +440,8 @@ void simulated_host::stop(stop_mode how) {
   context_.checks->on_stop(index_);
   context_.net->on_stop(index_, how == stop_mode::power);
   context_.connections->on_stop(index_, how == stop_mode::power);
-  for (auto& each : roles_)
-    time.as(*each.on, [&] { caf::anon_send_exit(each.handle, caf::exit_reason::kill); });
+  for (auto& role : roles_)
+    time.as(*role.on, [&] { caf::anon_send_exit(role.handle, caf::exit_reason::kill); });
   time.drain({&main_});
   roles_.clear();
   actors_ = {};

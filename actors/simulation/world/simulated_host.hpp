@@ -74,7 +74,7 @@ public:
   /// Returns whether this node has recorded the identity of `other`, and would detect a replaced data directory.
   bool knows(const simulated_host& other) const { return known_->has({{other.description_.name, other.directory_.token()}}); }
 
-  platter& disk() { return disk_; }
+  simulated_disk& disk() { return disk_; }
   /// The approximate duration of a stalled disk job; 0: no stalls.
   duration stall{0};
   /// Sets the offset and the drift of the wall clock from now on.
@@ -98,7 +98,7 @@ public:
   uint64_t leased_rounds() const { return leased_rounds_ + leased_since_start(); }
   /// Returns whether a process exists, even one that is about to stop.
   bool runs() const { return main_.process != 0; }
-  bool runs_on(const strand& x) const { return &x == &main_; }
+  bool runs_on(const strand& owner) const { return &owner == &main_; }
   /// Returns whether the local leader is active.
   bool leads() const;
   /// Returns the local replica's slot_out, or `nullopt` if no replica is running.
@@ -133,14 +133,14 @@ private:
   bool stops_on(const caf::error& problem);
   caf::expected<caf::actor> spawn(const std::string& role);
   void die(const std::string& why);
-  void submit(disk::lane where, lane::job x);
+  void submit(disk::lane where, lane::job job);
   void finish_one(lane& from);
   void interrupt_disk_jobs();
 
   run_context& context_;
   uint32_t index_;
   const node_description& description_;
-  platter disk_;
+  simulated_disk disk_;
   environment_ptr environment_; // of the current process
   remote_actors actors_;
   std::string spawning_; // name of the role being spawned

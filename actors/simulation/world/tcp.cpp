@@ -18,8 +18,8 @@ public:
   void stop() override {
     events_ = nullptr;
     std::vector<uint64_t> mine;
-    for (auto& [number, x] : tcp_.connections_)
-      if (x.server.get() == this)
+    for (auto& [number, connection] : tcp_.connections_)
+      if (connection.server.get() == this)
         mine.push_back(number);
     for (auto number : mine)
       close(number);
@@ -102,12 +102,12 @@ void tcp::on_stop(uint32_t node, bool silently) {
   auto ended = found->second;
   ended->die();
   listeners_.erase(found);
-  for (auto& [number, x] : connections_) {
-    if (x.server != ended)
+  for (auto& [number, connection] : connections_) {
+    if (connection.server != ended)
       continue;
-    x.server = nullptr;
+    connection.server = nullptr;
     if (!silently)
-      network_.carry_bytes(node, x.from, [this, ended_connection = number] { close_client(ended_connection); });
+      network_.carry_bytes(node, connection.from, [this, ended_connection = number] { close_client(ended_connection); });
   }
 }
 
@@ -115,10 +115,10 @@ void tcp::on_stop(uint32_t node, bool silently) {
 
 uint64_t tcp::connect(uint32_t from, uint32_t node, client_end& client) {
   auto number = next_++;
-  auto& x = connections_[number];
-  x.from = from;
-  x.node = node;
-  x.client = &client;
+  auto& connection = connections_[number];
+  connection.from = from;
+  connection.node = node;
+  connection.client = &client;
   network_.carry_bytes(from, node, [this, number] { accept(number); });
   return number;
 }
@@ -127,12 +127,12 @@ void tcp::accept(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end() || !found->second.client)
     return forget(number);
-  auto& x = found->second;
-  auto listening = listeners_.find(x.node);
+  auto& connection = found->second;
+  auto listening = listeners_.find(connection.node);
   if (listening == listeners_.end()) // Connection refused.
-    return network_.carry_bytes(x.node, x.from, [this, number] { close_client(number); });
+    return network_.carry_bytes(connection.node, connection.from, [this, number] { close_client(number); });
   auto server = listening->second;
-  x.server = server;
+  connection.server = server;
   server->push([this, number](socket_events& events) {
     auto still = connections_.find(number);
     if (still == connections_.end())
@@ -212,17 +212,17 @@ void tcp::deliver(uint64_t number, std::string bytes) {
   auto found = connections_.find(number);
   if (found == connections_.end())
     return;
-  auto& x = found->second;
-  x.read_until = std::max(x.read_until, timeline_.now()) + x.read_delay;
-  timeline_.at(x.read_until, [this, number, read = std::move(bytes)] { read_by_client(number, read); });
+  auto& connection = found->second;
+  connection.read_until = std::max(connection.read_until, timeline_.now()) + connection.read_delay;
+  timeline_.at(connection.read_until, [this, number, read = std::move(bytes)] { read_by_client(number, read); });
 }
 
 void tcp::read_by_client(uint64_t number, const std::string& bytes) {
   auto found = connections_.find(number);
   if (found == connections_.end())
     return;
-  auto& x = found->second;
-  network_.carry_bytes(x.from, x.node, [this, number, size = bytes.size()] {
+  auto& connection = found->second;
+  network_.carry_bytes(connection.from, connection.node, [this, number, size = bytes.size()] {
     auto sender = connections_.find(number);
     if (sender == connections_.end())
       return;
@@ -231,8 +231,8 @@ void tcp::read_by_client(uint64_t number, const std::string& bytes) {
     if (was_full && sender->second.unread_bytes <= socket_buffer_bytes_ && sender->second.server)
       sender->second.server->push([number](socket_events& events) { events.on_sent(number); });
   });
-  if (x.client)
-    x.client->on_bytes(number, bytes);
+  if (connection.client)
+    connection.client->on_bytes(number, bytes);
 }
 
 /// Reports the close to the client once it has read all earlier bytes.

@@ -47,15 +47,15 @@ void timeline::claim() {
   }
 }
 
-void timeline::schedule_job(job x) {
-  if (x.on->held || x.on->free_at > now_)
-    return park(std::move(x));
-  ready_.push_back(std::move(x));
+void timeline::schedule_job(job job) {
+  if (job.on->held || job.on->free_at > now_)
+    return park(std::move(job));
+  ready_.push_back(std::move(job));
 }
 
-void timeline::park(job x) {
-  auto& on = *x.on;
-  on.parked.push_back(std::move(x));
+void timeline::park(job job) {
+  auto& on = *job.on;
+  on.parked.push_back(std::move(job));
   if (!on.held && !on.wake_set) {
     on.wake_set = true;
     at(on.free_at, [this, &on, process = on.process] {
@@ -67,8 +67,8 @@ void timeline::park(job x) {
 
 void timeline::wake(strand& on) {
   on.wake_set = false;
-  for (auto& each : std::exchange(on.parked, {}))
-    schedule_job(std::move(each));
+  for (auto& parked : std::exchange(on.parked, {}))
+    schedule_job(std::move(parked));
 }
 
 void timeline::release(strand& on) {
@@ -97,15 +97,15 @@ bool timeline::step(duration end) {
   return true;
 }
 
-void timeline::run(job x) {
+void timeline::run(job job) {
   ++steps_;
-  auto& on = *x.on;
+  auto& on = *job.on;
   as(on, [&] {
-    if (x.actor) {
-      coordinator_.jobs.push_front(x.actor);
+    if (job.actor) {
+      coordinator_.jobs.push_front(job.actor);
       coordinator_.try_run_once();
     } else {
-      x.call();
+      job.call();
     }
   });
   if (on.cost > duration{0})
@@ -130,10 +130,10 @@ void timeline::pass_time(duration to) {
 }
 
 void timeline::settle(const std::vector<strand*>& on) {
-  for (auto* each : on) {
-    each->held = false;
-    each->free_at = duration{0};
-    wake(*each);
+  for (auto* waiting : on) {
+    waiting->held = false;
+    waiting->free_at = duration{0};
+    wake(*waiting);
   }
   auto take = [&]() -> job {
     for (auto i = ready_.begin(); i != ready_.end(); ++i)
@@ -154,7 +154,7 @@ void timeline::settle(const std::vector<strand*>& on) {
 
 void timeline::drain(const std::vector<strand*>& dead) {
   settle(dead);
-  std::erase_if(strand_of_, [&](auto& x) { return std::find(dead.begin(), dead.end(), x.second) != dead.end(); });
+  std::erase_if(strand_of_, [&](auto& entry) { return std::find(dead.begin(), dead.end(), entry.second) != dead.end(); });
 }
 
 } // namespace synod::simulation

@@ -102,10 +102,10 @@ private:
   using job = strand::job;
 
   void claim();
-  void schedule_job(job x);
-  void park(job x);
+  void schedule_job(job job);
+  void park(job job);
   void wake(strand& on);
-  void run(job x);
+  void run(job job);
   void pass_time(duration to);
 
   std::unique_ptr<actors> actors_;

@@ -16,12 +16,12 @@ void trace::write(duration now, std::string text) {
 
 namespace {
 
-std::string describe(schema::Request::Reader x) {
-  if (x.isOpen())
-    return fmt::format("open, number {}", x.getOpen().getNumber());
-  if (x.isConfiguration())
-    return fmt::format("configuration {}", x.getConfiguration().getNumber());
-  auto commands = x.getCommands();
+std::string describe(schema::Request::Reader request) {
+  if (request.isOpen())
+    return fmt::format("open, number {}", request.getOpen().getNumber());
+  if (request.isConfiguration())
+    return fmt::format("configuration {}", request.getConfiguration().getNumber());
+  auto commands = request.getCommands();
   auto count = commands.getOperations().getCount();
   return fmt::format("session {} cid {}{}", commands.getSession(), commands.getFirstCid(),
                      count > 1 ? fmt::format("..{}", commands.getFirstCid() + count - 1) : std::string{});
@@ -49,31 +49,31 @@ std::string describe(schema::Pvalue::Reader pvalue) {
 
 namespace {
 
-std::string describe(schema::P1b::Reader x) {
+std::string describe(schema::P1b::Reader p1b) {
   return fmt::format("p1b ballot {}: {} pvalues from slot {}{}, decided below {}, kept from {}",
-                     to_string(ballot_of(x.getBallot())), x.getPvalues().size(), x.getFirstSlot(),
-                     x.getNextSlot() ? fmt::format(", more from {}", x.getNextSlot()) : std::string{}, x.getDecidedBelow(),
-                     x.getFirstKept());
+                     to_string(ballot_of(p1b.getBallot())), p1b.getPvalues().size(), p1b.getFirstSlot(),
+                     p1b.getNextSlot() ? fmt::format(", more from {}", p1b.getNextSlot()) : std::string{}, p1b.getDecidedBelow(),
+                     p1b.getFirstKept());
 }
 
-std::string describe(schema::P2b::Reader x) {
+std::string describe(schema::P2b::Reader p2b) {
   std::string slots;
-  for (auto slot : x.getSlots())
+  for (auto slot : p2b.getSlots())
     slots += fmt::format(" {}", slot);
-  return fmt::format("p2b ballot {} slots{}{}", to_string(ballot_of(x.getBallot())), slots.empty() ? " none" : slots,
-                     x.getFull() ? ", full" : "");
+  return fmt::format("p2b ballot {} slots{}{}", to_string(ballot_of(p2b.getBallot())), slots.empty() ? " none" : slots,
+                     p2b.getFull() ? ", full" : "");
 }
 
-std::string describe(schema::Learned::Reader x) {
-  return fmt::format("learned: slots {} up to {}, {} with values, decided below {}, kept from {}", x.getFirstSlot(),
-                     x.getNextSlot(), x.getPvalues().size(), x.getDecidedBelow(), x.getFirstKept());
+std::string describe(schema::Learned::Reader learned) {
+  return fmt::format("learned: slots {} up to {}, {} with values, decided below {}, kept from {}", learned.getFirstSlot(),
+                     learned.getNextSlot(), learned.getPvalues().size(), learned.getDecidedBelow(), learned.getFirstKept());
 }
 
-std::string describe(schema::SnapshotChunk::Reader x) {
-  if (x.getToken() == 0)
+std::string describe(schema::SnapshotChunk::Reader chunk) {
+  if (chunk.getToken() == 0)
     return "snapshot: none suitable, or the replica is busy";
-  return fmt::format("snapshot {:016x} of slot {}: {} bytes at {} of {}", x.getToken(), x.getSlotOut(), x.getBytes().size(),
-                     x.getOffset(), x.getFileBytes());
+  return fmt::format("snapshot {:016x} of slot {}: {} bytes at {} of {}", chunk.getToken(), chunk.getSlotOut(),
+                     chunk.getBytes().size(), chunk.getOffset(), chunk.getFileBytes());
 }
 
 /// If the element at `index` has schema S, stores the result of `use` in `text` and returns true.
@@ -92,86 +92,94 @@ std::string describe(const caf::message& content) {
   auto is = [&]<class S>(std::type_identity<S>, auto use) { return with<S>(content, 0, use, text); };
   using namespace schema;
   if (is(std::type_identity<P1a>{},
-         [](P1a::Reader x) {
-           return fmt::format("p1a ballot {} from slot {}{}", to_string(ballot_of(x.getBallot())), x.getFirstSlot(),
-                              x.getEndSlot() ? fmt::format(" up to {}", x.getEndSlot()) : std::string{});
+         [](P1a::Reader p1a) {
+           return fmt::format("p1a ballot {} from slot {}{}", to_string(ballot_of(p1a.getBallot())), p1a.getFirstSlot(),
+                              p1a.getEndSlot() ? fmt::format(" up to {}", p1a.getEndSlot()) : std::string{});
          })
-      || is(std::type_identity<P1b>{}, [](P1b::Reader x) { return describe(x); })
-      || is(std::type_identity<P2b>{}, [](P2b::Reader x) { return describe(x); })
-      || is(std::type_identity<Learned>{}, [](Learned::Reader x) { return describe(x); })
+      || is(std::type_identity<P1b>{}, [](P1b::Reader p1b) { return describe(p1b); })
+      || is(std::type_identity<P2b>{}, [](P2b::Reader p2b) { return describe(p2b); })
+      || is(std::type_identity<Learned>{}, [](Learned::Reader learned) { return describe(learned); })
       || is(std::type_identity<Learn>{},
-            [](Learn::Reader x) {
-              return fmt::format("learn from slot {}{}", x.getFirstSlot(), x.getWithValues() ? ", values too" : "");
+            [](Learn::Reader request) {
+              return fmt::format("learn from slot {}{}", request.getFirstSlot(), request.getWithValues() ? ", values too" : "");
             })
       || is(std::type_identity<Durable>{},
-            [](Durable::Reader x) {
-              return fmt::format("durable below {}{}", x.getBelow(),
-                                 x.getKeepFrom() ? fmt::format(", keep from {}", x.getKeepFrom()) : std::string{});
+            [](Durable::Reader report) {
+              return fmt::format("durable below {}{}", report.getBelow(),
+                                 report.getKeepFrom() ? fmt::format(", keep from {}", report.getKeepFrom()) : std::string{});
             })
       || is(std::type_identity<AskSnapshot>{},
-            [](AskSnapshot::Reader x) {
-              return fmt::format("request snapshot above slot {}: {:016x} at {}", x.getAbove(), x.getToken(), x.getOffset());
+            [](AskSnapshot::Reader request) {
+              return fmt::format("request snapshot above slot {}: {:016x} at {}", request.getAbove(), request.getToken(),
+                                 request.getOffset());
             })
-      || is(std::type_identity<SnapshotChunk>{}, [](SnapshotChunk::Reader x) { return describe(x); })
+      || is(std::type_identity<SnapshotChunk>{}, [](SnapshotChunk::Reader chunk) { return describe(chunk); })
       || is(std::type_identity<DecideAgain>{},
-            [](DecideAgain::Reader x) { return fmt::format("decide again slots {} up to {}", x.getFirstSlot(), x.getEndSlot()); })
+            [](DecideAgain::Reader request) {
+              return fmt::format("decide again slots {} up to {}", request.getFirstSlot(), request.getEndSlot());
+            })
       || is(std::type_identity<Leading>{},
-            [](Leading::Reader x) {
+            [](Leading::Reader heartbeat) {
               return fmt::format("leading ballot {}, decided below {}, free from {}, cluster time {}",
-                                 to_string(ballot_of(x.getBallot())), x.getDecidedBelow(), x.getFreeSlot(),
-                                 x.getClusterTime().getAtLeast());
+                                 to_string(ballot_of(heartbeat.getBallot())), heartbeat.getDecidedBelow(),
+                                 heartbeat.getFreeSlot(), heartbeat.getClusterTime().getAtLeast());
             })
       || is(std::type_identity<Received>{},
-            [](Received::Reader x) { return fmt::format("received ack offset {}", x.getAckOffset()); })
-      || is(std::type_identity<Performed>{}, [](Performed::Reader x) { return fmt::format("performed below {}", x.getBelow()); })
+            [](Received::Reader ack) { return fmt::format("received ack offset {}", ack.getAckOffset()); })
+      || is(std::type_identity<Performed>{},
+            [](Performed::Reader report) { return fmt::format("performed below {}", report.getBelow()); })
       || is(std::type_identity<HigherBallot>{},
-            [](HigherBallot::Reader x) { return fmt::format("higher ballot {}", to_string(ballot_of(x.getBallot()))); })
-      || is(std::type_identity<Request>{}, [](Request::Reader x) { return "request " + describe(x); })
-      || is(std::type_identity<Query>{}, [](Query::Reader x) { return fmt::format("query {}", x.getNumber()); })
+            [](HigherBallot::Reader notice) { return fmt::format("higher ballot {}", to_string(ballot_of(notice.getBallot()))); })
+      || is(std::type_identity<Request>{}, [](Request::Reader request) { return "request " + describe(request); })
+      || is(std::type_identity<Query>{}, [](Query::Reader query) { return fmt::format("query {}", query.getNumber()); })
       || is(std::type_identity<Opened>{},
-            [](Opened::Reader x) {
-              return fmt::format("opened number {}: {}", x.getNumber(),
-                                 x.isSession() ? fmt::format("session {}", x.getSession()) : std::string{"no"});
+            [](Opened::Reader opened) {
+              return fmt::format("opened number {}: {}", opened.getNumber(),
+                                 opened.isSession() ? fmt::format("session {}", opened.getSession()) : std::string{"no"});
             })
-      || is(std::type_identity<Answers>{},
-            [](Answers::Reader x) {
-              return fmt::format("answers to query {}: {}{}", x.getNumber(), x.getAnswered(), x.getRefused() ? ", refused" : "");
+      || is(std::type_identity<QueryReplies>{},
+            [](QueryReplies::Reader replies) {
+              return fmt::format("answers to query {}: {}{}", replies.getNumber(), replies.getReplyCount(),
+                                 replies.getRefused() ? ", refused" : "");
             })
       || is(std::type_identity<AskHighest>{},
-            [](AskHighest::Reader x) { return fmt::format("request highest slot, round {}", x.getRound()); })
-      || is(std::type_identity<Highest>{},
-            [](Highest::Reader x) { return fmt::format("highest round {}: slot {}", x.getRound(), x.getSlot()); })
+            [](AskHighest::Reader request) { return fmt::format("request highest slot, round {}", request.getRound()); })
+      || is(
+        std::type_identity<Highest>{},
+        [](Highest::Reader highest) { return fmt::format("highest round {}: slot {}", highest.getRound(), highest.getSlot()); })
       || is(std::type_identity<AskLease>{},
-            [](AskLease::Reader x) {
-              return fmt::format("{} lease under ballot {}", x.getGivesUp() ? "gives up its" : "asks for a",
-                                 to_string(ballot_of(x.getBallot())));
+            [](AskLease::Reader request) {
+              return fmt::format("{} lease under ballot {}", request.getReleases() ? "gives up its" : "asks for a",
+                                 to_string(ballot_of(request.getBallot())));
             })
       || is(std::type_identity<Lease>{},
-            [](Lease::Reader x) {
-              auto waits = ballot_of(x.getWaits());
-              return fmt::format("lease under ballot {}{}", to_string(ballot_of(x.getBallot())),
+            [](Lease::Reader lease) {
+              auto waits = ballot_of(lease.getWaitingBallot());
+              return fmt::format("lease under ballot {}{}", to_string(ballot_of(lease.getBallot())),
                                  waits != ballot{} ? fmt::format(": refused, ballot {} is waiting", to_string(waits))
                                                    : std::string{});
             })
       || is(std::type_identity<Leased>{},
-            [](Leased::Reader x) {
-              return x.getUntil() > 0 ? fmt::format("leased until {} ms: free from {}, configuration {}",
-                                                    x.getUntil() / 1'000'000, x.getFreeSlot(), x.getConfiguration())
-                                      : std::string{"not leased"};
+            [](Leased::Reader lease) {
+              return lease.getUntil() > 0
+                       ? fmt::format("leased until {} ms: free from {}, configuration {}", lease.getUntil() / 1'000'000,
+                                     lease.getFreeSlot(), lease.getConfiguration())
+                       : std::string{"not leased"};
             })
       || is(std::type_identity<Ping>{},
-            [](Ping::Reader x) {
-              return fmt::format("ping ballot {}{}", to_string(ballot_of(x.getBallot())),
-                                 x.getAsksToLead() ? ", asks the receiver to lead" : "");
+            [](Ping::Reader ping) {
+              return fmt::format("ping ballot {}{}", to_string(ballot_of(ping.getBallot())),
+                                 ping.getRequestsElection() ? ", asks the receiver to lead" : "");
             })
       || is(std::type_identity<Pong>{},
-            [](Pong::Reader x) {
-              return fmt::format("pong ballot {}{}{}", to_string(ballot_of(x.getBallot())), x.getActive() ? ", active" : "",
-                                 x.getHears() ? ", in contact with the leader" : "");
+            [](Pong::Reader pong) {
+              return fmt::format("pong ballot {}{}{}", to_string(ballot_of(pong.getBallot())), pong.getActive() ? ", active" : "",
+                                 pong.getHasLeaderContact() ? ", in contact with the leader" : "");
             })
-      || is(std::type_identity<Responses>{}, [](Responses::Reader x) {
-           return fmt::format("responses session {} cid {}: {}{}{}", x.getSession(), x.getFirstCid(), x.getAnswered(),
-                              x.getSessionEnded() ? ", session ended" : "", x.getRefused() ? ", refused" : "");
+      || is(std::type_identity<CommandReplies>{}, [](CommandReplies::Reader replies) {
+           return fmt::format("responses session {} cid {}: {}{}{}", replies.getSession(), replies.getFirstCid(),
+                              replies.getReplyCount(), replies.getSessionEnded() ? ", session ended" : "",
+                              replies.getRefused() ? ", refused" : "");
          }))
     return text;
   if (content.size() == 0 || !content.match_element<caf::atom_value>(0))
@@ -179,9 +187,9 @@ std::string describe(const caf::message& content) {
   auto named = caf::to_string(content.get_as<caf::atom_value>(0));
   auto name = named.size() > 2 && named.front() == '\'' ? named.substr(1, named.size() - 2) : named;
   if (with<Pvalue>(
-        content, 1, [](Pvalue::Reader x) { return describe(x); }, text)
+        content, 1, [](Pvalue::Reader pvalue) { return describe(pvalue); }, text)
       || with<Request>(
-        content, 1, [](Request::Reader x) { return describe(x); }, text))
+        content, 1, [](Request::Reader request) { return describe(request); }, text))
     return name + " " + text;
   return name;
 }

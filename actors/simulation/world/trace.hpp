@@ -27,9 +27,9 @@ public:
   bool on() const { return on_; }
 
   template <class... Ts>
-  void record(duration now, fmt::format_string<Ts...> text, Ts&&... xs) {
+  void record(duration now, fmt::format_string<Ts...> text, Ts&&... values) {
     if (on_)
-      write(now, fmt::format(text, std::forward<Ts>(xs)...));
+      write(now, fmt::format(text, std::forward<Ts>(values)...));
   }
 
   const std::deque<std::string>& last() const { return last_; }

@@ -59,15 +59,15 @@ caf::expected<wire_copy> wire_copy::of(caf::actor_system& system, const caf::mes
 
 /// CAF looks up each handle in the registry by its id, so the replacements are registered under those ids for a moment.
 caf::message wire_copy::read(caf::actor_system& system, const std::function<handle(const handle&)>& replace) const {
-  for (auto& each : handles_) {
-    system.registry().erase(each->id());
-    system.registry().put(each->id(), replace(each));
+  for (auto& handle : handles_) {
+    system.registry().erase(handle->id());
+    system.registry().put(handle->id(), replace(handle));
   }
   caf::scoped_execution_unit unit{&system};
   caf::message content;
   auto problem = load_message(unit, bytes_, content);
-  for (auto& each : handles_)
-    system.registry().erase(each->id());
+  for (auto& handle : handles_)
+    system.registry().erase(handle->id());
   return problem ? caf::make_message(problem) : content;
 }
 

@@ -188,12 +188,12 @@ struct p2a {
 
 /// Sends a p2b for a pvalue that the acceptor never receives.
 void vote_for(const acceptor& self, const p2a& incoming, const caf::strong_actor_ptr& leader) {
-  builder<schema::P2b> answer;
-  answer->setAcceptor(self.limits().node);
-  write(incoming.under, answer->initBallot());
-  answer->setAckOffset(incoming.ack_offset);
-  answer->initSlots(1).set(0, incoming.slot);
-  caf::anon_send(caf::actor_cast<leader_actor>(leader), answer.finish());
+  builder<schema::P2b> reply;
+  reply->setAcceptor(self.limits().node);
+  write(incoming.under, reply->initBallot());
+  reply->setAckOffset(incoming.ack_offset);
+  reply->initSlots(1).set(0, incoming.slot);
+  caf::anon_send(caf::actor_cast<leader_actor>(leader), reply.finish());
 }
 
 struct below_its_ballot {
@@ -246,11 +246,11 @@ struct the_highest_slot_too_early {
     auto* incoming = part<message<schema::AskHighest>>(content);
     if (!incoming)
       return content;
-    builder<schema::Highest> answer;
-    answer->setAcceptor(self.limits().node);
-    answer->setRound((*incoming)->getRound());
-    answer->setSlot(self.accepted().highest());
-    caf::anon_send(caf::actor_cast<replica_actor>(sender), answer.finish());
+    builder<schema::Highest> reply;
+    reply->setAcceptor(self.limits().node);
+    reply->setRound((*incoming)->getRound());
+    reply->setSlot(self.accepted().highest());
+    caf::anon_send(caf::actor_cast<replica_actor>(sender), reply.finish());
     return std::nullopt;
   }
 };
@@ -262,11 +262,11 @@ struct an_old_highest_slot {
     if (!incoming)
       return content;
     auto known = std::exchange(highest_, self.accepted().highest_durable());
-    builder<schema::Highest> answer;
-    answer->setAcceptor(self.limits().node);
-    answer->setRound((*incoming)->getRound());
-    answer->setSlot(known);
-    caf::anon_send(caf::actor_cast<replica_actor>(sender), answer.finish());
+    builder<schema::Highest> reply;
+    reply->setAcceptor(self.limits().node);
+    reply->setRound((*incoming)->getRound());
+    reply->setSlot(known);
+    caf::anon_send(caf::actor_cast<replica_actor>(sender), reply.finish());
     return std::nullopt;
   }
 
@@ -293,7 +293,7 @@ struct as_if_leases_were_given_up {
     if (incoming && ballot_of((*incoming)->getBallot()) > self.promised()) {
       builder<schema::AskLease> given_up;
       write(self.promised(), given_up->initBallot());
-      given_up->setGivesUp(true);
+      given_up->setReleases(true);
       caf::anon_send(acceptor_actor{&self}, given_up.finish());
     }
     return content;

@@ -22,13 +22,13 @@ role_definition gateway_variant() {
 /// Swaps the first two replies of a message.
 struct mixes_replies_up {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* responses = part<message<schema::Responses>>(content);
-    if (!responses || (*responses)->getAnswered() < 2)
+    auto* responses = part<message<schema::CommandReplies>>(content);
+    if (!responses || (*responses)->getReplyCount() < 2)
       return content;
-    builder<schema::Responses> mixed{(*responses).size_bytes()};
+    builder<schema::CommandReplies> mixed{(*responses).size_bytes()};
     mixed->setSession((*responses)->getSession());
     mixed->setFirstCid((*responses)->getFirstCid());
-    mixed->setAnswered((*responses)->getAnswered());
+    mixed->setReplyCount((*responses)->getReplyCount());
     mixed->setAckOffset((*responses)->getAckOffset());
     auto from = (*responses)->getReplies();
     auto replies = mixed->initReplies(from.size());
@@ -41,19 +41,19 @@ struct mixes_replies_up {
 /// Answers OK to all pending commands up to one that the replica has refused.
 struct takes_refused_for_performed {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* responses = part<message<schema::Responses>>(content);
-    if (!responses)
+    auto* replies = part<message<schema::CommandReplies>>(content);
+    if (!replies)
       return content;
-    auto& first_waiting = first_waiting_[(*responses)->getSession()];
-    auto end = (*responses)->getFirstCid() + ((*responses)->getRefused() ? 1 : (*responses)->getAnswered());
+    auto& first_waiting = first_waiting_[(*replies)->getSession()];
+    auto end = (*replies)->getFirstCid() + ((*replies)->getRefused() ? 1 : (*replies)->getReplyCount());
     auto first = std::exchange(first_waiting, std::max(first_waiting, end));
-    if (!(*responses)->getRefused() || first >= end)
+    if (!(*replies)->getRefused() || first >= end)
       return content;
-    builder<schema::Responses> performed;
-    performed->setSession((*responses)->getSession());
+    builder<schema::CommandReplies> performed;
+    performed->setSession((*replies)->getSession());
     performed->setFirstCid(first);
-    performed->setAnswered(static_cast<uint32_t>(end - first));
-    for (auto each : performed->initReplies(performed->getAnswered()))
+    performed->setReplyCount(static_cast<uint32_t>(end - first));
+    for (auto each : performed->initReplies(performed->getReplyCount()))
       each.setStatus("OK");
     return caf::make_message(performed.finish());
   }
@@ -64,22 +64,22 @@ struct takes_refused_for_performed {
 /// Answers each query with the replies to the previous query.
 struct answers_with_earlier_reads {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* answers = part<message<schema::Answers>>(content);
-    if (!answers || (*answers)->getRefused())
+    auto* replies = part<message<schema::QueryReplies>>(content);
+    if (!replies || (*replies)->getRefused())
       return content;
-    auto before = std::exchange(earlier_, *answers);
-    if (!before || before->getReplies().size() != (*answers)->getReplies().size())
+    auto before = std::exchange(earlier_, *replies);
+    if (!before || before->getReplies().size() != (*replies)->getReplies().size())
       return content;
-    builder<schema::Answers> stale{before.size_bytes()};
-    stale->setNumber((*answers)->getNumber());
-    stale->setFirst((*answers)->getFirst());
-    stale->setAnswered((*answers)->getAnswered());
-    stale->setAckOffset((*answers)->getAckOffset());
+    builder<schema::QueryReplies> stale{before.size_bytes()};
+    stale->setNumber((*replies)->getNumber());
+    stale->setFirst((*replies)->getFirst());
+    stale->setReplyCount((*replies)->getReplyCount());
+    stale->setAckOffset((*replies)->getAckOffset());
     stale->setReplies(before->getReplies());
     return caf::make_message(stale.finish());
   }
 
-  message<schema::Answers> earlier_;
+  message<schema::QueryReplies> earlier_;
 };
 
 } // namespace

@@ -28,10 +28,10 @@ std::function<role_definition()> with_options(Change change) {
   };
 }
 
-void need_fewer(leader::options& x, size_t fewer_promises, size_t fewer_accepts) {
-  auto& members = x.members.latest();
-  x.members = configurations{members.with_quorums(members.quorum(phase::promise).needed() - fewer_promises,
-                                                  members.quorum(phase::accept).needed() - fewer_accepts)};
+void need_fewer(leader::options& opts, size_t fewer_promises, size_t fewer_accepts) {
+  auto& members = opts.members.latest();
+  opts.members = configurations{members.with_quorums(members.quorum(phase::promise).needed() - fewer_promises,
+                                                     members.quorum(phase::accept).needed() - fewer_accepts)};
 }
 
 // -- altered messages ---------------------------------------------------------
@@ -48,18 +48,18 @@ role_definition with_filter() {
 
 /// Returns a copy of a p1b, modified by `change`.
 template <class Change>
-caf::message altered(const message<schema::P1b>& answer, Change change) {
-  builder<schema::P1b> other{answer.size_bytes() + 64};
-  other->setAcceptor(answer->getAcceptor());
-  other->setBallot(answer->getBallot());
-  other->setScout(answer->getScout());
-  other->setFirstSlot(answer->getFirstSlot());
-  other->setNextSlot(answer->getNextSlot());
-  other->setDecidedBelow(answer->getDecidedBelow());
-  other->setPvalues(answer->getPvalues());
-  other->setFirstKept(answer->getFirstKept());
-  other->setFull(answer->getFull());
-  other->setWallClock(answer->getWallClock());
+caf::message altered(const message<schema::P1b>& p1b, Change change) {
+  builder<schema::P1b> other{p1b.size_bytes() + 64};
+  other->setAcceptor(p1b->getAcceptor());
+  other->setBallot(p1b->getBallot());
+  other->setScout(p1b->getScout());
+  other->setFirstSlot(p1b->getFirstSlot());
+  other->setNextSlot(p1b->getNextSlot());
+  other->setDecidedBelow(p1b->getDecidedBelow());
+  other->setPvalues(p1b->getPvalues());
+  other->setFirstKept(p1b->getFirstKept());
+  other->setFull(p1b->getFull());
+  other->setWallClock(p1b->getWallClock());
   change(*other);
   return caf::make_message(other.finish());
 }
@@ -68,20 +68,20 @@ caf::message altered(const message<schema::P1b>& answer, Change change) {
 template <class Change>
 struct of_p1b {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto* answer = part<message<schema::P1b>>(content);
-    return answer ? altered(*answer, [&](auto& x) { Change{}(self, x); }) : content;
+    auto* reply = part<message<schema::P1b>>(content);
+    return reply ? altered(*reply, [&](auto& item) { Change{}(self, item); }) : content;
   }
 };
 
 struct without_pvalues {
-  void operator()(leader&, schema::P1b::Builder x) { x.initPvalues(0); }
+  void operator()(leader&, schema::P1b::Builder p1b) { p1b.initPvalues(0); }
 };
 
 /// Inverts the order of ballots, so that pmax finds the lowest.
 struct with_inverted_ballots {
-  void operator()(leader&, schema::P1b::Builder x) {
-    for (unsigned i = 0; i < x.getPvalues().size(); ++i) {
-      borrowed<schema::Pvalue> report{words_of(x.getPvalues()[i].asReader())};
+  void operator()(leader&, schema::P1b::Builder p1b) {
+    for (unsigned i = 0; i < p1b.getPvalues().size(); ++i) {
+      borrowed<schema::Pvalue> report{words_of(p1b.getPvalues()[i].asReader())};
       auto under = ballot_of(report->getBallot());
       builder<schema::Pvalue> inverted{report->totalSize().wordCount * sizeof(capnp::word) + 64};
       write({std::numeric_limits<uint64_t>::max() - under.round, std::numeric_limits<node_id>::max() - under.leader,
@@ -91,7 +91,7 @@ struct with_inverted_ballots {
       inverted->setDecidedBelow(report->getDecidedBelow());
       inverted->setConfiguration(report->getConfiguration());
       inverted->setValue(report->getValue());
-      x.getPvalues().set(i, inverted.finish().as_data());
+      p1b.getPvalues().set(i, inverted.finish().as_data());
     }
   }
 };
@@ -118,23 +118,23 @@ struct as_if_time_stood_still {
 };
 
 struct as_last_chunk {
-  void operator()(leader&, schema::P1b::Builder x) { x.setNextSlot(0); }
+  void operator()(leader&, schema::P1b::Builder p1b) { p1b.setNextSlot(0); }
 };
 
 /// Acceptors omit decided slots from a p1b, so these slots now look empty.
 struct as_if_nothing_were_decided {
-  void operator()(leader&, schema::P1b::Builder x) { x.setDecidedBelow(1); }
+  void operator()(leader&, schema::P1b::Builder p1b) { p1b.setDecidedBelow(1); }
 };
 
 struct as_if_one_more_were_decided {
-  void operator()(leader&, schema::P1b::Builder x) { x.setDecidedBelow(x.getDecidedBelow() + 1); }
+  void operator()(leader&, schema::P1b::Builder p1b) { p1b.setDecidedBelow(p1b.getDecidedBelow() + 1); }
 };
 
 /// Turns a refusal, which carries a higher ballot, into a promise.
 struct as_promise {
-  void operator()(leader& self, schema::P1b::Builder x) {
-    if (ballot_of(x.getBallot()) > self.own_ballot())
-      write(self.own_ballot(), x.initBallot());
+  void operator()(leader& self, schema::P1b::Builder p1b) {
+    if (ballot_of(p1b.getBallot()) > self.own_ballot())
+      write(self.own_ballot(), p1b.initBallot());
   }
 };
 
@@ -213,26 +213,27 @@ struct with_the_acceptors_before {
 
 std::vector<mutant> wrong_leaders() {
   return {
-    {"commander-minority", "a commander decides with one vote too few", with_options([](auto& x) { need_fewer(x, 0, 1); })},
-    {"scout-minority", "a scout reports adoption with one promise too few", with_options([](auto& x) { need_fewer(x, 1, 0); })},
+    {"commander-minority", "a commander decides with one vote too few", with_options([](auto& item) { need_fewer(item, 0, 1); })},
+    {"scout-minority", "a scout reports adoption with one promise too few",
+     with_options([](auto& item) { need_fewer(item, 1, 0); })},
     {"ignores-adopted", "a leader ignores the pvalues it adopted", with_filter<of_p1b<without_pvalues>>},
     {"lowest-pvalue", "a scout takes the lowest ballot's pvalue", with_filter<of_p1b<with_inverted_ballots>>},
     {"time-stands-still", "a leader gives every batch the time of its first one", with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence",
-     with_options([](auto& x) { x.leading.min_timeout = x.leading.max_timeout = std::chrono::seconds{40}; })},
+     with_options([](auto& item) { item.leading.min_timeout = item.leading.max_timeout = std::chrono::seconds{40}; })},
     {"deaf-leader", "an idle active leader ignores higher ballots", with_filter<ignores_higher_ballots>},
-    {"first-page", "a scout treats the first chunk of a p1b as the whole answer", with_filter<of_p1b<as_last_chunk>>},
+    {"first-chunk", "a scout treats the first chunk of a p1b as the whole reply", with_filter<of_p1b<as_last_chunk>>},
     {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", with_filter<of_p1b<as_promise>>},
     {"fills-decided-slots", "a leader proposes no-ops for slots that acceptors omitted as decided",
      with_filter<of_p1b<as_if_nothing_were_decided>>},
     {"skips-a-slot", "a leader treats the first undecided slot as decided", with_filter<of_p1b<as_if_one_more_were_decided>>},
-    {"reuses-ballot", "a leader uses a ballot again after a restart", with_options([](auto& x) { x.incarnation = 1; })},
+    {"reuses-ballot", "a leader uses a ballot again after a restart", with_options([](auto& item) { item.incarnation = 1; })},
     {"asks-new-acceptors", "a leader uses a new configuration's acceptors for earlier slots",
      with_filter<of_performed<with_only_the_latest>>},
     {"counts-old-votes", "a leader counts the votes of a configuration for the next one's slots",
      with_filter<of_performed<with_the_acceptors_before>>},
     {"lease-kept-beyond-its-bound", "a leader holds its lease for four times as long as acceptors grant it",
-     with_options([](auto& x) { x.leasing.length *= 4; })},
+     with_options([](auto& item) { item.leasing.length *= 4; })},
     {"two-commanders", "a leader has two commanders for one ballot and slot", with_filter<with_two_commanders>},
   };
 }

@@ -13,13 +13,13 @@ namespace {
 
 /// Spawns a replica with a custom execution or custom options.
 template <class Replica = replica, class Execution = execution, class... Ts>
-caf::expected<caf::actor> spawn_replica(const role_context& context, const replica::options& options, const Ts&... xs) {
+caf::expected<caf::actor> spawn_replica(const role_context& context, const replica::options& options, const Ts&... values) {
   auto before = restored_state(context, options);
   if (!before)
     return before.error();
   return caf::actor_cast<caf::actor>(context.environment->system().spawn<Replica>(
     context.environment,
-    replica::recovered{std::make_unique<Execution>(std::move(before->state), xs...), std::move(before->found)}, options));
+    replica::recovered{std::make_unique<Execution>(std::move(before->state), values...), std::move(before->found)}, options));
 }
 
 template <class Filter>
@@ -84,8 +84,8 @@ public:
   explicit throws_here(std::unique_ptr<state_machine> inner)
     : observed_machine{std::move(inner), std::make_shared<null_observer>()} {}
 
-  void apply(arguments command, reply answer) override {
-    observed_machine::apply(command, answer);
+  void apply(arguments command, reply result) override {
+    observed_machine::apply(command, result);
     if (++applied_ % 64 == 0)
       throw std::runtime_error{"injected failure"};
   }
@@ -332,7 +332,7 @@ std::vector<mutant> wrong_replicas() {
     {"snapshot-without-sessions", "a snapshot has no sessions", replica_that<restores_no_sessions>},
     {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", replica_that<restores_a_slot_too_far>},
     {"fails-alone", "a state machine throws at only one replica", fails_here},
-    {"rules-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
+    {"configuration-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
     {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},
     {"reads-at-once", "a replica answers reads without waiting for the highest slot",
      filtered<of_highest_slots<forgets_the_slot>>},

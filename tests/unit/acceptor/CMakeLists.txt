@@ -7,7 +7,7 @@ synod_sources(unit-tests
   acceptor_truncation_test.cpp
   disk_space_test.cpp
   granted_lease_test.cpp
-  learners_test.cpp
+  learn_flow_control_test.cpp
   log_truncation_test.cpp
   pending_replies_test.cpp
 )

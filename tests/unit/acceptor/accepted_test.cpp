@@ -26,7 +26,7 @@ struct fixture {
 
   size_t in_memory() const {
     return static_cast<size_t>(
-      std::count_if(subject.entries().begin(), subject.entries().end(), [](auto& x) { return bool{x.second.pvalue}; }));
+      std::count_if(subject.entries().begin(), subject.entries().end(), [](auto& entry) { return bool{entry.second.pvalue}; }));
   }
 
   accepted_pvalues subject{3 * value_bytes};
@@ -94,54 +94,54 @@ TEST_CASE_FIXTURE(fixture, "a value that is not durable stays in memory, even ab
   CHECK(subject.find(6)->pvalue);
 }
 
-TEST_CASE_FIXTURE(fixture, "a page has a bounded size and at least one slot") {
+TEST_CASE_FIXTURE(fixture, "a chunk has a bounded size and at least one slot") {
   for (slot_number slot = 1; slot <= 8; ++slot)
     accept(low, slot);
   auto item = accepted_pvalues::item_bytes + value_bytes;
-  auto first = subject.page_of(2, 100, true, 3 * item);
+  auto first = subject.chunk_of(2, 100, true, 3 * item);
   CHECK(first.items.size() == 3);
   CHECK(first.next == 5);
   CHECK(first.bytes == 3 * item);
-  CHECK(subject.page_of(5, 100, true, 1).items.size() == 1);
-  auto last = subject.page_of(8, 100, true, 3 * item);
+  CHECK(subject.chunk_of(5, 100, true, 1).items.size() == 1);
+  auto last = subject.chunk_of(8, 100, true, 3 * item);
   CHECK(last.items.size() == 1);
   CHECK(last.next == 100);
-  CHECK(subject.page_of(2, 4, true, 100 * item).items.size() == 2);
-  CHECK(subject.page_of(2, 4, true, 100 * item).next == 4);
-  CHECK(subject.page_of(9, 100, true, item).items.empty());
+  CHECK(subject.chunk_of(2, 4, true, 100 * item).items.size() == 2);
+  CHECK(subject.chunk_of(2, 4, true, 100 * item).next == 4);
+  CHECK(subject.chunk_of(9, 100, true, item).items.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "the size of a page includes values that are only on disk") {
+TEST_CASE_FIXTURE(fixture, "the size of a chunk includes values that are only on disk") {
   for (slot_number slot = 1; slot <= 8; ++slot)
     accept(low, slot);
   subject.durable(record);
-  auto page = subject.page_of(1, 100, true, 4 * (accepted_pvalues::item_bytes + value_bytes));
-  REQUIRE(page.items.size() == 4);
-  CHECK_FALSE(page.items[0].pvalue);
-  CHECK(page.items[0].where.offset == 1000);
-  auto ballots = subject.page_of(1, 100, false, 4 * (accepted_pvalues::item_bytes + value_bytes));
+  auto chunk = subject.chunk_of(1, 100, true, 4 * (accepted_pvalues::item_bytes + value_bytes));
+  REQUIRE(chunk.items.size() == 4);
+  CHECK_FALSE(chunk.items[0].pvalue);
+  CHECK(chunk.items[0].where.offset == 1000);
+  auto ballots = subject.chunk_of(1, 100, false, 4 * (accepted_pvalues::item_bytes + value_bytes));
   CHECK(ballots.items.size() == 8);
   CHECK_FALSE(ballots.items[7].pvalue);
 }
 
-TEST_CASE_FIXTURE(fixture, "a page waits for its newest record") {
+TEST_CASE_FIXTURE(fixture, "a chunk waits for its newest record") {
   for (slot_number slot = 1; slot <= 4; ++slot)
     accept(low, slot);
-  CHECK(subject.page_of(1, 4, true, 1 << 20).waits_for == 3);
+  CHECK(subject.chunk_of(1, 4, true, 1 << 20).waits_for == 3);
   subject.durable(2);
-  CHECK(subject.page_of(1, 3, true, 1 << 20).waits_for == 0);
-  CHECK(subject.page_of(1, 5, true, 1 << 20).waits_for == 4);
+  CHECK(subject.chunk_of(1, 3, true, 1 << 20).waits_for == 0);
+  CHECK(subject.chunk_of(1, 5, true, 1 << 20).waits_for == 4);
 }
 
-TEST_CASE_FIXTURE(fixture, "a page that starts with durable pvalues ends before the first that is not durable") {
+TEST_CASE_FIXTURE(fixture, "a chunk that starts with durable pvalues ends before the first that is not durable") {
   for (slot_number slot = 1; slot <= 4; ++slot)
     accept(low, slot);
   subject.durable(2);
-  auto durable = subject.durable_page_of(1, 100, true, 1 << 20);
+  auto durable = subject.durable_chunk_of(1, 100, true, 1 << 20);
   CHECK(durable.items.size() == 2);
   CHECK(durable.next == 3);
   CHECK(durable.waits_for == 0);
-  auto rest = subject.durable_page_of(3, 100, true, 1 << 20);
+  auto rest = subject.durable_chunk_of(3, 100, true, 1 << 20);
   CHECK(rest.items.size() == 2);
   CHECK(rest.next == 100);
   CHECK(rest.waits_for == 4);

@@ -1,6 +1,6 @@
 // The acceptor's replies to `synod-ctl explain`.
 #include "acceptor/acceptor_fixture.hpp"
-#include "explained.hpp"
+#include "explain_slot.hpp"
 
 #include <doctest/doctest.h>
 
@@ -85,7 +85,7 @@ TEST_CASE_FIXTURE(explaining, "explain reports the timestamps of a truncated slo
   run();
   auto text = explain(1);
   CHECK(text.starts_with("acceptor: last ballot <1,0.1>, accepted at ms "));
-  CHECK(text.ends_with("first kept slot 2, state collected"));
+  CHECK(text.ends_with("first kept slot 2, state truncated"));
 }
 
 } // namespace synod::acceptor_explain_test

@@ -54,8 +54,8 @@ struct acceptor_fixture : disk_owner, actor_world {
 
   /// Simulates a power failure, which may lose unsynced data.
   void crash_and_restart() {
-    storage.platter.unplug();
-    storage.platter.cut_power();
+    storage.simulated_disk.unplug();
+    storage.simulated_disk.cut_power();
     restart();
   }
 

@@ -21,13 +21,13 @@ struct fixture : acceptor_fixture {
     options.set("segment-size", int64_t{64 << 10});
     options.set("disk-reserve", reserve_bytes);
     end(caf::actor_cast<caf::actor>(subject));
-    storage.platter.erase(); // The base fixture has created a log with large segments.
+    storage.simulated_disk.erase(); // The base fixture has created a log with large segments.
     storage.plug();
     start();
   }
 
   void fill(std::optional<uint64_t> left_bytes) {
-    storage.platter.fill(left_bytes);
+    storage.simulated_disk.fill(left_bytes);
     pass(std::chrono::milliseconds{1100});
   }
 
@@ -62,7 +62,7 @@ struct fixture : acceptor_fixture {
 
   size_t segments() {
     auto names = *storage.files().list("/data/acceptor");
-    return static_cast<size_t>(std::count_if(names.begin(), names.end(), [](auto& x) { return x.ends_with(".log"); }));
+    return static_cast<size_t>(std::count_if(names.begin(), names.end(), [](auto& name) { return name.ends_with(".log"); }));
   }
 
   schema::Entry::Reader status(const std::string& name) {
@@ -177,7 +177,7 @@ TEST_CASE_FIXTURE(fixture, "on a full disk, all free segments except one are del
 }
 
 TEST_CASE_FIXTURE(fixture, "any other disk error stops the process") {
-  storage.platter.behaviour().error_per_million = 1'000'000;
+  storage.simulated_disk.behaviour().error_per_million = 1'000'000;
   leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{1});
   run();
   CHECK_FALSE(host->ended.empty());

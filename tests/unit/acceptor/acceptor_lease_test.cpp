@@ -19,8 +19,8 @@ struct fixture : acceptor_fixture {
   void ask_lease(probe& from, ballot by, int64_t requested = 77, bool gives_up = false) {
     builder<schema::AskLease> request;
     write(by, request->initBallot());
-    request->setAsked(requested);
-    request->setGivesUp(gives_up);
+    request->setRequestedAt(requested);
+    request->setReleases(gives_up);
     from.send(subject, request.finish());
     run();
   }
@@ -29,11 +29,11 @@ struct fixture : acceptor_fixture {
     ask_lease(leader, by);
     if (!leader->has<message<schema::Lease>>())
       return false;
-    auto [answer] = leader->take<message<schema::Lease>>();
-    CHECK(answer->getAcceptor() == 1);
-    CHECK(ballot_of(answer->getBallot()) == by);
-    CHECK(answer->getAsked() == 77);
-    return ballot_of(answer->getWaits()) == ballot{};
+    auto [reply] = leader->take<message<schema::Lease>>();
+    CHECK(reply->getAcceptor() == 1);
+    CHECK(ballot_of(reply->getBallot()) == by);
+    CHECK(reply->getRequestedAt() == 77);
+    return ballot_of(reply->getWaitingBallot()) == ballot{};
   }
 
   /// Sends a p1a from another leader, and returns whether its ballot is promised.
@@ -110,13 +110,13 @@ TEST_CASE_FIXTURE(fixture, "during a lease, another leader's p2a gets no vote, a
   auto accept = [&](ballot under) {
     other.send(subject, p2a_atom_v, value_of(under, 1, 1), uint64_t{1});
     run();
-    auto [answer] = other->take<message<schema::P2b>>();
-    return answer->getSlots().size() == 1 && ballot_of(answer->getBallot()) == under;
+    auto [reply] = other->take<message<schema::P2b>>();
+    return reply->getSlots().size() == 1 && ballot_of(reply->getBallot()) == under;
   };
   CHECK_FALSE(accept(high));
   CHECK(host->reported("refused p2a: another leader holds a lease"));
   auto [received] = leader->take<message<schema::Lease>>();
-  CHECK(ballot_of(received->getWaits()) == high);
+  CHECK(ballot_of(received->getWaitingBallot()) == high);
   ask_lease(other, high);
   CHECK_FALSE(other->has<message<schema::Lease>>());
   ask_lease(other, high, 0, true); // This leader holds no lease to release.
@@ -133,7 +133,7 @@ TEST_CASE_FIXTURE(fixture, "the waiting ballot of a p2a stops blocking renewals 
   CHECK(is_granted(low));
   other.send(subject, p2a_atom_v, value_of(high, 1, 1), uint64_t{1});
   run();
-  CHECK(ballot_of(std::get<0>(leader->take<message<schema::Lease>>())->getWaits()) == high);
+  CHECK(ballot_of(std::get<0>(leader->take<message<schema::Lease>>())->getWaitingBallot()) == high);
   CHECK_FALSE(is_granted(low));
   ballot own{5, 0, 2};
   CHECK(ballot_of(p1a(own)->getBallot()) == own);
@@ -169,7 +169,7 @@ TEST_CASE_FIXTURE(fixture, "while another leader waits, the holder is notified a
   CHECK(is_granted(low));
   CHECK_FALSE(is_promised(high));
   auto [received] = leader->take<message<schema::Lease>>();
-  CHECK(ballot_of(received->getWaits()) == high);
+  CHECK(ballot_of(received->getWaitingBallot()) == high);
   CHECK_FALSE(is_granted(low));
   CHECK(host->reported("refused lease request: a higher ballot is waiting"));
   wait(milliseconds{400});

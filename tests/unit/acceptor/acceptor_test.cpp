@@ -7,8 +7,8 @@ using fixture = acceptor_fixture;
 
 namespace {
 
-ballot first_accepted_ballot(const message<schema::P1b>& answer) {
-  auto pvalue = message<schema::Pvalue>::from(words_of(answer->getPvalues()[0]));
+ballot first_accepted_ballot(const message<schema::P1b>& p1b) {
+  auto pvalue = message<schema::Pvalue>::from(words_of(p1b->getPvalues()[0]));
   return ballot_of((*pvalue)->getBallot());
 }
 
@@ -29,9 +29,9 @@ TEST_CASE_FIXTURE(fixture, "A1: an acceptor's ballot survives a crash") {
 
 TEST_CASE_FIXTURE(fixture, "A2: an acceptor accepts nothing below its ballot") {
   p1a(high);
-  auto answer = p2a(value_of(low, 1, 10));
-  CHECK(ballot_of(answer->getBallot()) == high);
-  CHECK(answer->getSlots().size() == 0);
+  auto reply = p2a(value_of(low, 1, 10));
+  CHECK(ballot_of(reply->getBallot()) == high);
+  CHECK(reply->getSlots().size() == 0);
   CHECK(host->reported("refused p2a: a higher ballot was promised; slot=1"));
   CHECK(p1a(high)->getPvalues().size() == 0);
 }
@@ -45,10 +45,10 @@ TEST_CASE_FIXTURE(fixture, "a p2a for slot 0 gets no vote") {
 
 TEST_CASE_FIXTURE(fixture, "an acceptor accepts pvalues of its ballot, and of a higher ballot whose p1a it missed") {
   p1a(low);
-  auto answer = p2a(value_of(low, 1, 10));
-  CHECK(ballot_of(answer->getBallot()) == low);
-  REQUIRE(answer->getSlots().size() == 1);
-  CHECK(answer->getSlots()[0] == 1);
+  auto reply = p2a(value_of(low, 1, 10));
+  CHECK(ballot_of(reply->getBallot()) == low);
+  REQUIRE(reply->getSlots().size() == 1);
+  CHECK(reply->getSlots()[0] == 1);
   CHECK(ballot_of(p2a(value_of(high, 2, 20))->getBallot()) == high);
   CHECK(ballot_of(p1a(low)->getBallot()) == high);
 }
@@ -74,24 +74,24 @@ TEST_CASE_FIXTURE(fixture, "A3: every later scout receives the accepted pvalues,
   p2a(value_of(low, 1, 10));
   CHECK(p1a(high)->getPvalues().size() == 1);
   crash_and_restart();
-  auto answer = p1a(high);
-  REQUIRE(answer->getPvalues().size() == 1);
-  CHECK(first_accepted_ballot(answer) == low);
+  auto reply = p1a(high);
+  REQUIRE(reply->getPvalues().size() == 1);
+  CHECK(first_accepted_ballot(reply) == low);
 }
 
 TEST_CASE_FIXTURE(fixture, "state reduction: an acceptor keeps the pvalue with the highest ballot of a slot") {
   p2a(value_of(low, 1, 10));
   p2a(value_of(high, 1, 10));
-  auto answer = p1a(high);
-  REQUIRE(answer->getPvalues().size() == 1);
-  CHECK(first_accepted_ballot(answer) == high);
+  auto reply = p1a(high);
+  REQUIRE(reply->getPvalues().size() == 1);
+  CHECK(first_accepted_ballot(reply) == high);
 }
 
 TEST_CASE_FIXTURE(fixture, "a failed write stops the process, and no vote is sent") {
   storage.waits = true;
   leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{1});
   run();
-  storage.platter.behaviour().error_per_million = 1'000'000;
+  storage.simulated_disk.behaviour().error_per_million = 1'000'000;
   finish();
   CHECK_FALSE(leader->has<message<schema::P2b>>());
   CHECK(host->ended.find("Input/output error") != std::string::npos);
@@ -101,13 +101,13 @@ TEST_CASE_FIXTURE(fixture, "one sync covers all p2a messages in the mailbox") {
   for (slot_number slot = 1; slot <= 5; ++slot)
     leader.send(subject, p2a_atom_v, value_of(low, slot, 10), slot);
   run();
-  auto [answer] = leader->take<message<schema::P2b>>();
-  CHECK(answer->getSlots().size() == 5);
-  CHECK(answer->getAckOffset() == 5);
+  auto [reply] = leader->take<message<schema::P2b>>();
+  CHECK(reply->getSlots().size() == 5);
+  CHECK(reply->getAckOffset() == 5);
   CHECK_FALSE(leader->has<message<schema::P2b>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "a p1b covers the requested slots in pages of bounded size") {
+TEST_CASE_FIXTURE(fixture, "a p1b covers the requested slots in chunks of bounded size") {
   set("piece-size", static_cast<int64_t>(3 * (value_of(low, 1, 10).size_bytes() + 64)));
   for (slot_number slot = 1; slot <= 8; ++slot)
     p2a(value_of(low, slot, 10));
@@ -137,10 +137,10 @@ TEST_CASE_FIXTURE(fixture, "values beyond the cache are read back from the log")
   set("cache-size", 300);
   for (slot_number slot = 1; slot <= 20; ++slot)
     p2a(value_of(low, slot, static_cast<int64_t>(100 + slot)));
-  auto answer = p1a(high, 1, 21);
-  REQUIRE(answer->getPvalues().size() == 20);
+  auto reply = p1a(high, 1, 21);
+  REQUIRE(reply->getPvalues().size() == 20);
   for (unsigned i = 0; i < 20; ++i) {
-    auto pvalue = message<schema::Pvalue>::from(words_of(answer->getPvalues()[i]));
+    auto pvalue = message<schema::Pvalue>::from(words_of(reply->getPvalues()[i]));
     REQUIRE(pvalue);
     CHECK((*pvalue)->getSlot() == i + 1);
     CHECK((*pvalue)->getValue().getTime() == 101 + i);
@@ -150,9 +150,9 @@ TEST_CASE_FIXTURE(fixture, "values beyond the cache are read back from the log")
 TEST_CASE_FIXTURE(fixture, "reads receive the highest durable slot") {
   p2a(value_of(low, 4, 10));
   p2a(value_of(low, 2, 10));
-  auto answer = ask_highest(3);
-  CHECK(answer->getSlot() == 4);
-  CHECK(answer->getRound() == 3);
+  auto reply = ask_highest(3);
+  CHECK(reply->getSlot() == 4);
+  CHECK(reply->getRound() == 3);
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica learns ballots, and values if it asks for them") {
@@ -160,11 +160,11 @@ TEST_CASE_FIXTURE(fixture, "a replica learns ballots, and values if it asks for 
   p2a(value_of(high, 2, 20));
   for (bool with_values : {false, true}) {
     learn(replica, 1, with_values);
-    auto [answer] = replica->take<message<schema::Learned>>();
-    REQUIRE(answer->getAccepted().size() == 2);
-    CHECK(ballot_of(answer->getAccepted()[1].getBallot()) == high);
-    CHECK(answer->getPvalues().size() == (with_values ? 2 : 0));
-    CHECK(answer->getNextSlot() == 3); // The reply does not cover slots that may be accepted later.
+    auto [reply] = replica->take<message<schema::Learned>>();
+    REQUIRE(reply->getAccepted().size() == 2);
+    CHECK(ballot_of(reply->getAccepted()[1].getBallot()) == high);
+    CHECK(reply->getPvalues().size() == (with_values ? 2 : 0));
+    CHECK(reply->getNextSlot() == 3); // The reply does not cover slots that may be accepted later.
   }
 }
 

@@ -22,7 +22,7 @@ struct truncation_fixture : fixture {
     config = described;
     options.set("segment-size", int64_t{64 << 10});
     end(caf::actor_cast<caf::actor>(subject));
-    storage.platter.erase(); // The base fixture has created a log with large segments.
+    storage.simulated_disk.erase(); // The base fixture has created a log with large segments.
     storage.plug();
     start();
   }
@@ -52,7 +52,7 @@ struct truncation_fixture : fixture {
 
   size_t segments() {
     auto names = *storage.files().list("/data/acceptor");
-    return static_cast<size_t>(std::count_if(names.begin(), names.end(), [](auto& x) { return x.ends_with(".log"); }));
+    return static_cast<size_t>(std::count_if(names.begin(), names.end(), [](auto& name) { return name.ends_with(".log"); }));
   }
 
   slot_number next = 1;
@@ -68,10 +68,10 @@ TEST_CASE_FIXTURE(truncation_fixture, "slots that f+1 replicas hold durably are 
   CHECK(host->reported("ignored snapshot report: the replica is not a member"));
   report_snapshot(3, 8);
   CHECK(host->reported("is now truncating its log"));
-  auto answer = p1a(low);
-  CHECK(answer->getFirstKept() == 6);
-  CHECK(answer->getDecidedBelow() == 6);
-  CHECK(answer->getPvalues().size() == 5);
+  auto reply = p1a(low);
+  CHECK(reply->getFirstKept() == 6);
+  CHECK(reply->getDecidedBelow() == 6);
+  CHECK(reply->getPvalues().size() == 5);
   auto received = learned(1);
   CHECK(received->getFirstKept() == 6);
   CHECK(received->getAccepted().size() == 5);
@@ -84,9 +84,9 @@ TEST_CASE_FIXTURE(truncation_fixture, "slots that f+1 replicas hold durably are 
 TEST_CASE_FIXTURE(truncation_fixture, "a p1b for a range of slots reports which of them were truncated") {
   accept_below(11);
   truncate(6);
-  auto answer = p1a(low, 2, 9);
-  CHECK(answer->getFirstKept() == 6);
-  CHECK(answer->getPvalues().size() == 3);
+  auto reply = p1a(low, 2, 9);
+  CHECK(reply->getFirstKept() == 6);
+  CHECK(reply->getPvalues().size() == 3);
 }
 
 TEST_CASE_FIXTURE(truncation_fixture, "the first kept slot, the promise and the highest slot survive a restart") {
@@ -100,8 +100,8 @@ TEST_CASE_FIXTURE(truncation_fixture, "the first kept slot, the promise and the 
   SUBCASE("after a crash") {
     crash_and_restart();
   }
-  auto answer = p1a(low);
-  CHECK(ballot_of(answer->getBallot()) == high);
+  auto reply = p1a(low);
+  CHECK(ballot_of(reply->getBallot()) == high);
   CHECK(p1a(high)->getFirstKept() == 3);
   CHECK(ask_highest()->getSlot() == 2);
   CHECK(learned(1)->getFirstKept() == 3);
@@ -220,7 +220,7 @@ TEST_CASE_FIXTURE(truncation_fixture, "slots reserved by a replica that fetches 
 
 TEST_CASE_FIXTURE(truncation_fixture, "a restored acceptor reports the slots of the backup as decided and truncated") {
   end(caf::actor_cast<caf::actor>(subject));
-  storage.platter.erase();
+  storage.simulated_disk.erase();
   storage.plug();
   auto described = *config;
   described.role_options["acceptor"] = options;
@@ -228,9 +228,9 @@ TEST_CASE_FIXTURE(truncation_fixture, "a restored acceptor reports the slots of 
                                                          [] { return uint64_t{7}; }, nullptr, nullptr});
   REQUIRE(!failure);
   start();
-  auto answer = p1a(low);
-  CHECK(answer->getFirstKept() == 40);
-  CHECK(answer->getDecidedBelow() == 40);
+  auto reply = p1a(low);
+  CHECK(reply->getFirstKept() == 40);
+  CHECK(reply->getDecidedBelow() == 40);
   CHECK(ask_highest()->getSlot() == 39);
 }
 

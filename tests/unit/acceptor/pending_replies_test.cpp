@@ -16,23 +16,23 @@ namespace {
 constexpr ballot low{1, 0, 1}, high{2, 1, 1}, higher{3, 0, 1};
 
 struct fixture : actor_world {
-  pending_replies::page_reply p1b(const probe& to, uint64_t scout = 1) {
-    pending_replies::page_reply x;
-    x.to = to.ptr();
-    x.key.scout = scout;
-    return x;
+  pending_replies::chunk_reply p1b(const probe& to, uint64_t scout = 1) {
+    pending_replies::chunk_reply chunk;
+    chunk.to = to.ptr();
+    chunk.key.scout = scout;
+    return chunk;
   }
 
   /// Returns a reply whose only value must be read from disk.
-  pending_replies::page_reply with_value(const probe& to) {
+  pending_replies::chunk_reply with_value(const probe& to) {
     auto x = p1b(to);
     x.content.items.push_back({5, low, {1, 64, 128}, {}});
     return x;
   }
 
-  bool hold(pending_replies::page_reply x, record_number record) {
+  bool hold(pending_replies::chunk_reply chunk, record_number record) {
     needed_read.reset();
-    return !subject.hold(std::move(x), record, needed_read);
+    return !subject.hold(std::move(chunk), record, needed_read);
   }
 
   probe one{*this}, other{*this};
@@ -138,18 +138,18 @@ TEST_CASE_FIXTURE(fixture, "A1: the durable ballot follows the log and never dec
   set_violation_handler(before);
 }
 
-TEST_CASE_FIXTURE(fixture, "a page waits for its record") {
+TEST_CASE_FIXTURE(fixture, "a chunk waits for its record") {
   CHECK(hold(p1b(one), 4));
   CHECK_FALSE(needed_read);
   CHECK(subject.is_pending(one.ptr(), p1b(one).key));
   CHECK_FALSE(subject.is_pending(one.ptr(), p1b(one, 2).key));
   CHECK_FALSE(subject.is_pending(other.ptr(), p1b(one).key));
-  CHECK(subject.release(3).answers.empty());
-  CHECK(subject.release(4).answers.size() == 1);
-  CHECK(subject.pages() == 0);
+  CHECK(subject.release(3).chunks.empty());
+  CHECK(subject.release(4).chunks.size() == 1);
+  CHECK(subject.chunks() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a page waits for both its record and its disk read, in either order") {
+TEST_CASE_FIXTURE(fixture, "a chunk waits for both its record and its disk read, in either order") {
   auto value = value_of(low, 5, 50);
   for (bool durable_first : {false, true}) {
     REQUIRE(hold(with_value(one), 4));
@@ -158,13 +158,13 @@ TEST_CASE_FIXTURE(fixture, "a page waits for both its record and its disk read, 
     CHECK(needed_read->where[0].offset == 64);
     needed_read->into->push_back(value.content());
     if (durable_first)
-      CHECK(subject.release(4).answers.empty());
+      CHECK(subject.release(4).chunks.empty());
     subject.values_read(needed_read->number);
     if (!durable_first)
-      CHECK(subject.release(3).answers.empty());
+      CHECK(subject.release(3).chunks.empty());
     auto due = subject.release(4);
-    REQUIRE(due.answers.size() == 1);
-    CHECK(due.answers[0].content.items[0].pvalue.content() == value.content());
+    REQUIRE(due.chunks.size() == 1);
+    CHECK(due.chunks[0].content.items[0].pvalue.content() == value.content());
     CHECK(subject.reads() == 0);
     subject.release(0);
   }
@@ -173,10 +173,10 @@ TEST_CASE_FIXTURE(fixture, "a page waits for both its record and its disk read, 
 TEST_CASE_FIXTURE(fixture, "a new request replaces the pending reply to the same requester") {
   hold(p1b(one, 1), 4);
   hold(p1b(one, 2), 4);
-  CHECK(subject.pages() == 1);
+  CHECK(subject.chunks() == 1);
   auto due = subject.release(4);
-  REQUIRE(due.answers.size() == 1);
-  CHECK(due.answers[0].key.scout == 2);
+  REQUIRE(due.chunks.size() == 1);
+  CHECK(due.chunks[0].key.scout == 2);
 }
 
 TEST_CASE_FIXTURE(fixture, "disk reads are limited to one per requester and max_reads in total") {
@@ -189,19 +189,19 @@ TEST_CASE_FIXTURE(fixture, "disk reads are limited to one per requester and max_
   CHECK_FALSE(hold(with_value(other), 0));
   CHECK(hold(p1b(other), 0)); // This reply needs no read.
   needed_read.reset();
-  CHECK(subject.release(0).answers.size() == 1);
+  CHECK(subject.release(0).chunks.size() == 1);
   CHECK(subject.reads() == pending_replies::max_reads);
   subject.values_read(first + 100); // An unknown read.
   CHECK(subject.reads() == pending_replies::max_reads);
 }
 
-TEST_CASE_FIXTURE(fixture, "at most max_pages pages are pending") {
+TEST_CASE_FIXTURE(fixture, "at most max_chunks chunks are pending") {
   std::deque<probe> many;
-  for (size_t i = 0; i < pending_replies::max_pages; ++i)
+  for (size_t i = 0; i < pending_replies::max_chunks; ++i)
     CHECK(hold(p1b(many.emplace_back(*this)), 4));
   CHECK_FALSE(hold(p1b(one), 4));
-  CHECK(hold(p1b(many.front(), 2), 4)); // Replaces this requester's first page.
-  CHECK(subject.release(4).answers.size() == pending_replies::max_pages);
+  CHECK(hold(p1b(many.front(), 2), 4)); // Replaces this requester's first chunk.
+  CHECK(subject.release(4).chunks.size() == pending_replies::max_chunks);
 }
 
 } // namespace synod::pending_replies_test

@@ -28,10 +28,10 @@ struct fixture {
     return caf::make_message(built.finish());
   }
   static caf::message responses(uint64_t session, uint64_t first, uint32_t count) {
-    builder<schema::Responses> built;
+    builder<schema::CommandReplies> built;
     built->setSession(session);
     built->setFirstCid(first);
-    built->setAnswered(count);
+    built->setReplyCount(count);
     built->initReplies(count);
     return caf::make_message(built.finish());
   }

@@ -34,8 +34,11 @@ private:
   void ask(Atom how, const std::vector<std::string>& words) {
     std::vector<std::string_view> views{words.begin(), words.end()};
     request(client_, caf::infinite, how, command(views))
-      .then([this](const message<schema::Replies>& x) { results_->replies.emplace_back(x->getReplies()[0].getStatus().cStr()); },
-            [this](const caf::error& x) { results_->faults.push_back(fault_of(x)); });
+      .then(
+        [this](const message<schema::Replies>& replies) {
+          results_->replies.emplace_back(replies->getReplies()[0].getStatus().cStr());
+        },
+        [this](const caf::error& problem) { results_->faults.push_back(fault_of(problem)); });
   }
 
   session_actor client_;
@@ -62,19 +65,19 @@ struct fixture {
     in.run();
   }
   void open(probe& replica, uint64_t session) {
-    auto [asked] = replica->take<message<schema::Request>>();
-    REQUIRE(asked->isOpen());
+    auto [request] = replica->take<message<schema::Request>>();
+    REQUIRE(request->isOpen());
     builder<schema::Opened> opened;
-    opened->setNumber(asked->getOpen().getNumber());
+    opened->setNumber(request->getOpen().getNumber());
     opened->setSession(session);
     replica.send(subject, opened.finish());
     in.run();
   }
   void respond(probe& replica, uint64_t session, uint64_t first_cid, const char* status, uint64_t ack_offset = 0) {
-    builder<schema::Responses> built;
+    builder<schema::CommandReplies> built;
     built->setSession(session);
     built->setFirstCid(first_cid);
-    built->setAnswered(1);
+    built->setReplyCount(1);
     built->setAckOffset(ack_offset);
     built->initReplies(1)[0].setStatus(status);
     replica.send(subject, built.finish());
@@ -105,9 +108,9 @@ TEST_CASE_FIXTURE(fixture, "a client prefers the local replica") {
   reach(3, c);
   CHECK_FALSE(c->has<message<schema::Request>>());
   open(b, 7);
-  auto [asked] = b->take<message<schema::Request>>();
-  CHECK(asked->getCommands().getSession() == 7);
-  CHECK(operation_of(asked->getCommands().getOperations(), 0).texts()[0] == "SET");
+  auto [request] = b->take<message<schema::Request>>();
+  CHECK(request->getCommands().getSession() == 7);
+  CHECK(operation_of(request->getCommands().getOperations(), 0).texts()[0] == "SET");
   respond(b, 7, 1, "OK");
   CHECK(outcome->replies == std::vector<std::string>{"OK"});
 }
@@ -136,20 +139,20 @@ TEST_CASE_FIXTURE(fixture, "a client sends the same request to the next replica 
 TEST_CASE_FIXTURE(fixture, "queries need no session") {
   reach(2, b);
   ask(query_atom_v, {"GET", "k"});
-  auto [asked] = b->take<message<schema::Query>>();
-  builder<schema::Answers> built;
-  built->setNumber(asked->getNumber());
-  built->setAnswered(1);
+  auto [request] = b->take<message<schema::Query>>();
+  builder<schema::QueryReplies> built;
+  built->setNumber(request->getNumber());
+  built->setReplyCount(1);
   built->setAckOffset(500);
   built->initReplies(1)[0].setStatus("v");
-  auto answers = built.finish();
-  b.send(subject, answers);
+  auto replies = built.finish();
+  b.send(subject, replies);
   in.pass(50ms);
   CHECK(outcome->replies == std::vector<std::string>{"v"});
   auto [received] = b->take<message<schema::Received>>();
   CHECK(received->getAckOffset() == 500);
   CHECK_FALSE(host->reported("ignored"));
-  b.send(subject, answers);
+  b.send(subject, replies);
   in.run();
   CHECK(host->reported("client ignored answers: their query was answered"));
   CHECK_FALSE(b->has<message<schema::Request>>());

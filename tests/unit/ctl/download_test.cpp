@@ -23,26 +23,26 @@ struct chunk_fields {
   bool damaged = false;
 };
 
-message<schema::SnapshotChunk> chunk(const chunk_fields& x) {
+message<schema::SnapshotChunk> chunk(const chunk_fields& fields) {
   builder<schema::SnapshotChunk> built;
-  built->setNode(x.node);
-  built->setToken(x.token);
-  built->setSlotOut(x.slot_out);
-  built->setFileBytes(x.file_bytes);
-  built->setOffset(x.offset);
-  built->setBytes(as_data(x.bytes));
-  built->setChecksum(chunk_checksum(as_data(x.bytes), x.token, x.offset) ^ (x.damaged ? 1 : 0));
+  built->setNode(fields.node);
+  built->setToken(fields.token);
+  built->setSlotOut(fields.slot_out);
+  built->setFileBytes(fields.file_bytes);
+  built->setOffset(fields.offset);
+  built->setBytes(as_data(fields.bytes));
+  built->setChecksum(chunk_checksum(as_data(fields.bytes), fields.token, fields.offset) ^ (fields.damaged ? 1 : 0));
   return built.finish();
 }
 
 struct fixture {
-  outcome on_chunk(const chunk_fields& x) { return subject.on_chunk(*chunk(x)); }
+  outcome on_chunk(const chunk_fields& fields) { return subject.on_chunk(*chunk(fields)); }
   outcome on_empty_chunk() { return on_chunk({.token = 0, .bytes = ""}); }
 
   message<schema::AskSnapshot> asked() {
-    builder<schema::AskSnapshot> x;
-    subject.write(*x);
-    return x.finish();
+    builder<schema::AskSnapshot> request;
+    subject.write(*request);
+    return request.finish();
   }
 
   download subject{2, 10};

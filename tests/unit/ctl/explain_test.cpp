@@ -1,6 +1,6 @@
 #include "synod-ctl/explain.hpp"
 
-#include "ctl/answers.hpp"
+#include "ctl/node_reports.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -31,7 +31,7 @@ role_report replica(bool performed = true) {
   if (!performed)
     return {"replica", {{"slot_out", int64_t{42}}}};
   return {"replica",
-          {{"decision heard at ms", noon + 4},
+          {{"decision received at ms", noon + 4},
            {"performed at ms", noon + 5},
            {"ballot", std::string{"<3,1.1>"}},
            {"proposer", int64_t{2}},
@@ -69,7 +69,7 @@ TEST_CASE("explain shows the value of the ballot that decided the slot") {
 }
 
 TEST_CASE("explain gives the reason for missing information") {
-  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
+  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"truncated"}}}};
   role_report from_log{"acceptor",
                        {{"first kept slot", int64_t{1}}, {"state", std::string{"accepted"}}, {"ballot", std::string{"<3,1.1>"}}}};
   role_report by_snapshot{"replica", {{"slot_out", int64_t{1000}}}};
@@ -89,7 +89,7 @@ TEST_CASE("explain gives the reason for missing information") {
 }
 
 TEST_CASE("explain reports that the commands of a truncated slot are unknown") {
-  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"collected"}}}};
+  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"truncated"}}}};
   auto text = ctl::explain_text(42, {reached("a", 1, {truncated, leader(), replica()})});
   CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node id 2.\n1 request, 200 bytes\n"));
   CHECK(has(text, "The commands are unknown, because no acceptor reported the decided value.\n"));

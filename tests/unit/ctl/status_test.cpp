@@ -1,6 +1,6 @@
 #include "synod-ctl/status.hpp"
 
-#include "ctl/answers.hpp"
+#include "ctl/node_reports.hpp"
 #include "synod-ctl/table.hpp"
 
 #include <doctest/doctest.h>
@@ -16,7 +16,7 @@ role_report leader(const char* state, int64_t decided_below) {
   return {"leader",
           {{"state", std::string{state}},
            {"ballot", std::string{"<3,1.1>"}},
-           {"watches", std::string{"-"}},
+           {"watched ballot", std::string{"-"}},
            {"decided below", decided_below},
            {"proposals", int64_t{0}}}};
 }
@@ -97,7 +97,7 @@ TEST_CASE("status states each problem and what to do") {
   auto text =
     ctl::status_text({a, reached("b", 2, {replica(744)}, {{"a", "no, thanks"}}), not_reached("c", 3, "connection refused")}, 256);
   CHECK(has(text, "PROBLEM: role gateway of node a is not running or does not answer; check the node's log\n"));
-  CHECK(has(text, "PROBLEM: node b rejects node a: no, thanks; check the logs of both nodes\n"));
+  CHECK(has(text, "PROBLEM: node b refuses node a: no, thanks; check the logs of both nodes\n"));
   CHECK(has(text, "PROBLEM: node a is not connected to node b; check the network and firewalls between them\n"));
   CHECK_FALSE(has(text, "connected to node c")); // Node c is reported as unreachable instead.
   CHECK(has(text, "PROBLEM: the replica of node b lags by 256 slots; wait for it to catch up"));
@@ -115,7 +115,7 @@ TEST_CASE("status reports a leader that no majority answers") {
 
 TEST_CASE("status reports a stalled disk, unperformed decisions and a replica that snapshots do not help") {
   auto a = replica(100);
-  a.second.push_back({"snapshots fetched without catching up", int64_t{3}});
+  a.second.push_back({"repeated snapshot installs", int64_t{3}});
   auto found = ctl::problems_of({reached("a", 1, {leader("active", 356), a, {"acceptor", {{"pending write ms", int64_t{1000}}}}}),
                                  reached("b", 2, {{"acceptor", {{"pending write ms", int64_t{999}}}}})},
                                 256);
@@ -136,7 +136,7 @@ TEST_CASE("the JSON status contains roles, connections and problems") {
   CHECK(json[0]["roles"]["replica"]["slot_out"] == 120);
   CHECK(json[0]["connections"]["b"] == false);
   CHECK(json[0]["problems"]
-        == nlohmann::json{{{"code", "node-refused"}, {"text", "node a rejects node b: why not; check the logs of both nodes"}}});
+        == nlohmann::json{{{"code", "node-refused"}, {"text", "node a refuses node b: why not; check the logs of both nodes"}}});
   CHECK(json[0]["resident bytes"] == 150 << 20);
   CHECK(json[0]["uptime ms"] == 3'723'000);
   CHECK(json[1]["reached"] == false);

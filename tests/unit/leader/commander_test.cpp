@@ -60,8 +60,8 @@ TEST_CASE_FIXTURE(leader_fixture, "the unacknowledged bytes of a silent acceptor
   for (slot_number slot = 1; slot <= 200; ++slot)
     propose(value_of(mine, slot, 1));
   size_t bytes = 0;
-  for (auto& each : acceptors[2]->inbox)
-    bytes += each.content.get_as<message<schema::Pvalue>>(1).size_bytes();
+  for (auto& element : acceptors[2]->inbox)
+    bytes += element.content.get_as<message<schema::Pvalue>>(1).size_bytes();
   CHECK(bytes > 1500);
   CHECK(bytes < 2300); // the limit, and a probe
   CHECK(outside->reported("leader delayed p2a"));

@@ -20,7 +20,7 @@ struct fixture {
   }
   std::vector<int> due_at(milliseconds at) {
     std::vector<int> all;
-    subject.retransmit(begin + at, [&](auto& each) { all.push_back(each.commander); });
+    subject.retransmit(begin + at, [&](auto& item) { all.push_back(item.commander); });
     return all;
   }
 };

@@ -34,11 +34,11 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader that times out asks a relay to lead 
     pass(std::chrono::milliseconds{50});
     REQUIRE_FALSE(acceptors[0]->has<message<schema::P1a>>());
     while (third->has<message<schema::Ping>>()) {
-      asked_to_lead |= std::get<0>(third->take<message<schema::Ping>>())->getAsksToLead();
+      asked_to_lead |= std::get<0>(third->take<message<schema::Ping>>())->getRequestsElection();
       builder<schema::Pong> pong;
       pong->setNode(2);
       write({4, 1, 1}, pong->initBallot());
-      pong->setHears(true);
+      pong->setHasLeaderContact(true);
       pong->setWallClock(outside->wall_clock_ms);
       third.send(subject, pong.finish());
     }
@@ -205,13 +205,13 @@ TEST_CASE_FIXTURE(leader_fixture, "flow control limits forwarded proposals until
   CHECK(forwarded >= 3);
   CHECK(forwarded <= 4); // the limit, and a probe
   CHECK(outside->reported("flow control blocks forwarding"));
-  CHECK(status("most bytes owed to a peer").getNumber() > 0);
+  CHECK(status("max unacknowledged peer bytes").getNumber() > 0);
   builder<schema::Received> received;
   received->setNode(1);
-  received->setAckOffset(static_cast<uint64_t>(status("most bytes owed to a peer").getNumber()));
+  received->setAckOffset(static_cast<uint64_t>(status("max unacknowledged peer bytes").getNumber()));
   other.send(subject, received.finish());
   run();
-  CHECK(status("most bytes owed to a peer").getNumber() == 0);
+  CHECK(status("max unacknowledged peer bytes").getNumber() == 0);
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a connection that is restored within the timeout causes no election") {
@@ -244,7 +244,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica lags asks a leader wit
       pass(std::chrono::milliseconds{100});
     }
     while (other->has<message<schema::Ping>>())
-      if (std::get<0>(other->take<message<schema::Ping>>())->getAsksToLead())
+      if (std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection())
         return true;
     return false;
   };

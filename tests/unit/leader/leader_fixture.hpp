@@ -38,30 +38,30 @@ struct leader_fixture : actor_world {
 
   void promise(uint32_t acceptor, const message<schema::P1a>& request, std::vector<message<schema::Pvalue>> accepted = {},
                slot_number decided_below = 1, std::optional<ballot> instead = {}, slot_number next_slot = 0) {
-    builder<schema::P1b> answer;
-    answer->setAcceptor(acceptor);
-    write(instead.value_or(ballot_of(request->getBallot())), answer->initBallot());
-    answer->setScout(request->getScout());
-    answer->setFirstSlot(request->getFirstSlot());
-    answer->setNextSlot(next_slot);
-    answer->setDecidedBelow(decided_below);
-    answer->setWallClock(outside->wall_clock_ms);
-    auto list = answer->initPvalues(static_cast<unsigned>(accepted.size()));
+    builder<schema::P1b> reply;
+    reply->setAcceptor(acceptor);
+    write(instead.value_or(ballot_of(request->getBallot())), reply->initBallot());
+    reply->setScout(request->getScout());
+    reply->setFirstSlot(request->getFirstSlot());
+    reply->setNextSlot(next_slot);
+    reply->setDecidedBelow(decided_below);
+    reply->setWallClock(outside->wall_clock_ms);
+    auto list = reply->initPvalues(static_cast<unsigned>(accepted.size()));
     for (unsigned i = 0; i < list.size(); ++i)
       list.set(i, accepted[i].as_data());
-    acceptors[acceptor % 3].send(subject, answer.finish()); // The leader uses the id in the message, not the sender.
+    acceptors[acceptor % 3].send(subject, reply.finish()); // The leader uses the id in the message, not the sender.
     run();
   }
 
   void vote(uint32_t acceptor, ballot under, std::vector<slot_number> slots, uint64_t ack_offset = 0) {
-    builder<schema::P2b> answer;
-    answer->setAcceptor(acceptor);
-    answer->setAckOffset(ack_offset);
-    write(under, answer->initBallot());
-    auto list = answer->initSlots(static_cast<unsigned>(slots.size()));
+    builder<schema::P2b> reply;
+    reply->setAcceptor(acceptor);
+    reply->setAckOffset(ack_offset);
+    write(under, reply->initBallot());
+    auto list = reply->initSlots(static_cast<unsigned>(slots.size()));
     for (unsigned i = 0; i < list.size(); ++i)
       list.set(i, slots[i]);
-    acceptors[acceptor % 3].send(subject, answer.finish()); // The leader uses the id in the message, not the sender.
+    acceptors[acceptor % 3].send(subject, reply.finish()); // The leader uses the id in the message, not the sender.
     run();
   }
 
@@ -104,18 +104,18 @@ struct leader_fixture : actor_world {
   bool active() { return std::string{status("state").getText().cStr()} == "active"; }
 
   void forget_messages() {
-    for (auto& each : acceptors)
-      each->inbox.clear();
-    for (auto& each : replicas)
-      each->inbox.clear();
+    for (auto& acceptor : acceptors)
+      acceptor->inbox.clear();
+    for (auto& replica : replicas)
+      replica->inbox.clear();
     other->inbox.clear();
   }
 
   void ask_to_decide_again(slot_number first, slot_number end) {
-    builder<schema::DecideAgain> asked;
-    asked->setFirstSlot(first);
-    asked->setEndSlot(end);
-    replicas[0].send(subject, asked.finish());
+    builder<schema::DecideAgain> request;
+    request->setFirstSlot(first);
+    request->setEndSlot(end);
+    replicas[0].send(subject, request.finish());
     run();
   }
 
@@ -124,7 +124,7 @@ struct leader_fixture : actor_world {
     builder<schema::Ping> ping;
     ping->setNode(1);
     ping->setWallClock(outside->wall_clock_ms);
-    ping->setAsksToLead(asks_to_lead);
+    ping->setRequestsElection(asks_to_lead);
     write(reported, ping->initBallot());
     other.send(subject, ping.finish());
     run();

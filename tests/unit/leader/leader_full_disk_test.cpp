@@ -18,10 +18,10 @@ struct fixture : leader_fixture {
   }
 
   void report_disk(uint32_t acceptor, bool full) {
-    builder<schema::P2b> answer;
-    answer->setAcceptor(acceptor);
-    answer->setFull(full);
-    acceptors[acceptor].send(subject, answer.finish());
+    builder<schema::P2b> reply;
+    reply->setAcceptor(acceptor);
+    reply->setFull(full);
+    acceptors[acceptor].send(subject, reply.finish());
     run();
   }
 
@@ -86,7 +86,7 @@ TEST_CASE_FIXTURE(fixture, "a leader blocked by full disks asks for a successor 
   auto asks = [this] {
     auto found = false;
     while (other->has<message<schema::Ping>>())
-      found |= std::get<0>(other->take<message<schema::Ping>>())->getAsksToLead();
+      found |= std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection();
     return found;
   };
   report_disk(2, true);

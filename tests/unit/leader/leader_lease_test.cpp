@@ -26,13 +26,13 @@ struct fixture : leader_fixture {
     return std::get<0>(acceptors[acceptor]->take<message<schema::AskLease>>());
   }
 
-  void grant(uint32_t acceptor, const message<schema::AskLease>& asked, ballot waits = {}, std::optional<ballot> under = {}) {
-    builder<schema::Lease> answer;
-    answer->setAcceptor(acceptor);
-    write(under.value_or(ballot_of(asked->getBallot())), answer->initBallot());
-    answer->setAsked(asked->getAsked());
-    write(waits, answer->initWaits());
-    acceptors[acceptor].send(subject, answer.finish());
+  void grant(uint32_t acceptor, const message<schema::AskLease>& request, ballot waits = {}, std::optional<ballot> under = {}) {
+    builder<schema::Lease> reply;
+    reply->setAcceptor(acceptor);
+    write(under.value_or(ballot_of(request->getBallot())), reply->initBallot());
+    reply->setRequestedAt(request->getRequestedAt());
+    write(waits, reply->initWaitingBallot());
+    acceptors[acceptor].send(subject, reply.finish());
     run();
   }
 
@@ -145,7 +145,7 @@ TEST_CASE_FIXTURE(fixture, "a leader is preempted and gives up its lease when a 
   CHECK_FALSE(active());
   CHECK_FALSE(holds());
   auto given_up = asked_for_lease(2);
-  CHECK(given_up->getGivesUp());
+  CHECK(given_up->getReleases());
   CHECK(ballot_of(given_up->getBallot()) == mine);
 }
 
@@ -153,7 +153,7 @@ TEST_CASE_FIXTURE(fixture, "a leader that stops gives up its lease") {
   lead();
   forget_messages();
   end(caf::actor_cast<caf::actor>(subject));
-  CHECK(asked_for_lease(0)->getGivesUp());
+  CHECK(asked_for_lease(0)->getReleases());
 }
 
 TEST_CASE_FIXTURE(fixture, "a leader that is not active has no lease, and asks for none") {
@@ -189,11 +189,11 @@ TEST_CASE_FIXTURE(fixture, "a lease needs grants from every configuration that a
   auto lease = asked_for_lease(0);
   grant(0, lease);
   for (auto i : {3u, 4u}) { // These grants suffice only for the latest configuration.
-    builder<schema::Lease> answer;
-    answer->setAcceptor(i);
-    write(mine, answer->initBallot());
-    answer->setAsked(lease->getAsked());
-    more[i - 3].send(subject, answer.finish());
+    builder<schema::Lease> reply;
+    reply->setAcceptor(i);
+    write(mine, reply->initBallot());
+    reply->setRequestedAt(lease->getRequestedAt());
+    more[i - 3].send(subject, reply.finish());
     run();
   }
   CHECK_FALSE(holds());

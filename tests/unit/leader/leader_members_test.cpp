@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "a leader blocked by full disks asks for a successor 
   pass(milliseconds{2500});
   auto asks = false;
   while (other->has<message<schema::Ping>>())
-    asks |= std::get<0>(other->take<message<schema::Ping>>())->getAsksToLead();
+    asks |= std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection();
   CHECK(asks);
 }
 
@@ -190,7 +190,7 @@ TEST_CASE_FIXTURE(fixture, "a removed leader asks for a successor, stays active 
   pass(milliseconds{150});
   auto asks = false;
   while (other->has<message<schema::Ping>>())
-    asks |= std::get<0>(other->take<message<schema::Ping>>())->getAsksToLead();
+    asks |= std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection();
   CHECK(asks);
   ping({5, 1, 1}); // The successor has started an election.
   CHECK_FALSE(active());

@@ -1,4 +1,4 @@
-#include "explained.hpp"
+#include "explain_slot.hpp"
 #include "leader/leader_fixture.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
@@ -178,8 +178,8 @@ TEST_CASE_FIXTURE(leader_fixture, "heartbeats carry the median of the cluster's 
   start();
   become_active();
   auto reported = [&] {
-    for (auto& each : replicas)
-      each->inbox.clear();
+    for (auto& replica : replicas)
+      replica->inbox.clear();
     pass(std::chrono::milliseconds{150});
     return std::get<0>(replicas[0]->take<message<schema::Leading>>())->getClusterTime().getAtLeast();
   };

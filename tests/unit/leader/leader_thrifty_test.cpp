@@ -19,7 +19,7 @@ struct fixture : leader_fixture {
       decide(slot);
     pass(milliseconds{1100});
     forget_messages();
-    REQUIRE(status("acceptors asked later").getNumber() == 1);
+    REQUIRE(status("deferred acceptors").getNumber() == 1);
   }
 
   void decide(slot_number slot) {
@@ -74,13 +74,13 @@ TEST_CASE_FIXTURE(fixture, "an acceptor is no longer deferred when decisions dep
     vote(2, mine, {slot});
   }
   pass(milliseconds{50});
-  CHECK(status("acceptors asked later").getNumber() == 0);
+  CHECK(status("deferred acceptors").getNumber() == 0);
 }
 
 TEST_CASE_FIXTURE(fixture, "an acceptor is no longer deferred when a slot waits too long") {
   propose(value_of(mine, 65, 65));
   pass(milliseconds{160});
-  CHECK(status("acceptors asked later").getNumber() == 0);
+  CHECK(status("deferred acceptors").getNumber() == 0);
   propose(value_of(mine, 66, 66));
   CHECK(asked_third() == slots{65, 66});
 }
@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a deferred p2a that waits for credit is sent 
   for (slot_number slot = 1; slot <= 64; ++slot)
     propose_and_vote(slot, 2);
   pass(milliseconds{1100});
-  REQUIRE(status("acceptors asked later").getNumber() == 1);
+  REQUIRE(status("deferred acceptors").getNumber() == 1);
   CHECK(got().size() < 10);
   vote(2, mine, {}, ack_offset);
   for (slot_number slot = 65; slot <= 70; ++slot)

@@ -9,7 +9,7 @@ using std::chrono::milliseconds;
 namespace {
 
 struct fixture {
-  void pass(milliseconds x) { now += x; }
+  void pass(milliseconds length) { now += length; }
   std::optional<node_id> successor() { return subject.successor(decided_below, {1, 2}, now); }
 
   fixture() { subject.on_proposal(now); }

@@ -27,7 +27,7 @@ TEST_CASE("a length of zero disables leases") {
 
 TEST_CASE_FIXTURE(fixture, "a lease is requested immediately, and renewed four times per grant") {
   CHECK(subject.due(noon));
-  subject.asked(noon);
+  subject.on_requested(noon);
   CHECK_FALSE(subject.due(noon + milliseconds{166}));
   CHECK(subject.due(noon + milliseconds{167}));
 }

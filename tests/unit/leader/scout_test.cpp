@@ -24,10 +24,10 @@ TEST_CASE_FIXTURE(leader_fixture, "a duplicate promise counts once") {
   promise(0, request);
   promise(0, request);
   CHECK_FALSE(active());
-  CHECK(outside->reported("scout ignored p1b: the piece is a duplicate"));
+  CHECK(outside->reported("scout ignored p1b: the chunk is a duplicate"));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout requests the pieces of a p1b one by one, and counts the promise after the last") {
+TEST_CASE_FIXTURE(leader_fixture, "a scout requests the chunks of a p1b one by one, and counts the promise after the last") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
@@ -52,7 +52,7 @@ TEST_CASE_FIXTURE(leader_fixture, "an incomplete p1b does not count when another
   CHECK(active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a duplicate piece does not trigger another p1a") {
+TEST_CASE_FIXTURE(leader_fixture, "a duplicate chunk does not trigger another p1a") {
   start();
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
@@ -140,7 +140,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a p1b with a higher ballot preempts a scout")
   promise(2, request);
   CHECK_FALSE(active());
   CHECK(outside->logged().find("lost the election to a higher ballot of node ") != std::string::npos);
-  CHECK(std::string{status("watches").getText().cStr()} == to_string(ballot{3, 1, 1}));
+  CHECK(std::string{status("watched ballot").getText().cStr()} == to_string(ballot{3, 1, 1}));
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a scout ignores a p1b with a lower ballot") {

@@ -18,8 +18,8 @@ adopted scout_result(slot_number first, std::vector<message<schema::Pvalue>> pva
   adopted result;
   result.promised = own;
   result.first_slot = first;
-  for (auto& each : pvalues)
-    result.pvalues[each->getSlot()] = each;
+  for (auto& pvalue : pvalues)
+    result.pvalues[pvalue->getSlot()] = pvalue;
   return result;
 }
 

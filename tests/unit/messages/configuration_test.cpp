@@ -111,9 +111,9 @@ TEST_CASE("an invalid next configuration is refused with the reason") {
   configuration now{3, nodes};
   CHECK_FALSE(check_successor({4, nodes}, now));
   CHECK(check_successor({3, nodes}, now).value().find("followed by number 4, not 3") != std::string::npos);
-  auto with = [&](member x) {
+  auto with = [&](member node) {
     auto all = nodes;
-    all.push_back(std::move(x));
+    all.push_back(std::move(node));
     return check_successor({4, all}, now).value_or("");
   };
   CHECK(with({2, "b", "h", 8, {"gateway"}, 4}).empty());

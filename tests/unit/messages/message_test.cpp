@@ -57,7 +57,7 @@ TEST_CASE("a message crosses hosts as one block of bytes") {
   CHECK(ballot_of(received->getBallot()) == ballot{1, 2, 3});
 }
 
-TEST_CASE("a message with a wrong or excessive size is rejected") {
+TEST_CASE("a message with a wrong or excessive size is refused") {
   actor_world w;
   for (uint64_t size : {uint64_t{1} << 60, uint64_t{1} << 30, uint64_t{100}}) {
     std::vector<char> buffer;
@@ -69,7 +69,7 @@ TEST_CASE("a message with a wrong or excessive size is rejected") {
   }
 }
 
-TEST_CASE("a mutated message is either rejected or completely readable") {
+TEST_CASE("a mutated message is either refused or completely readable") {
   auto sound = request_of(5, 6, {{"SET", "key", "value"}, {"MGET", "a", "b"}});
   std::mt19937_64 random{1};
   size_t refused = 0;

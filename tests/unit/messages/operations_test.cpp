@@ -24,8 +24,10 @@ struct fixture {
     subject.write(built->initOperations());
     return built.finish();
   }
-  static bool sound(const message<schema::Query>& x) { return is_sound(x->getOperations()); }
-  static std::string bytes_of(const message<schema::Query>& x) { return std::string{view(x->getOperations().getPacked())}; }
+  static bool sound(const message<schema::Query>& query) { return is_sound(query->getOperations()); }
+  static std::string bytes_of(const message<schema::Query>& query) {
+    return std::string{view(query->getOperations().getPacked())};
+  }
 
   operation_writer subject;
 };
@@ -97,7 +99,7 @@ TEST_CASE_FIXTURE(fixture, "a range of packed operations can be written or dropp
   CHECK(subject.size_bytes() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "operations with missing or extra bytes are rejected, and never read out of bounds") {
+TEST_CASE_FIXTURE(fixture, "operations with missing or extra bytes are refused, and never read out of bounds") {
   subject.command({"SET", "k", "v"});
   subject.transaction(watched_keys{{"k", 7}}, command_list{{"GET", "k"}});
   auto bytes = bytes_of(packed());
@@ -116,7 +118,7 @@ TEST_CASE_FIXTURE(fixture, "operations with missing or extra bytes are rejected,
   CHECK(message<schema::Query>::from(packed(2, bytes).words()));
 }
 
-TEST_CASE_FIXTURE(fixture, "unknown kinds and excessive sizes of operations are rejected") {
+TEST_CASE_FIXTURE(fixture, "unknown kinds and excessive sizes of operations are refused") {
   CHECK_FALSE(sound(packed(1, "\5")));                                           // an unknown kind
   CHECK_FALSE(sound(packed(1, std::string_view{"\0\1\x81\x80\x80\x80\0x", 8}))); // a size of more than 28 bits
   CHECK_FALSE(sound(packed(1, std::string_view{"\0\xff\xff\xff\x7f", 5})));
@@ -132,8 +134,8 @@ TEST_CASE_FIXTURE(fixture, "random bytes pass validation only if all operations 
   size_t found_sound = 0;
   for (int run = 0; run < 50'000; ++run) {
     std::string bytes(random() % 24, '\0');
-    for (auto& each : bytes)
-      each = static_cast<char>(random() % (random() % 4 == 0 ? 256 : 6));
+    for (auto& byte : bytes)
+      byte = static_cast<char>(random() % (random() % 4 == 0 ? 256 : 6));
     auto count = static_cast<uint32_t>(random() % 4);
     auto built = packed(count, bytes);
     operation_reader reader{built->getOperations()};

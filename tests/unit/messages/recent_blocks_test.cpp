@@ -30,10 +30,10 @@ pvalue large_pvalue(slot_number slot, size_t bytes) {
 struct fixture {
   /// Returns how many bytes were sent.
   template <class... Ts>
-  size_t send(const Ts&... xs) {
+  size_t send(const Ts&... values) {
     std::vector<char> bytes;
     caf::binary_serializer sink{&unit, bytes};
-    auto content = caf::make_message(xs...);
+    auto content = caf::make_message(values...);
     block_ptr first_pvalue;
     for (size_t i = 0; i < content.size() && !first_pvalue; ++i)
       if (content.template match_element<message<schema::Pvalue>>(i))

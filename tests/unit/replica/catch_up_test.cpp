@@ -18,10 +18,10 @@ message<schema::Learned> learned(node_id acceptor, const std::vector<message<sch
 
 struct fixture {
   catch_up::plan on_tick(slot_number slot_out, slot_number target) { return subject.on_tick(slot_out, target, connected, now); }
-  static node_id source(const catch_up::plan& x) {
-    for (auto& each : x.acceptors)
-      if (each.with_values)
-        return each.acceptor;
+  static node_id source(const catch_up::plan& plan) {
+    for (auto& acceptor : plan.acceptors)
+      if (acceptor.with_values)
+        return acceptor.acceptor;
     return 99;
   }
 
@@ -34,9 +34,9 @@ struct fixture {
 
 TEST_CASE_FIXTURE(fixture, "a starting replica sends Learn once a quorum is connected, and gets values from the local acceptor") {
   CHECK(subject.on_acceptor(0, 1, {0}).acceptors.empty());
-  auto asked = subject.on_acceptor(1, 1, {0, 1});
-  CHECK(asked.acceptors.size() == 2);
-  CHECK(source(asked) == 1);
+  auto request = subject.on_acceptor(1, 1, {0, 1});
+  CHECK(request.acceptors.size() == 2);
+  CHECK(source(request) == 1);
   subject.on_learned(learned(1, {}, true));
   CHECK(subject.on_acceptor(2, 1, connected).acceptors.empty());
 }
@@ -84,15 +84,15 @@ TEST_CASE_FIXTURE(fixture, "after DecideAgain has helped, the next range is requ
 TEST_CASE_FIXTURE(fixture, "if all acceptors report different ballots, the leader is asked immediately and only once") {
   on_tick(1, 3);
   on_tick(1, 3);
-  auto answer = [&](node_id acceptor, uint64_t round, bool with_values) {
+  auto reply = [&](node_id acceptor, uint64_t round, bool with_values) {
     subject.on_learned(learned(acceptor, {value_of({round, 0, 1}, 1, 0)}, with_values));
     return subject.on_no_progress(1, 3, connected);
   };
-  CHECK_FALSE(answer(0, 1, true).leader);
-  CHECK_FALSE(answer(1, 2, false).leader);
-  auto asked = answer(2, 3, false);
-  CHECK(asked.leader);
-  CHECK(asked.acceptors.empty());
+  CHECK_FALSE(reply(0, 1, true).leader);
+  CHECK_FALSE(reply(1, 2, false).leader);
+  auto request = reply(2, 3, false);
+  CHECK(request.leader);
+  CHECK(request.acceptors.empty());
   CHECK_FALSE(subject.on_no_progress(1, 3, connected).leader);
 }
 
@@ -212,9 +212,9 @@ TEST_CASE_FIXTURE(fixture, "the next Learn returns the ack offset of the last re
   subject.on_learned(learned(2, {}, true, 1, 77));
   on_tick(1, 5);
   auto ack_offset_of = [&](node_id acceptor) {
-    for (auto& each : on_tick(1, 5).acceptors)
-      if (each.acceptor == acceptor)
-        return each.ack_offset;
+    for (auto& node : on_tick(1, 5).acceptors)
+      if (node.acceptor == acceptor)
+        return node.ack_offset;
     return uint64_t{99};
   };
   CHECK(ack_offset_of(2) == 77);

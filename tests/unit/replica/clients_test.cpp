@@ -19,32 +19,32 @@ struct fixture : actor_world {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "a client at its limit gets no answers until it acknowledges") {
-  CHECK(subject.can_send_answers(one.ptr(), now));
+  CHECK(subject.can_send_query_replies(one.ptr(), now));
   auto first = subject.sent(one.ptr(), 600, now);
   CHECK(first.fresh);
-  CHECK(subject.can_send_answers(one.ptr(), now));
+  CHECK(subject.can_send_query_replies(one.ptr(), now));
   auto second = subject.sent(one.ptr(), 600, now);
   CHECK_FALSE(second.fresh);
   CHECK(second.ack_offset == 1200);
-  CHECK_FALSE(subject.can_send_answers(one.ptr(), now));
-  CHECK(subject.can_send_answers(two.ptr(), now));
-  CHECK(subject.can_send_responses(one.ptr()));
+  CHECK_FALSE(subject.can_send_query_replies(one.ptr(), now));
+  CHECK(subject.can_send_query_replies(two.ptr(), now));
+  CHECK(subject.can_send_command_replies(one.ptr()));
   subject.received(one.ptr(), first.ack_offset, now);
-  CHECK(subject.can_send_answers(one.ptr(), now));
+  CHECK(subject.can_send_query_replies(one.ptr(), now));
   CHECK(subject.max_unacknowledged_bytes() == 600);
 }
 
-TEST_CASE_FIXTURE(fixture, "a client whose acks were lost gets one answer per second") {
+TEST_CASE_FIXTURE(fixture, "a client whose acks were lost gets one reply per second") {
   subject.sent(one.ptr(), 5000, now);
   now += std::chrono::milliseconds{999};
-  CHECK_FALSE(subject.can_send_answers(one.ptr(), now));
+  CHECK_FALSE(subject.can_send_query_replies(one.ptr(), now));
   now += std::chrono::milliseconds{1};
-  CHECK(subject.can_send_answers(one.ptr(), now));
+  CHECK(subject.can_send_query_replies(one.ptr(), now));
 }
 
 TEST_CASE_FIXTURE(fixture, "results stop at 8 times a client's limit of unacknowledged bytes, and refusals at 10 times") {
   subject.sent(one.ptr(), 8000, now);
-  CHECK_FALSE(subject.can_send_responses(one.ptr()));
+  CHECK_FALSE(subject.can_send_command_replies(one.ptr()));
   CHECK(subject.can_send_refusals(one.ptr()));
   subject.sent(one.ptr(), 2000, now);
   CHECK_FALSE(subject.can_send_refusals(one.ptr()));

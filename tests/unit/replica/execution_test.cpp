@@ -24,18 +24,18 @@ using outcomes = std::vector<outcome>;
 struct client_replies : execution::replies {
   bool wanted(uint64_t session) override { return session == waits; }
   bool can_send() override { return writable; }
-  void send(builder<schema::Responses>& part) override { replies.push_back(part.finish()); }
+  void send(builder<schema::CommandReplies>& part) override { replies.push_back(part.finish()); }
 
   uint64_t waits = 0;
   bool writable = true;
-  std::vector<message<schema::Responses>> replies;
+  std::vector<message<schema::CommandReplies>> replies;
 };
 
 struct answered : reply_sink<query_format> {
   bool can_send() override { return parts.size() < max_count; }
-  void send(builder<schema::Answers>& part) override { parts.push_back(part.finish()); }
+  void send(builder<schema::QueryReplies>& part) override { parts.push_back(part.finish()); }
   size_t max_count = SIZE_MAX;
-  std::vector<message<schema::Answers>> parts;
+  std::vector<message<schema::QueryReplies>> parts;
 };
 
 struct fixture {
@@ -48,7 +48,7 @@ struct fixture {
   std::vector<std::string> texts() const {
     std::vector<std::string> all;
     for (auto& part : client.replies)
-      for (unsigned i = 0; i < part->getAnswered(); ++i)
+      for (unsigned i = 0; i < part->getReplyCount(); ++i)
         all.push_back(simulation::reply_text(part->getReplies()[i]));
     return all;
   }
@@ -163,22 +163,22 @@ TEST_CASE_FIXTURE(fixture, "a client that flow control blocks gets errors which 
   client.writable = false;
   perform({request_of(first_session, 1, {{"SET", "k", "v"}, {"GET", "k"}})});
   REQUIRE(client.replies.size() == 1);
-  CHECK(client.replies[0]->getAnswered() == 2);
+  CHECK(client.replies[0]->getReplyCount() == 2);
   CHECK(std::string{client.replies[0]->getReplies()[1].getError().cStr()} == commands_format::client_too_slow);
   CHECK(subject.commands_performed() == 2);
 }
 
 TEST_CASE_FIXTURE(fixture, "a query resumes where flow control stopped it, but a query with versions is never split") {
   perform({open_request(5), request_of(first_session, 1, {{"SET", "k", std::string(2 << 20, 'x')}})});
-  auto asked = query_of(3, {{"GET", "k"}, {"GET", "k"}, {"GET", "k"}});
+  auto request = query_of(3, {{"GET", "k"}, {"GET", "k"}, {"GET", "k"}});
   answered sink;
   sink.max_count = 2;
-  CHECK(subject.answer(*asked, 0, sink) == 2);
+  CHECK(subject.answer(*request, 0, sink) == 2);
   sink.max_count = 9;
-  CHECK(subject.answer(*asked, 2, sink) == 3);
+  CHECK(subject.answer(*request, 2, sink) == 3);
   REQUIRE(sink.parts.size() == 3);
   CHECK(sink.parts[2]->getFirst() == 2);
-  CHECK(sink.parts[2]->getAnswered() == 1);
+  CHECK(sink.parts[2]->getReplyCount() == 1);
   builder<schema::Query> with_versions{256};
   operation_writer operations;
   operations.command({"GET", "k"});
@@ -235,8 +235,8 @@ TEST_CASE("requests under unsupported rules are not performed, but a no-op needs
 struct failing : key_value::machine {
   failing() : machine{{}, 1} {}
   std::span<const command_spec> commands() const override { return all; }
-  void apply(arguments command, reply answer) override {
-    machine::apply(command, answer);
+  void apply(arguments command, reply result) override {
+    machine::apply(command, result);
     if (command[0] == "APPEND" && command[2] == "memory")
       throw std::bad_alloc{};
     if (command[0] == "APPEND" && command[2] == "nothing")
@@ -298,7 +298,7 @@ TEST_CASE_FIXTURE(fixture, "an oversized reply to a command becomes an error and
   std::vector<schema::Reply::Reader> replies;
   for (auto& part : client.replies) {
     CHECK(part.size_bytes() < 1u << 20);
-    for (unsigned i = 0; i < part->getAnswered(); ++i)
+    for (unsigned i = 0; i < part->getReplyCount(); ++i)
       replies.push_back(part->getReplies()[i]);
   }
   REQUIRE(replies.size() == 3);
@@ -315,11 +315,11 @@ TEST_CASE_FIXTURE(fixture, "an oversized reply to a read becomes an error and do
     command.insert(command.end(), keys, "k");
     return command;
   };
-  auto asked = query_of(1, {{"STRLEN", "k"}, mget(8), mget(9), mget(200'000), {"STRLEN", "k"}});
-  CHECK(subject.answer(*asked, 0, sink) == 5);
+  auto request = query_of(1, {{"STRLEN", "k"}, mget(8), mget(9), mget(200'000), {"STRLEN", "k"}});
+  CHECK(subject.answer(*request, 0, sink) == 5);
   std::vector<schema::Reply::Reader> replies;
   for (auto& part : sink.parts)
-    for (unsigned i = 0; i < part->getAnswered(); ++i)
+    for (unsigned i = 0; i < part->getReplyCount(); ++i)
       replies.push_back(part->getReplies()[i]);
   REQUIRE(replies.size() == 5);
   CHECK(replies[1].getArray().size() == 8);
@@ -352,8 +352,8 @@ public:
   prefetching_machine() : machine{limits{}, 1} {}
   void prefetch(std::span<const arguments> commands) const override {
     max_count = std::max(max_count, commands.size());
-    for (auto& each : commands)
-      prefetched.emplace_back(each[1]);
+    for (auto& command : commands)
+      prefetched.emplace_back(command[1]);
   }
   void apply(arguments command, reply) override {
     REQUIRE_FALSE(prefetched.empty());

@@ -15,9 +15,9 @@ struct fixture : actor_world {
   uint64_t sent(const probe& to, uint64_t decisions) {
     uint64_t count = 0;
     for (; decisions > 0; --decisions)
-      subject.next(100, now, [&](const caf::strong_actor_ptr& each, uint64_t ack_offset) {
-        count += each == to.ptr();
-        if (each == to.ptr())
+      subject.next(100, now, [&](const caf::strong_actor_ptr& handle, uint64_t ack_offset) {
+        count += handle == to.ptr();
+        if (handle == to.ptr())
           last_ack_offset = ack_offset;
       });
     return count;
@@ -70,7 +70,7 @@ TEST_CASE_FIXTURE(fixture, "replies to a follower's own requests count against i
   CHECK(sent(one, 5) == 0);
   received(one, 250);
   CHECK(sent(one, 5) == 3);
-  CHECK(counted.can_send_answers(one.ptr(), now));
+  CHECK(counted.can_send_query_replies(one.ptr(), now));
 }
 
 TEST_CASE_FIXTURE(fixture, "following again updates the window") {

@@ -31,7 +31,7 @@ struct fixture : actor_world {
     auto found = subject.take(slot_out);
     if (found)
       subject.done(*found);
-    return found ? (*found).asked->getNumber() : 0;
+    return found ? (*found).content->getNumber() : 0;
   }
 
   probe client{*this};
@@ -107,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "waiting queries have a byte limit, which is halved f
   subject.hold(*subject.take(1));
   CHECK(subject.holds(client.ptr()));
   CHECK_FALSE(add(3, 1000));
-  CHECK(subject.take_held(client.ptr())->asked->getNumber() == 1);
+  CHECK(subject.take_held(client.ptr())->content->getNumber() == 1);
   CHECK_FALSE(subject.holds(client.ptr()));
   CHECK(add(3, 1000));
 }
@@ -121,10 +121,10 @@ TEST_CASE_FIXTURE(fixture, "held queries stay in order, and are dropped when the
   for (int i = 0; i < 3; ++i)
     subject.hold(*subject.take(1));
   auto partial = *subject.take_held(client.ptr());
-  CHECK(partial.asked->getNumber() == 1);
+  CHECK(partial.content->getNumber() == 1);
   partial.first = 1;
   subject.hold(partial);
-  CHECK(subject.take_held(client.ptr())->asked->getNumber() == 1);
+  CHECK(subject.take_held(client.ptr())->content->getNumber() == 1);
   subject.done(partial);
   CHECK(subject.bytes() > 0);
   subject.forget(client.ptr()->address());

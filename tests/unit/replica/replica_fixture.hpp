@@ -61,10 +61,10 @@ struct replica_fixture : actor_world {
     run();
   }
 
-  message<schema::Responses> response() { return std::get<0>(client->take<message<schema::Responses>>()); }
+  message<schema::CommandReplies> response() { return std::get<0>(client->take<message<schema::CommandReplies>>()); }
 
   uint64_t opened() { return std::get<0>(client->take<message<schema::Opened>>())->getSession(); }
-  message<schema::Answers> answers() { return std::get<0>(client->take<message<schema::Answers>>()); }
+  message<schema::QueryReplies> answers() { return std::get<0>(client->take<message<schema::QueryReplies>>()); }
 
   bool has_proposal() { return leader->has<propose_atom, message<schema::Pvalue>, uint64_t>(); }
   message<schema::Pvalue> proposal() { return std::get<1>(leader->take<propose_atom, message<schema::Pvalue>, uint64_t>()); }
@@ -87,12 +87,12 @@ struct replica_fixture : actor_world {
 
   /// Replies to the oldest AskHighest that the acceptor has received.
   void send_highest(uint32_t acceptor, slot_number slot) {
-    auto [asked] = acceptors[acceptor]->take<message<schema::AskHighest>>();
-    builder<schema::Highest> answer;
-    answer->setAcceptor(acceptor);
-    answer->setRound(asked->getRound());
-    answer->setSlot(slot);
-    acceptors[acceptor].send(subject, answer.finish());
+    auto [request] = acceptors[acceptor]->take<message<schema::AskHighest>>();
+    builder<schema::Highest> reply;
+    reply->setAcceptor(acceptor);
+    reply->setRound(request->getRound());
+    reply->setSlot(slot);
+    acceptors[acceptor].send(subject, reply.finish());
     run();
   }
 
@@ -120,8 +120,8 @@ struct replica_fixture : actor_world {
 };
 
 template <class Message>
-std::string bulk(const Message& x, unsigned i = 0) {
-  return std::string{view(x->getReplies()[i].getBulk())};
+std::string bulk(const Message& content, unsigned i = 0) {
+  return std::string{view(content->getReplies()[i].getBulk())};
 }
 
 } // namespace synod::test

@@ -32,7 +32,7 @@ struct fixture : replica_fixture {
 TEST_CASE_FIXTURE(fixture, "with a local lease, a read asks no acceptor and waits for the proposed slots") {
   report_lease(milliseconds{1000}, 3);
   query({"GET", "k"});
-  CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
   decide(2, {request_of(session, 1, {{"SET", "k", "new"}})});
   CHECK(bulk(answers()) == "new");
   CHECK_FALSE(asks_acceptors());
@@ -45,7 +45,7 @@ TEST_CASE_FIXTURE(fixture, "a leased read waits for the slots in the latest leas
   answers();
   report_lease(milliseconds{1000}, 3);
   query({"GET", "k"});
-  CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica asks acceptors once the lease has expired by the boot clock, even if no timer has fired") {
@@ -53,10 +53,10 @@ TEST_CASE_FIXTURE(fixture, "a replica asks acceptors once the lease has expired 
   outside->boot_time += milliseconds{1000};
   query({"GET", "k"});
   CHECK(asks_acceptors());
-  CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
   send_highest(0, 1);
   send_highest(1, 1);
-  CHECK(client->has<message<schema::Answers>>());
+  CHECK(client->has<message<schema::QueryReplies>>());
   CHECK(number("leased read rounds") == 0);
   CHECK(outside->reported("replica is now reading without a lease: the lease expired"));
   outside->events.clear();

@@ -76,9 +76,9 @@ TEST_CASE_FIXTURE(fixture,
   decide(1, {configuration_request(nodes_of({0, 1, 2, 3}, 1))});
   auto all = proposals();
   REQUIRE(all.size() == 255); // Slots 2 to 256.
-  for (auto& each : all) {
-    CHECK(each->getValue().getRequests().size() == 0);
-    CHECK(each->getConfiguration() == 0);
+  for (auto& item : all) {
+    CHECK(item->getValue().getRequests().size() == 0);
+    CHECK(item->getConfiguration() == 0);
   }
   for (slot_number slot = 2; slot <= 256; ++slot)
     decide(slot);
@@ -94,19 +94,19 @@ TEST_CASE_FIXTURE(fixture,
 TEST_CASE_FIXTURE(fixture, "a configuration that the node requests is proposed once, and the next one after it") {
   start();
   leads(first_ballot);
-  auto asked = configuration_request(nodes_of({0, 1, 2, 3}, 1));
-  caf::anon_send(subject, asked);
-  caf::anon_send(subject, asked);
+  auto request = configuration_request(nodes_of({0, 1, 2, 3}, 1));
+  caf::anon_send(subject, request);
+  caf::anon_send(subject, request);
   run();
   auto all = proposals();
   REQUIRE(all.size() == 1);
   CHECK(all[0]->getValue().getRequests().size() == 1);
   decide(all[0]);
   proposals();
-  caf::anon_send(subject, asked); // Already decided.
+  caf::anon_send(subject, request); // Already decided.
   run();
-  for (auto& each : proposals())
-    CHECK(each->getValue().getRequests().size() == 0);
+  for (auto& proposal : proposals())
+    CHECK(proposal->getValue().getRequests().size() == 0);
   caf::anon_send(subject, configuration_request(nodes_of({0, 1, 2}, 2)));
   pass(milliseconds{2});
   all = proposals();
@@ -124,18 +124,18 @@ TEST_CASE_FIXTURE(fixture, "a read that learns of a new configuration asks its a
   caf::anon_send(subject, peer{3, "acceptor", fourth.ptr()});
   run();
   decide(2, {configuration_request(nodes_of({0, 3, 4}, 1))}); // The read index is now performed.
-  CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
   send_highest(0, 2);
   send_highest(1, 2);
-  CHECK_FALSE(client->has<message<schema::Answers>>()); // Of the new acceptors, only node 0 has replied.
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>()); // Of the new acceptors, only node 0 has replied.
   REQUIRE(fourth->has<message<schema::AskHighest>>());
-  auto [asked] = fourth->take<message<schema::AskHighest>>();
-  builder<schema::Highest> answer;
-  answer->setAcceptor(3);
-  answer->setRound(asked->getRound());
-  fourth.send(subject, answer.finish());
+  auto [request] = fourth->take<message<schema::AskHighest>>();
+  builder<schema::Highest> reply;
+  reply->setAcceptor(3);
+  reply->setRound(request->getRound());
+  fourth.send(subject, reply.finish());
   run();
-  CHECK(client->has<message<schema::Answers>>());
+  CHECK(client->has<message<schema::QueryReplies>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "votes of the old acceptors do not count for learning slots of a new configuration") {

@@ -14,9 +14,9 @@ TEST_CASE_FIXTURE(replica_fixture,
   query({"GET", "k"}, 2);
   query({"GET", "k"}, 3);
   send_highest(0, 1);
-  CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
   send_highest(1, 2);
-  CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
   decide(2, {request_of(session, 1, {{"SET", "k", "new"}})});
   auto first = answers();
   CHECK(first->getNumber() == 1);
@@ -52,9 +52,9 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica sends DecideAgain if it cannot lea
   leads(first_ballot, 5, 5);
   pass(std::chrono::milliseconds{1500});
   CHECK(acceptors[0]->count<message<schema::Learn>>() < 8); // Retries back off.
-  auto [asked] = leader->take<message<schema::DecideAgain>>();
-  CHECK(asked->getFirstSlot() == 1);
-  CHECK(asked->getEndSlot() == 5);
+  auto [request] = leader->take<message<schema::DecideAgain>>();
+  CHECK(request->getFirstSlot() == 1);
+  CHECK(request->getEndSlot() == 5);
   CHECK(outside->reported("replica is now catching up by Learn: decisions are missing"));
   CHECK(outside->reported("replica is now catching up by DecideAgain"));
 }
@@ -135,12 +135,12 @@ TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many u
   unsigned replies = 0;
   uint64_t ack_offset = 0;
   auto take = [&] {
-    while (client->has<message<schema::Answers>>()) {
-      auto answer = answers();
-      CHECK_FALSE(answer->getRefused());
-      CHECK(answer->getFirst() == replies);
-      replies += answer->getAnswered();
-      ack_offset = answer->getAckOffset();
+    while (client->has<message<schema::QueryReplies>>()) {
+      auto reply = answers();
+      CHECK_FALSE(reply->getRefused());
+      CHECK(reply->getFirst() == replies);
+      replies += reply->getReplyCount();
+      ack_offset = reply->getAckOffset();
     }
   };
   take();
@@ -208,7 +208,7 @@ TEST_CASE_FIXTURE(replica_fixture, "late replies to a read round do not count fo
   send_highest(0, 0); // Replies to the retry of the first round.
   send_highest(1, 0);
   send_highest(2, 0);
-  CHECK_FALSE(client->has<message<schema::Answers>>());
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
   CHECK(outside->reported("replica ignored Highest: its round is not in flight"));
 }
 

@@ -49,9 +49,9 @@ TEST_CASE_FIXTURE(replica_fixture, "requests above the waiting limit are refused
   start();
   for (uint64_t cid = 1; cid <= 20; ++cid)
     ask(cid, {{"SET", "k", std::string(500, 'x')}});
-  CHECK(number("bytes outstanding") <= 4000);
-  auto answer = response();
-  CHECK(answer->getRefused());
+  CHECK(number("outstanding bytes") <= 4000);
+  auto reply = response();
+  CHECK(reply->getRefused());
   CHECK(outside->reported("replica refused request: too many bytes of requests are waiting"));
 }
 
@@ -96,7 +96,7 @@ TEST_CASE_FIXTURE(replica_fixture, "after a refusal, later requests are refused 
   CHECK(response()->getRefused());
   ask(2, {{"SET", "k", std::string(3000, 'x')}});
   ask(3, {{"GET", "k"}});
-  CHECK_FALSE(client->has<message<schema::Responses>>());
+  CHECK_FALSE(client->has<message<schema::CommandReplies>>());
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a repeated request is proposed once, and answered to its last sender") {
@@ -111,8 +111,8 @@ TEST_CASE_FIXTURE(replica_fixture, "a repeated request is proposed once, and ans
   run();
   decide(first);
   CHECK_FALSE(has_proposal());
-  CHECK_FALSE(client->has<message<schema::Responses>>());
-  CHECK(again->count<message<schema::Responses>>() == 1);
+  CHECK_FALSE(client->has<message<schema::CommandReplies>>());
+  CHECK(again->count<message<schema::CommandReplies>>() == 1);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "the progress of one session does not postpone the retries of another") {
@@ -219,7 +219,7 @@ TEST_CASE_FIXTURE(replica_fixture, "an ack from a remote leader releases waiting
 namespace {
 
 /// Sends a heartbeat which reports that the disks of acceptors 1 and 2 are full, or that none is.
-void report_full(replica_fixture& x, bool full, ballot active = first_ballot) {
+void report_full(replica_fixture& fixture, bool full, ballot active = first_ballot) {
   builder<schema::Leading> leading;
   write(active, leading->initBallot());
   if (full) {
@@ -227,8 +227,8 @@ void report_full(replica_fixture& x, bool full, ballot active = first_ballot) {
     nodes.set(0, 1);
     nodes.set(1, 2);
   }
-  x.leader.send(x.subject, leading.finish());
-  x.run();
+  fixture.leader.send(fixture.subject, leading.finish());
+  fixture.run();
 }
 
 } // namespace
@@ -241,20 +241,20 @@ TEST_CASE_FIXTURE(replica_fixture, "while disks are full, new requests are refus
   report_full(*this, true);
   CHECK(outside->reported("replica is now refusing writes"));
   ask(2, {{"SET", "k", "2"}});
-  auto answer = response();
-  CHECK(answer->getRefused());
-  CHECK(answer->getFirstCid() == 2);
-  auto why = std::string{answer->getWhy().cStr()};
+  auto reply = response();
+  CHECK(reply->getRefused());
+  CHECK(reply->getFirstCid() == 2);
+  auto why = std::string{reply->getReason().cStr()};
   CHECK(why.find("node-1, node-2") != std::string::npos);
   CHECK(why.find("full") != std::string::npos);
   client.send(subject, open_request(78));
   run();
   auto opened = std::get<0>(client->take<message<schema::Opened>>());
   CHECK(opened->isRefused());
-  CHECK(std::string{opened->getWhy().cStr()} == why);
+  CHECK(std::string{opened->getReason().cStr()} == why);
   ask(1, {{"SET", "k", "1"}}); // A request that was accepted earlier is not refused.
   decide(2, {request_of(session, 1, {{"SET", "k", "1"}})});
-  CHECK(response()->getAnswered() == 1);
+  CHECK(response()->getReplyCount() == 1);
   query({"GET", "k"});
   send_highest(0, 2);
   send_highest(1, 2);
@@ -294,7 +294,7 @@ TEST_CASE_FIXTURE(replica_fixture, "requests are accepted again when the report 
     pass(std::chrono::milliseconds{5100});
   }
   ask(1, {{"SET", "k", "1"}});
-  CHECK_FALSE(client->has<message<schema::Responses>>());
+  CHECK_FALSE(client->has<message<schema::CommandReplies>>());
 }
 
 } // namespace synod::replica_routing_test

@@ -136,7 +136,7 @@ TEST_CASE_FIXTURE(replica_fixture, "the waiting requests of a replaced session a
   CHECK(response()->getSessionEnded());
   CHECK(number("sessions") == 1);
   CHECK(number("requests waiting") == 0);
-  CHECK(number("bytes outstanding") == 0);
+  CHECK(number("outstanding bytes") == 0);
   pass(std::chrono::milliseconds{1000});
   CHECK_FALSE(has_proposal());
   CHECK(number("commands performed") == 0);
@@ -162,11 +162,11 @@ TEST_CASE_FIXTURE(replica_fixture, "commands after a close in the same request a
   client.send(subject, request_of(session, 1, operations));
   run();
   decide(proposal());
-  auto answer = response();
-  REQUIRE(answer->getReplies().size() == 3);
-  CHECK(answer->getReplies()[0].getInteger() == 1);
-  CHECK(answer->getReplies()[1].isStatus());
-  CHECK(answer->getReplies()[2].isError());
+  auto reply = response();
+  REQUIRE(reply->getReplies().size() == 3);
+  CHECK(reply->getReplies()[0].getInteger() == 1);
+  CHECK(reply->getReplies()[1].isStatus());
+  CHECK(reply->getReplies()[2].isError());
   CHECK(number("commands performed") == 2);
   CHECK(number("sessions") == 0);
 }
@@ -235,7 +235,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica that keeps lagging redirects new s
   run();
   CHECK(client->count<message<schema::Opened>>() == 1);
   auto [opened] = client->take<message<schema::Opened>>();
-  CHECK(opened->isBehind());
+  CHECK(opened->isLagging());
   CHECK(opened->getNumber() == 2);
   CHECK(outside->reported("replica refused request: this replica is lagging"));
 }

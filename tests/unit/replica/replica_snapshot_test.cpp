@@ -105,8 +105,8 @@ TEST_CASE_FIXTURE(snapshot_fixture,
   CHECK(number("snapshots taken") >= 2);
   auto durable = number("durable below");
   CHECK(durable > 1);
-  for (auto& each : acceptors)
-    CHECK(last_durable(each)->getBelow() == static_cast<slot_number>(durable));
+  for (auto& acceptor : acceptors)
+    CHECK(last_durable(acceptor)->getBelow() == static_cast<slot_number>(durable));
   CHECK(disk.files().list("/data/replica")->size() == 2);
 }
 
@@ -129,8 +129,8 @@ TEST_CASE_FIXTURE(snapshot_fixture, "a slow disk does not block commands, and ge
 
 TEST_CASE_FIXTURE(snapshot_fixture, "Durable is repeated every second, and sent when an acceptor connects") {
   start();
-  for (auto& each : acceptors)
-    last_durable(each);
+  for (auto& acceptor : acceptors)
+    last_durable(acceptor);
   pass(milliseconds{900});
   CHECK_FALSE(acceptors[0]->has<message<schema::Durable>>());
   pass(milliseconds{200});
@@ -144,12 +144,12 @@ TEST_CASE_FIXTURE(snapshot_fixture, "Durable is repeated every second, and sent 
 TEST_CASE_FIXTURE(snapshot_fixture, "a failed snapshot is logged and retried, and commands continue") {
   start();
   leads(first_ballot);
-  disk.platter.behaviour().error_per_million = 1'000'000;
+  disk.simulated_disk.behaviour().error_per_million = 1'000'000;
   decide_below(20);
   CHECK(number("slot_out") == 20);
   CHECK(outside->logged().find("cannot write a snapshot") != std::string::npos);
   CHECK(outside->ended.empty());
-  disk.platter.behaviour().error_per_million = 0;
+  disk.simulated_disk.behaviour().error_per_million = 0;
   pass(milliseconds{2000});
   CHECK(number("snapshots taken") == 1);
 }
@@ -182,10 +182,10 @@ TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slot
   CHECK(other_outside->reported("replica is now looking for a snapshot: the missing slots were truncated"));
   CHECK(other_outside->reported("replica is now continuing from a snapshot"));
   auto learns_from = [&](slot_number slot) { // The second replica also sends Learn to this probe.
-    auto asked = false;
+    auto request = false;
     while (acceptors[2]->has<message<schema::Learn>>())
-      asked |= std::get<0>(acceptors[2]->take<message<schema::Learn>>())->getFirstSlot() == slot;
-    return asked;
+      request |= std::get<0>(acceptors[2]->take<message<schema::Learn>>())->getFirstSlot() == slot;
+    return request;
   };
   CHECK(learns_from(static_cast<slot_number>(reached)));
   // The session continues with the decisions after the snapshot.
@@ -210,7 +210,7 @@ TEST_CASE_FIXTURE(two_replicas, "during a fetch, a replica asks acceptors to kee
   auto sends_elsewhere = [&](uint64_t number) {
     client.send(subject, open_request(number, false));
     run();
-    return client->has<message<schema::Opened>>() && std::get<0>(client->take<message<schema::Opened>>())->isBehind();
+    return client->has<message<schema::Opened>>() && std::get<0>(client->take<message<schema::Opened>>())->isLagging();
   };
   CHECK(sends_elsewhere(123));
   other_disk->waits = false;
@@ -234,8 +234,8 @@ TEST_CASE_FIXTURE(two_replicas, "installing a snapshot answers performed request
   ask(1000, {{"SET", "k", "v"}}); // Not performed.
   report_truncated(40);
   pass(milliseconds{2000});
-  std::map<uint64_t, message<schema::Responses>> answered;
-  while (client->has<message<schema::Responses>>()) {
+  std::map<uint64_t, message<schema::CommandReplies>> answered;
+  while (client->has<message<schema::CommandReplies>>()) {
     auto each = response();
     answered[each->getSession()] = each;
   }

@@ -1,4 +1,4 @@
-#include "explained.hpp"
+#include "explain_slot.hpp"
 #include "replica/replica_fixture.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
@@ -23,11 +23,11 @@ TEST_CASE_FIXTURE(replica_fixture, "a request is proposed once the local leader 
   ask(1, {{"SET", "k", "v"}, {"GET", "k"}});
   auto pvalue = proposal();
   CHECK(pvalue->getSlot() == 2);
-  CHECK_FALSE(client->has<message<schema::Responses>>());
+  CHECK_FALSE(client->has<message<schema::CommandReplies>>());
   decide(pvalue);
-  auto answer = response();
-  CHECK(std::string{answer->getReplies()[0].getStatus().cStr()} == "OK");
-  CHECK(bulk(answer, 1) == "v");
+  auto reply = response();
+  CHECK(std::string{reply->getReplies()[0].getStatus().cStr()} == "OK");
+  CHECK(bulk(reply, 1) == "v");
   CHECK(outside->events.empty()); // The normal path of a command reports no events.
 }
 
@@ -245,12 +245,12 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica explains when it received a decisi
   leads(first_ballot);
   wall_clock = 5000;
   decide(2, {open_request(78)});
-  CHECK(explained(*this, subject, 2) == "replica: decision heard at ms 5000, slot_out 1");
+  CHECK(explained(*this, subject, 2) == "replica: decision received at ms 5000, slot_out 1");
   wall_clock = 6000;
   decide(2, {open_request(78)}); // A duplicate.
   open();
   auto text = explained(*this, subject, 2);
-  CHECK(text.starts_with("replica: decision heard at ms 5000, performed at ms 6000, ballot "));
+  CHECK(text.starts_with("replica: decision received at ms 5000, performed at ms 6000, ballot "));
   CHECK(text.find(", proposer 0, requests 1, bytes ") != std::string::npos);
   CHECK(text.ends_with("slot_out 3"));
   CHECK(explained(*this, subject, 3) == "replica: slot_out 3");

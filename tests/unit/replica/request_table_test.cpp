@@ -25,10 +25,12 @@ struct fixture : actor_world {
   }
   static message<schema::Request> large(uint64_t cid) { return request_of(70, cid, {{"SET", "k", std::string(3000, 'x')}}); }
 
-  outcome add(const message<schema::Request>& x, bool may_take = true, bool next_cids_known = true) {
-    return subject.add(x, client.ptr(), may_take, next_cids_known);
+  outcome add(const message<schema::Request>& request, bool may_take = true, bool next_cids_known = true) {
+    return subject.add(request, client.ptr(), may_take, next_cids_known);
   }
-  void forward(const message<schema::Request>& x, bool next_cids_known = true) { subject.add(x, nullptr, true, next_cids_known); }
+  void forward(const message<schema::Request>& request, bool next_cids_known = true) {
+    subject.add(request, nullptr, true, next_cids_known);
+  }
 
   /// Dequeues up to `max_count` requests. Returns their first cids, or 0 for an open request.
   std::vector<uint64_t> take(slot_number slot = 0, size_t max_count = SIZE_MAX) {

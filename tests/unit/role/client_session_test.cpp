@@ -43,20 +43,20 @@ void write(capnp::List<schema::Reply>::Builder replies, const std::vector<int64_
     replies[i].setInteger(numbers[i]);
 }
 
-message<schema::Responses> responses(uint64_t session, uint64_t first_cid, const std::vector<int64_t>& numbers) {
-  builder<schema::Responses> built;
+message<schema::CommandReplies> responses(uint64_t session, uint64_t first_cid, const std::vector<int64_t>& numbers) {
+  builder<schema::CommandReplies> built;
   built->setSession(session);
   built->setFirstCid(first_cid);
-  built->setAnswered(static_cast<uint32_t>(numbers.size()));
+  built->setReplyCount(static_cast<uint32_t>(numbers.size()));
   write(built->initReplies(static_cast<unsigned>(numbers.size())), numbers);
   return built.finish();
 }
 
-message<schema::Answers> answers(uint64_t number, uint32_t first, const std::vector<int64_t>& numbers) {
-  builder<schema::Answers> built;
+message<schema::QueryReplies> answers(uint64_t number, uint32_t first, const std::vector<int64_t>& numbers) {
+  builder<schema::QueryReplies> built;
   built->setNumber(number);
   built->setFirst(first);
-  built->setAnswered(static_cast<uint32_t>(numbers.size()));
+  built->setReplyCount(static_cast<uint32_t>(numbers.size()));
   write(built->initReplies(static_cast<unsigned>(numbers.size())), numbers);
   return built.finish();
 }
@@ -70,10 +70,10 @@ struct fixture {
 
   /// Asks for a session and gets it.
   void open(uint64_t id = 77, int64_t ms = 0) {
-    auto asked = subject.next_request(at(ms));
-    REQUIRE(asked);
-    REQUIRE((*asked)->isOpen());
-    subject.on_opened(opened((*asked)->getOpen().getNumber(), id), at(ms), to);
+    auto request = subject.next_request(at(ms));
+    REQUIRE(request);
+    REQUIRE((*request)->isOpen());
+    subject.on_opened(opened((*request)->getOpen().getNumber(), id), at(ms), to);
     REQUIRE(subject.session() == id);
   }
 
@@ -129,12 +129,12 @@ TEST_CASE_FIXTURE(fixture, "replies go to the commands in the order of cids, eac
     submit(i);
   sent();
   CHECK(subject.waiting() == 4);
-  CHECK(subject.on_responses(responses(77, 1, {10, 20}), at(0), to));
+  CHECK(subject.on_command_replies(responses(77, 1, {10, 20}), at(0), to));
   CHECK(to.take() == "1/1=10 1/2=20 ");
-  CHECK(subject.on_responses(responses(77, 1, {10, 20, 30}), at(0), to));
+  CHECK(subject.on_command_replies(responses(77, 1, {10, 20, 30}), at(0), to));
   CHECK(to.take() == "1/3=30 ");
-  CHECK(subject.on_responses(responses(77, 1, {10, 20, 30}), at(0), to));
-  CHECK(subject.on_responses(responses(76, 4, {1}), at(0), to));
+  CHECK(subject.on_command_replies(responses(77, 1, {10, 20, 30}), at(0), to));
+  CHECK(subject.on_command_replies(responses(76, 4, {1}), at(0), to));
   CHECK(to.take().empty());
   CHECK(subject.waiting() == 1);
 }
@@ -144,12 +144,12 @@ TEST_CASE_FIXTURE(fixture, "replies beyond the answered count are ignored") {
   submit(1);
   submit(2);
   sent();
-  builder<schema::Responses> part;
+  builder<schema::CommandReplies> part;
   part->setSession(77);
   part->setFirstCid(1);
-  part->setAnswered(1);
+  part->setReplyCount(1);
   write(part->initReplies(2), {10, 20});
-  subject.on_responses(part.finish(), at(0), to);
+  subject.on_command_replies(part.finish(), at(0), to);
   CHECK(to.take() == "1/1=10 ");
 }
 
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(fixture, "a session is lost if its replica skips replies or an
     submit(1);
     submit(2);
     sent();
-    CHECK_FALSE(subject.on_responses(wrong, at(0), to));
+    CHECK_FALSE(subject.on_command_replies(wrong, at(0), to));
     CHECK(to.take() == "1/1=lost 1/2=lost ");
   }
 }
@@ -177,9 +177,9 @@ TEST_CASE_FIXTURE(fixture, "bytes are outstanding until the last command of thei
   auto all = subject.bytes_at_replica();
   CHECK(all > 0);
   CHECK(subject.outstanding_bytes() == all);
-  subject.on_responses(responses(77, 1, {10}), at(0), to);
+  subject.on_command_replies(responses(77, 1, {10}), at(0), to);
   CHECK(subject.bytes_at_replica() == all);
-  subject.on_responses(responses(77, 2, {20}), at(0), to);
+  subject.on_command_replies(responses(77, 2, {20}), at(0), to);
   CHECK(subject.outstanding_bytes() == 0);
 }
 
@@ -194,9 +194,9 @@ TEST_CASE_FIXTURE(fixture, "commands are refused above the byte limit, and reads
   CHECK_FALSE(read(4));
   CHECK(asked() == "1: 1");
   CHECK_FALSE(read(4));
-  subject.on_responses(responses(77, 1, {1}), at(0), to);
+  subject.on_command_replies(responses(77, 1, {1}), at(0), to);
   CHECK(submit(2));
-  subject.on_answers(answers(1, 0, {1}), at(0), to);
+  subject.on_query_replies(answers(1, 0, {1}), at(0), to);
   CHECK(subject.read_bytes() == 0);
   CHECK(read(4));
 }
@@ -208,7 +208,7 @@ TEST_CASE_FIXTURE(fixture, "reads are refused while max_queries are in flight") 
   }
   CHECK_FALSE(read(5000));
   CHECK_FALSE(read_versions(5000));
-  subject.on_answers(answers(7, 0, {1}), at(0), to);
+  subject.on_query_replies(answers(7, 0, {1}), at(0), to);
   CHECK(to.take() == "1/7=1 ");
   CHECK(read(5000));
 }
@@ -220,7 +220,7 @@ TEST_CASE_FIXTURE(fixture, "a request for versions gets its own query, which is 
   CHECK(asked() == "1: 1");
   CHECK(asked() == "2: 2");
   CHECK(asked() == "nothing");
-  subject.on_answers(answers(1, 0, {7}), at(0), to);
+  subject.on_query_replies(answers(1, 0, {7}), at(0), to);
   CHECK(to.take() == "1/2=7 ");
   CHECK(read_versions(4));
   subject.lose_replica(to);
@@ -247,7 +247,7 @@ TEST_CASE_FIXTURE(fixture, "a backlog is sent in messages of bounded size") {
   CHECK(asked() == "3: 2");
   CHECK(asked() == "nothing");
   CHECK_FALSE(subject.full());
-  subject.on_answers(answers(2, 0, {70}), at(0), to);
+  subject.on_query_replies(answers(2, 0, {70}), at(0), to);
   CHECK(to.take() == "1/6=70 ");
 }
 
@@ -264,7 +264,7 @@ TEST_CASE_FIXTURE(fixture, "a sent command that times out has an unknown outcome
   subject.on_tick(at(5100), to);
   CHECK(to.take().empty());
   sent();
-  subject.on_responses(responses(77, 1, {10, 20}), at(0), to);
+  subject.on_command_replies(responses(77, 1, {10, 20}), at(0), to);
   CHECK(to.take() == "0/0=10 1/2=20 ");
   subject.on_tick(at(9000), to);
   CHECK(to.take().empty());
@@ -288,7 +288,7 @@ TEST_CASE_FIXTURE(fixture, "a command that passes its deadline before it was sen
   subject.on_tick(at(10500), to);
   CHECK(to.take() == "1/3=not-sent ");
   CHECK(sent(10500) == "nothing");
-  subject.on_responses(responses(77, 1, {20}), at(0), to);
+  subject.on_command_replies(responses(77, 1, {20}), at(0), to);
   CHECK(to.take() == "0/0=20 ");
   submit(4, "x", 10500);
   CHECK(sent(10500) == "77: 2+1");
@@ -301,7 +301,7 @@ TEST_CASE_FIXTURE(fixture,
   submit(1);
   sent();
   submit(2);
-  builder<schema::Responses> ended;
+  builder<schema::CommandReplies> ended;
   ended->setSession(77);
   SUBCASE("the replicas ended the session") {
     ended->setSessionEnded(true);
@@ -309,13 +309,13 @@ TEST_CASE_FIXTURE(fixture,
   SUBCASE("a request was refused") {
     ended->setRefused(true);
   }
-  CHECK_FALSE(subject.on_responses(ended.finish(), at(0), to));
+  CHECK_FALSE(subject.on_command_replies(ended.finish(), at(0), to));
   CHECK(to.take() == "1/1=lost ");
   CHECK(subject.session() == 0);
   CHECK(subject.bytes_at_replica() == 0);
   open(78); // At once.
   CHECK(sent() == "78: 1+1");
-  subject.on_responses(responses(78, 1, {20}), at(0), to);
+  subject.on_command_replies(responses(78, 1, {20}), at(0), to);
   CHECK(to.take() == "1/2=20 ");
 }
 
@@ -328,19 +328,19 @@ TEST_CASE_FIXTURE(fixture, "a refused request and its successors were not perfor
   sent();
   submit(4);
   sent();
-  builder<schema::Responses> refused;
+  builder<schema::CommandReplies> refused;
   refused->setSession(77);
   refused->setRefused(true);
   SUBCASE("the refused request has no replies") {
     refused->setFirstCid(2);
-    CHECK_FALSE(subject.on_responses(refused.finish(), at(0), to));
+    CHECK_FALSE(subject.on_command_replies(refused.finish(), at(0), to));
     CHECK(to.take() == "1/1=lost 1/2=refused 1/3=refused 1/4=refused ");
   }
   SUBCASE("a refusal of answered commands leaves the outcome unknown") {
-    subject.on_responses(responses(77, 1, {10, 20}), at(0), to);
+    subject.on_command_replies(responses(77, 1, {10, 20}), at(0), to);
     to.take();
     refused->setFirstCid(2);
-    CHECK_FALSE(subject.on_responses(refused.finish(), at(0), to));
+    CHECK_FALSE(subject.on_command_replies(refused.finish(), at(0), to));
     CHECK(to.take() == "1/3=lost 1/4=lost ");
   }
   CHECK(subject.waiting() == 0);
@@ -362,12 +362,12 @@ TEST_CASE_FIXTURE(fixture, "losing the replica loses the session, and unanswered
   CHECK(asked() == "3: 1");
   CHECK(asked() == "nothing");
   open(78);
-  // A late answer from the first replica, which may be stale.
-  subject.on_answers(answers(1, 0, {10}), at(0), to);
+  // A late reply from the first replica, which may be stale.
+  subject.on_query_replies(answers(1, 0, {10}), at(0), to);
   CHECK(to.take().empty());
-  subject.on_answers(answers(2, 0, {20}), at(0), to);
+  subject.on_query_replies(answers(2, 0, {20}), at(0), to);
   CHECK(to.take() == "1/2=20 ");
-  subject.on_answers(answers(3, 0, {30}), at(0), to);
+  subject.on_query_replies(answers(3, 0, {30}), at(0), to);
   CHECK(to.take() == "1/3=30 ");
   CHECK(subject.read_bytes() == 0);
 }
@@ -434,10 +434,10 @@ TEST_CASE_FIXTURE(fixture, "an idle session is kept alive") {
 
 TEST_CASE_FIXTURE(fixture, "a new session replaces the last lost one") {
   auto opening = [&](int64_t ms) {
-    auto asked = subject.next_request(at(ms));
-    REQUIRE(asked);
-    REQUIRE((*asked)->isOpen());
-    return std::pair{(*asked)->getOpen().getNumber(), (*asked)->getOpen().getReplaces()};
+    auto request = subject.next_request(at(ms));
+    REQUIRE(request);
+    REQUIRE((*request)->isOpen());
+    return std::pair{(*request)->getOpen().getNumber(), (*request)->getOpen().getReplaces()};
   };
   auto first = opening(0);
   CHECK(first.second == 0);
@@ -460,10 +460,10 @@ TEST_CASE_FIXTURE(fixture, "a new session replaces the last lost one") {
   CHECK(again.first == second.first);
   CHECK(again.second == 77);
   subject.on_opened(opened(again.first, 78), at(300), to);
-  builder<schema::Responses> ended;
+  builder<schema::CommandReplies> ended;
   ended->setSession(78);
   ended->setSessionEnded(true);
-  CHECK_FALSE(subject.on_responses(ended.finish(), at(0), to));
+  CHECK_FALSE(subject.on_command_replies(ended.finish(), at(0), to));
   CHECK(opening(400).second == 78);
 }
 
@@ -472,17 +472,17 @@ TEST_CASE_FIXTURE(fixture, "a query is answered in parts, refused, or times out"
     read(i);
   CHECK(asked() == "1: 3");
   SUBCASE("in parts") {
-    subject.on_answers(answers(1, 0, {10, 20}), at(0), to);
+    subject.on_query_replies(answers(1, 0, {10, 20}), at(0), to);
     CHECK(to.take() == "1/1=10 1/2=20 ");
     CHECK(subject.read_bytes() > 0);
-    subject.on_answers(answers(1, 2, {30}), at(0), to);
+    subject.on_query_replies(answers(1, 2, {30}), at(0), to);
     CHECK(to.take() == "1/3=30 ");
   }
   SUBCASE("refused") {
-    builder<schema::Answers> refused;
+    builder<schema::QueryReplies> refused;
     refused->setNumber(1);
     refused->setRefused(true);
-    subject.on_answers(refused.finish(), at(0), to);
+    subject.on_query_replies(refused.finish(), at(0), to);
     CHECK(to.take() == "1/1=read-refused 1/2=read-refused 1/3=read-refused ");
   }
   SUBCASE("too late") {
@@ -490,7 +490,7 @@ TEST_CASE_FIXTURE(fixture, "a query is answered in parts, refused, or times out"
     CHECK(to.take().empty());
     subject.on_tick(at(5000), to);
     CHECK(to.take() == "1/1=not-read 1/2=not-read 1/3=not-read ");
-    subject.on_answers(answers(1, 0, {10}), at(0), to);
+    subject.on_query_replies(answers(1, 0, {10}), at(0), to);
     CHECK(to.take().empty());
   }
   CHECK(subject.read_bytes() == 0);
@@ -514,11 +514,11 @@ TEST_CASE_FIXTURE(fixture, "answers after lost ones are ignored, and each read i
   for (uint64_t i = 1; i <= 5; ++i)
     read(i);
   CHECK(asked() == "1: 5");
-  subject.on_answers(answers(1, 0, {10}), at(0), to);
+  subject.on_query_replies(answers(1, 0, {10}), at(0), to);
   CHECK(to.take() == "1/1=10 ");
-  subject.on_answers(answers(1, 3, {40, 50}), at(0), to);
+  subject.on_query_replies(answers(1, 3, {40, 50}), at(0), to);
   CHECK(to.take().empty());
-  subject.on_answers(answers(1, 0, {10, 20, 30}), at(0), to);
+  subject.on_query_replies(answers(1, 0, {10, 20, 30}), at(0), to);
   CHECK(to.take() == "1/2=20 1/3=30 ");
   subject.on_tick(at(6000), to);
   CHECK(to.take() == "1/4=not-read 1/5=not-read ");
@@ -529,7 +529,7 @@ TEST_CASE_FIXTURE(fixture, "a query's timeout fails only its unanswered reads") 
   read(1);
   read(2);
   asked();
-  subject.on_answers(answers(1, 0, {10}), at(0), to);
+  subject.on_query_replies(answers(1, 0, {10}), at(0), to);
   to.take();
   subject.on_tick(at(6000), to);
   CHECK(to.take() == "1/2=not-read ");
@@ -542,30 +542,30 @@ TEST_CASE_FIXTURE(fixture, "a refusal for full disks carries its reason, with an
   sent();
   submit(2);
   sent();
-  builder<schema::Responses> refused;
+  builder<schema::CommandReplies> refused;
   refused->setSession(77);
   refused->setRefused(true);
   refused->setFirstCid(2);
-  refused->setWhy("the disks are full");
-  CHECK_FALSE(subject.on_responses(refused.finish(), at(0), to));
+  refused->setReason("the disks are full");
+  CHECK_FALSE(subject.on_command_replies(refused.finish(), at(0), to));
   CHECK(to.take() == "1/1=lost:the disks are full 1/2=refused:the disks are full ");
   submit(3);
   submit(4);
-  auto asked = subject.next_request(at(10));
-  REQUIRE(asked);
-  auto number = (*asked)->getOpen().getNumber();
+  auto request = subject.next_request(at(10));
+  REQUIRE(request);
+  auto number = (*request)->getOpen().getNumber();
   builder<schema::Opened> none;
   none->setNumber(number);
   none->setRefused();
   SUBCASE("a refusal with a reason fails the waiting commands") {
-    none->setWhy("the disks are full");
+    none->setReason("the disks are full");
     subject.on_opened(none.finish(), at(10), to);
     CHECK(to.take() == "1/3=refused:the disks are full 1/4=refused:the disks are full ");
     CHECK(subject.waiting() == 0);
     submit(5);
-    asked = subject.next_request(at(2000));
-    REQUIRE(asked);
-    CHECK((*asked)->getOpen().getNumber() == number);
+    request = subject.next_request(at(2000));
+    REQUIRE(request);
+    CHECK((*request)->getOpen().getNumber() == number);
     subject.on_opened(opened(number, 78), at(2000), to);
     CHECK(sent(2000) == "78: 1+1");
   }
@@ -574,7 +574,7 @@ TEST_CASE_FIXTURE(fixture, "a refusal for full disks carries its reason, with an
     builder<schema::Opened> other;
     other->setNumber(number + 2);
     other->setRefused();
-    other->setWhy("the disks are full");
+    other->setReason("the disks are full");
     subject.on_opened(other.finish(), at(10), to);
     CHECK(to.take().empty());
     CHECK(subject.waiting() == 2);
@@ -613,11 +613,11 @@ struct keeping_fixture : fixture {
     subject.begin();
   }
   void refuse(uint64_t first_cid, int64_t ms) {
-    builder<schema::Responses> built;
+    builder<schema::CommandReplies> built;
     built->setSession(77);
     built->setFirstCid(first_cid);
     built->setRefused(true);
-    CHECK(subject.on_responses(built.finish(), at(ms), to));
+    CHECK(subject.on_command_replies(built.finish(), at(ms), to));
   }
 };
 
@@ -626,9 +626,9 @@ struct keeping_fixture : fixture {
 TEST_CASE_FIXTURE(keeping_fixture, "a session that keeps results is opened when an operation needs it") {
   CHECK(sent() == "nothing");
   submit(1);
-  auto asked = subject.next_request(at(0));
-  REQUIRE(asked);
-  CHECK((*asked)->getOpen().getKeepResults());
+  auto request = subject.next_request(at(0));
+  REQUIRE(request);
+  CHECK((*request)->getOpen().getKeepResults());
 }
 
 TEST_CASE_FIXTURE(keeping_fixture, "unanswered requests go to the next replica, and each operation gets one reply") {
@@ -644,11 +644,11 @@ TEST_CASE_FIXTURE(keeping_fixture, "unanswered requests go to the next replica, 
   CHECK(sent() == "77: 2+1");
   CHECK(sent() == "77: 3+1");
   CHECK(sent() == "nothing");
-  subject.on_responses(responses(77, 2, {20}), at(0), to); // A late reply from the first replica.
+  subject.on_command_replies(responses(77, 2, {20}), at(0), to); // A late reply from the first replica.
   CHECK(to.take().empty());
-  subject.on_responses(responses(77, 1, {10}), at(0), to);
-  subject.on_responses(responses(77, 1, {10, 20}), at(0), to);
-  subject.on_responses(responses(77, 2, {20, 30}), at(0), to);
+  subject.on_command_replies(responses(77, 1, {10}), at(0), to);
+  subject.on_command_replies(responses(77, 1, {10, 20}), at(0), to);
+  subject.on_command_replies(responses(77, 2, {20, 30}), at(0), to);
   CHECK(to.take() == "1/1=10 1/2=20 1/3=30 ");
   CHECK(subject.idle());
   CHECK(subject.outstanding_bytes() == 0);
@@ -661,11 +661,11 @@ TEST_CASE_FIXTURE(keeping_fixture, "a submission is sent in one request, within 
   open();
   CHECK(sent() == "77: 1+3");
   CHECK(sent() == "nothing");
-  subject.on_responses(responses(77, 1, {1}), at(0), to);
+  subject.on_command_replies(responses(77, 1, {1}), at(0), to);
   CHECK(sent() == "77: 4+2");
-  subject.on_responses(responses(77, 2, {2, 3, 4}), at(0), to);
+  subject.on_command_replies(responses(77, 2, {2, 3, 4}), at(0), to);
   CHECK(sent() == "nothing");
-  subject.on_responses(responses(77, 5, {5}), at(0), to);
+  subject.on_command_replies(responses(77, 5, {5}), at(0), to);
   CHECK(sent() == "77: 6+5"); // A single submission may exceed the limit.
   CHECK(to.take() == "1/1=1 1/2=2 1/3=3 1/11=4 1/12=5 ");
 }
@@ -690,10 +690,10 @@ TEST_CASE_FIXTURE(keeping_fixture, "only refused queries are resent after a paus
   read_together(2, 1);
   CHECK(asked() == "1: 1");
   CHECK(asked() == "2: 1");
-  builder<schema::Answers> refused;
+  builder<schema::QueryReplies> refused;
   refused->setNumber(1);
   refused->setRefused(true);
-  subject.on_answers(refused.finish(), at(0), to);
+  subject.on_query_replies(refused.finish(), at(0), to);
   CHECK(asked(99) == "nothing");
   CHECK(asked(100) == "1: 1");
   CHECK(asked(100) == "nothing");
@@ -703,13 +703,13 @@ TEST_CASE_FIXTURE(keeping_fixture, "only refused queries are resent after a paus
 TEST_CASE_FIXTURE(keeping_fixture, "all replies to one submission of reads come from the same replica") {
   read_together(1, 2);
   CHECK(asked() == "1: 2");
-  subject.on_answers(answers(1, 0, {10}), at(0), to);
+  subject.on_query_replies(answers(1, 0, {10}), at(0), to);
   CHECK(to.take() == "1/1=10 ");
   use_next_replica();
   CHECK(asked() == "2: 2");
-  subject.on_answers(answers(1, 1, {20}), at(0), to);
+  subject.on_query_replies(answers(1, 1, {20}), at(0), to);
   CHECK(to.take().empty());
-  subject.on_answers(answers(2, 0, {11, 21}), at(0), to);
+  subject.on_query_replies(answers(2, 0, {11, 21}), at(0), to);
   CHECK(to.take() == "1/1=11 1/2=21 ");
   CHECK(subject.idle());
 }
@@ -719,10 +719,10 @@ TEST_CASE_FIXTURE(keeping_fixture, "when a session expires, sent operations are 
   submit_together(11, 2);
   open();
   CHECK(sent() == "77: 1+3");
-  builder<schema::Responses> ended;
+  builder<schema::CommandReplies> ended;
   ended->setSession(77);
   ended->setSessionEnded(true);
-  CHECK_FALSE(subject.on_responses(ended.finish(), at(0), to));
+  CHECK_FALSE(subject.on_command_replies(ended.finish(), at(0), to));
   CHECK(to.take() == "1/1=lost ");
   open(78);
   CHECK(sent() == "78: 1+2");
@@ -730,10 +730,10 @@ TEST_CASE_FIXTURE(keeping_fixture, "when a session expires, sent operations are 
 
 TEST_CASE_FIXTURE(keeping_fixture, "waiting operations fail when the replicas' session limit is reached") {
   submit(1);
-  auto asked = subject.next_request(at(0));
-  REQUIRE(asked);
+  auto request = subject.next_request(at(0));
+  REQUIRE(request);
   builder<schema::Opened> full;
-  full->setNumber((*asked)->getOpen().getNumber());
+  full->setNumber((*request)->getOpen().getNumber());
   full->setTooMany();
   subject.on_opened(full.finish(), at(0), to);
   CHECK(to.take() == "1/1=too-many ");

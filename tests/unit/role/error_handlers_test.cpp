@@ -21,11 +21,11 @@ public:
 
   behavior_type make_behavior() override {
     return {
-      [this](const peer& x) {
-        if (x.role == "poison")
+      [this](const peer& change) {
+        if (change.role == "poison")
           throw std::runtime_error{"cannot take it"};
-        if (x.handle) // The peer has no handler for this message.
-          send(caf::actor_cast<replica_actor>(x.handle), follow_atom_v, uint64_t{1});
+        if (change.handle) // The peer has no handler for this message.
+          send(caf::actor_cast<replica_actor>(change.handle), follow_atom_v, uint64_t{1});
       },
       [this](status_atom) {
         return role_status(name_.c_str(), {{"count", int64_t{1}}});

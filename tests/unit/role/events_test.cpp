@@ -29,7 +29,7 @@ TEST_CASE_FIXTURE(actor_world, "events are reported only at the log level debug"
   struct logging_environment : test_environment {
     using test_environment::test_environment;
     bool wants_events() override { return environment::wants_events(); }
-    void report(const event& x) override { environment::report(x); }
+    void report(const event& reported) override { environment::report(reported); }
   } host{system};
   CHECK(!event_reporter{host, "leader"}.enabled());
   host.log().set_level(spdlog::level::debug);

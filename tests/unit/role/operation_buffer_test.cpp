@@ -53,9 +53,9 @@ TEST_CASE("memory of dropped operations is released even if the buffer never bec
   auto operations = request->getCommands().getOperations();
   REQUIRE(operations.getCount() == 20);
   for (unsigned i = 0; i < 20; ++i) {
-    auto asked = operation_of(operations, i);
-    CHECK(asked.texts()[1] == std::to_string(1980 + i));
-    CHECK(asked.texts()[2].size() == ((1980 + i) % 3 == 0 ? large.size() : 0));
+    auto query = operation_of(operations, i);
+    CHECK(query.texts()[1] == std::to_string(1980 + i));
+    CHECK(query.texts()[2].size() == ((1980 + i) % 3 == 0 ? large.size() : 0));
   }
   CHECK(subject.empty());
 }

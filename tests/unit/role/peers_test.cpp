@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(fixture, "copies share their flow control") {
   CHECK(copy.max_unacknowledged_bytes() == 80);
 }
 
-TEST_CASE_FIXTURE(fixture, "new credit is reported once, and only after a message was rejected") {
+TEST_CASE_FIXTURE(fixture, "new credit is reported once, and only after a message was refused") {
   subject.renew({1, "acceptor", first.ptr()});
   uint64_t ack_offset = 0;
   CHECK(admit(1, 90, ack_offset));

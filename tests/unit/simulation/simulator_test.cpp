@@ -61,9 +61,9 @@ TEST_CASE("faults are chosen by name") {
   CHECK(parse_faults("drop,meteor", chosen) == "unknown fault 'meteor'");
   CHECK(parse_faults("", chosen).has_value());
   CHECK(parse_faults("drop,", chosen).has_value());
-  for (auto& each : fault_descriptions()) {
-    CHECK(!parse_faults(each.name, chosen));
-    CHECK(to_string(chosen) == each.name);
+  for (auto& description : fault_descriptions()) {
+    CHECK(!parse_faults(description.name, chosen));
+    CHECK(to_string(chosen) == description.name);
   }
 }
 

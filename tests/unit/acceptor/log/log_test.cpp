@@ -16,7 +16,7 @@ struct fixture {
     return {*files, {"/log", "test", "a", segment_bytes}};
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files;
 };
 
@@ -171,27 +171,27 @@ namespace {
 
 struct releasing_fixture : fixture {
   /// Appends until a new segment starts, and writes all records. Returns the new segment's number.
-  uint64_t fill(opened_log& x) {
-    auto number = x.log->append(record_kind::pvalue, numbered(++last)).where.segment;
+  uint64_t fill(opened_log& opened) {
+    auto number = opened.log->append(record_kind::pvalue, numbered(++last)).where.segment;
     uint64_t entered = number;
     while (entered == number)
-      entered = x.log->append(record_kind::pvalue, numbered(++last)).where.segment;
-    REQUIRE(!x.log->settle());
+      entered = opened.log->append(record_kind::pvalue, numbered(++last)).where.segment;
+    REQUIRE(!opened.log->settle());
     return entered;
   }
 
-  void release(opened_log& x, uint64_t segment) {
-    x.log->release_before(segment);
-    auto work = x.log->next_release();
+  void release(opened_log& opened, uint64_t segment) {
+    opened.log->release_before(segment);
+    auto work = opened.log->next_release();
     REQUIRE(work);
     REQUIRE(!work->run());
-    x.log->released();
-    CHECK_FALSE(x.log->next_release());
+    opened.log->released();
+    CHECK_FALSE(opened.log->next_release());
   }
 
   size_t segments() {
     auto names = *files->list("/log");
-    return static_cast<size_t>(std::count_if(names.begin(), names.end(), [](auto& x) { return x.ends_with(".log"); }));
+    return static_cast<size_t>(std::count_if(names.begin(), names.end(), [](auto& name) { return name.ends_with(".log"); }));
   }
 
   int64_t last = 0;
@@ -265,28 +265,28 @@ TEST_CASE_FIXTURE(releasing_fixture, "the segment that is written to is never re
 }
 
 TEST_CASE_FIXTURE(releasing_fixture, "a release does not add a segment whose preparation failed to the extent") {
-  simulation::platter other{1, 7};
+  simulation::simulated_disk other{1, 7};
   files = other.plug();
   log_segments::options options{"/log", "test", "a", 64 << 10};
   last = 0;
   {
-    opened_log x{*files, options};
-    REQUIRE(x.log);
-    auto kept_from = fill(x);
-    while (x.log->last_segment() == kept_from)
-      x.log->append(record_kind::pvalue, numbered(++last));
-    while (auto write = x.log->next_write()) {
+    opened_log opened{*files, options};
+    REQUIRE(opened.log);
+    auto kept_from = fill(opened);
+    while (opened.log->last_segment() == kept_from)
+      opened.log->append(record_kind::pvalue, numbered(++last));
+    while (auto write = opened.log->next_write()) {
       REQUIRE(!write->append());
-      x.log->written();
+      opened.log->written();
     }
-    auto segment = x.log->next_segment();
+    auto segment = opened.log->next_segment();
     REQUIRE(segment);
-    x.log->release_before(kept_from);
-    CHECK_FALSE(x.log->next_release()); // The outcome of the preparation is unknown.
+    opened.log->release_before(kept_from);
+    CHECK_FALSE(opened.log->next_release()); // The outcome of the preparation is unknown.
     other.fill(0);
     CHECK(is_disk_full(segment->run()));
-    x.log->segment_failed();
-    auto release = x.log->next_release();
+    opened.log->segment_failed();
+    auto release = opened.log->next_release();
     REQUIRE(release);
     REQUIRE(!release->run());
   }
@@ -298,22 +298,22 @@ TEST_CASE_FIXTURE(releasing_fixture, "a release does not add a segment whose pre
 
 TEST_CASE_FIXTURE(releasing_fixture, "the log survives a power failure while segments are released or reused") {
   for (uint64_t operations = 0; operations < 40; ++operations) {
-    simulation::platter other{operations, 7};
+    simulation::simulated_disk other{operations, 7};
     files = other.plug();
     log_segments::options options{"/log", "test", "a", 64 << 10};
     last = 0;
     int64_t durable = 0;
     {
-      opened_log x{*files, options};
-      REQUIRE(x.log);
-      fill(x), fill(x);
-      auto kept_from = fill(x);
+      opened_log opened{*files, options};
+      REQUIRE(opened.log);
+      fill(opened), fill(opened);
+      auto kept_from = fill(opened);
       durable = last;
       other.unplug_after(operations);
-      x.log->release_before(kept_from);
-      if (auto work = x.log->next_release(); work && !work->run())
-        x.log->released();
-      if (auto segment = x.log->next_segment())
+      opened.log->release_before(kept_from);
+      if (auto work = opened.log->next_release(); work && !work->run())
+        opened.log->released();
+      if (auto segment = opened.log->next_segment())
         static_cast<void>(segment->run());
     }
     other.cut_power();
@@ -340,7 +340,7 @@ TEST_CASE_FIXTURE(fixture, "on a full disk, records wait for their segment until
   while (log.last_segment() == 1)
     log.append(record_kind::pvalue, numbered(++last));
   REQUIRE(!log.settle());
-  CHECK_FALSE(log.has_space(record_kind::collected, 100, false));
+  CHECK_FALSE(log.has_space(record_kind::truncation, 100, false));
   SUBCASE("space is freed") {
     on.fill(std::nullopt);
     log.try_segment_again();
@@ -370,8 +370,8 @@ TEST_CASE_FIXTURE(fixture, "while a segment is missing, pvalues leave half of th
   CHECK(fits(record_kind::promise));
   write_until(49 << 10);
   CHECK_FALSE(fits(record_kind::promise));
-  CHECK(fits(record_kind::collected));
-  CHECK_FALSE(log.has_space(record_kind::collected, 16 << 10, false));
+  CHECK(fits(record_kind::truncation));
+  CHECK_FALSE(log.has_space(record_kind::truncation, 16 << 10, false));
 }
 
 } // namespace synod::log_test

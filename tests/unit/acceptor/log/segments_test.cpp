@@ -15,7 +15,7 @@ namespace {
 struct fixture {
   void make(const std::string& name) { REQUIRE(!write_atomically(*files, "/log/" + name, std::vector<std::byte>(4096))); }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
   log_segments segments{{"/log", "test", "a", 8192}};
 };
@@ -81,7 +81,7 @@ TEST_CASE_FIXTURE(fixture, "a new segment has the requested size and contains ze
   CHECK((*file)->size() == 3u << 20);
   std::vector<std::byte> bytes(3u << 20, std::byte{1});
   REQUIRE(!(*file)->read(0, bytes));
-  CHECK(std::all_of(bytes.begin(), bytes.end(), [](auto x) { return x == std::byte{0}; }));
+  CHECK(std::all_of(bytes.begin(), bytes.end(), [](auto byte) { return byte == std::byte{0}; }));
 }
 
 TEST_CASE_FIXTURE(fixture, "errors for a wrong version or node name the found and the expected value") {

@@ -12,14 +12,14 @@ namespace {
 
 struct fixture {
   changed_configuration ask(void (*what)(schema::Change::Builder)) {
-    builder<schema::Change> asked;
-    what(*asked);
-    auto built = asked.finish();
-    return change(now, *built, [this](const std::string& name) { return guest.name == name ? &guest : nullptr; });
+    builder<schema::Change> request;
+    what(*request);
+    auto built = request.finish();
+    return change(now, *built, [this](const std::string& name) { return joiner.name == name ? &joiner : nullptr; });
   }
 
   configuration now = nodes_of({0, 1, 2}, 4);
-  member guest{9, "new", "host", 7309, {"acceptor", "leader", "replica"}, 0};
+  member joiner{9, "new", "host", 7309, {"acceptor", "leader", "replica"}, 0};
 };
 
 bool has(const std::optional<std::string>& text, const std::string& part) {
@@ -29,7 +29,7 @@ bool has(const std::optional<std::string>& text, const std::string& part) {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "a joined node is added with the address from its hello") {
-  auto made = ask([](schema::Change::Builder x) { x.setAddNode("new"); });
+  auto made = ask([](schema::Change::Builder change) { change.setAddNode("new"); });
   REQUIRE_FALSE(made.refusal);
   CHECK(made.next.number() == 5);
   CHECK(made.next.nodes().size() == 4);
@@ -40,33 +40,33 @@ TEST_CASE_FIXTURE(fixture, "a joined node is added with the address from its hel
 }
 
 TEST_CASE_FIXTURE(fixture, "an invalid change is refused with the reason") {
-  CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("other"); }).refusal, "node 'other' has not joined"));
-  CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("node-1"); }).refusal, "is already a member"));
-  CHECK(has(ask([](schema::Change::Builder x) { x.setRemoveNode("new"); }).refusal,
+  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("other"); }).refusal, "node 'other' has not joined"));
+  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("node-1"); }).refusal, "is already a member"));
+  CHECK(has(ask([](schema::Change::Builder change) { change.setRemoveNode("new"); }).refusal,
             "unknown node 'new'; members are: node-0, node-1, node-2"));
-  CHECK(has(ask([](schema::Change::Builder x) { x.setMoveLeader(); }).refusal, "not a configuration change"));
-  guest.id = 2;
-  CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("new"); }).refusal, "has id 2, like node 'node-2'"));
+  CHECK(has(ask([](schema::Change::Builder change) { change.setMoveLeader(); }).refusal, "not a configuration change"));
+  joiner.id = 2;
+  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("new"); }).refusal, "has id 2, like node 'node-2'"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a node replaces another node in one configuration") {
-  auto made = ask([](schema::Change::Builder x) {
-    x.initReplaceNode().setNode("node-1");
-    x.getReplaceNode().setBy("new");
+  auto made = ask([](schema::Change::Builder change) {
+    change.initReplaceNode().setNode("node-1");
+    change.getReplaceNode().setBy("new");
   });
   REQUIRE_FALSE(made.refusal);
   CHECK(made.next.acceptors() == node_set{0, 2, 9});
   CHECK(made.next.removed() == node_set{1});
   now = made.next;
-  guest.id = 1;
-  guest.name = "again";
-  guest.port = 7310;
-  CHECK(has(ask([](schema::Change::Builder x) { x.setAddNode("again"); }).refusal, "of a node that was removed"));
+  joiner.id = 1;
+  joiner.name = "again";
+  joiner.port = 7310;
+  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("again"); }).refusal, "of a node that was removed"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a node's address can change to a valid, unused address") {
-  auto to = [](schema::Change::Builder x) {
-    auto moved = x.initSetAddress();
+  auto to = [](schema::Change::Builder change) {
+    auto moved = change.initSetAddress();
     moved.setNode("node-1");
     moved.setHost("elsewhere");
     moved.setPort(7);
@@ -76,28 +76,29 @@ TEST_CASE_FIXTURE(fixture, "a node's address can change to a valid, unused addre
   CHECK(made.next.find(1)->host == "elsewhere");
   now = made.next;
   CHECK(has(ask(to).refusal, "is already at elsewhere:7"));
-  CHECK(has(ask([](schema::Change::Builder x) {
-              auto moved = x.initSetAddress();
+  CHECK(has(ask([](schema::Change::Builder change) {
+              auto moved = change.initSetAddress();
               moved.setNode("node-2");
               moved.setHost("elsewhere");
               moved.setPort(7);
             }).refusal,
             "node 'node-1' is at elsewhere:7"));
-  CHECK(has(ask([](schema::Change::Builder x) {
-              auto moved = x.initSetAddress();
+  CHECK(has(ask([](schema::Change::Builder change) {
+              auto moved = change.initSetAddress();
               moved.setNode("node-2");
               moved.setHost("0.0.0.0");
               moved.setPort(7);
             }).refusal,
             "expected an address"));
-  CHECK(has(ask([](schema::Change::Builder x) { x.initSetAddress().setNode("node-1"); }).refusal, "expected an address"));
+  CHECK(
+    has(ask([](schema::Change::Builder change) { change.initSetAddress().setNode("node-1"); }).refusal, "expected an address"));
 }
 
 TEST_CASE("the last acceptor cannot be removed") {
   configuration one{0, {{1, "a", "h", 1, {"acceptor"}, 0}, {2, "b", "h", 2, {"leader", "replica"}, 0}}};
-  builder<schema::Change> asked;
-  asked->setRemoveNode("a");
-  auto built = asked.finish();
+  builder<schema::Change> request;
+  request->setRemoveNode("a");
+  auto built = request.finish();
   CHECK(has(change(one, *built, [](auto&) { return nullptr; }).refusal, "a replica, a leader and an acceptor must be left"));
 }
 

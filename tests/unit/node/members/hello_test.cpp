@@ -41,7 +41,7 @@ struct side {
 
 private:
   std::string name_;
-  simulation::platter on_{1, 0};
+  simulation::simulated_disk on_{1, 0};
   std::unique_ptr<disk> files_;
 };
 
@@ -61,9 +61,9 @@ TEST_CASE("new nodes accept each other and report the data directories that they
 
 TEST_CASE("only an accepting hello is marked as carrying roles") {
   side a{"a", 5};
-  CHECK_FALSE(a.subject->opening()->getTakes());
+  CHECK_FALSE(a.subject->opening()->getAccepts());
   auto accepting = a.subject->accepting({"leader", "acceptor"});
-  CHECK(accepting->getTakes());
+  CHECK(accepting->getAccepts());
   CHECK(accepting->getRoles()[1] == "acceptor");
 }
 
@@ -98,10 +98,13 @@ TEST_CASE("a node with another cluster name, other members or an unlisted name i
     return config;
   };
   side a{"a", 5};
-  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.name = "other"; })}), "cluster 'other'"));
-  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.nodes[2].roles = {"gateway"}; })}), "the cluster files differ"));
-  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& x) { x.origin = "backup 1"; })}), "the data directories differ"));
-  CHECK(has(a.refusal_for({"z", 7, changed([](cluster& x) { x.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& config) { config.name = "other"; })}), "cluster 'other'"));
+  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& config) { config.nodes[2].roles = {"gateway"}; })}),
+            "the cluster files differ"));
+  CHECK(
+    has(a.refusal_for({"b", 7, changed([](cluster& config) { config.origin = "backup 1"; })}), "the data directories differ"));
+  CHECK(
+    has(a.refusal_for({"z", 7, changed([](cluster& config) { config.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
   CHECK(has(a.refusal_for(a), "'a' is not listed as a peer"));
 }
 
@@ -120,7 +123,7 @@ TEST_CASE("nodes with later configurations, joining nodes and removed nodes are 
   auto initial = three_and_a_gateway();
   auto later = std::make_shared<cluster>(*initial);
   auto nodes = later->members().latest().nodes();
-  std::erase_if(nodes, [](auto& x) { return x.name == "c"; });
+  std::erase_if(nodes, [](auto& node) { return node.name == "c"; });
   nodes.push_back({78, "d", "127.0.0.1", 7309, {"acceptor", "leader", "replica"}, 1});
   later->decided = later->members();
   later->decided.add({1, nodes}, 300);

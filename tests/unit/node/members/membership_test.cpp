@@ -29,7 +29,7 @@ struct fixture {
   /// Returns configurations in which d replaces c.
   configurations later() const {
     auto nodes = file.members().latest().nodes();
-    std::erase_if(nodes, [](auto& x) { return x.name == "c"; });
+    std::erase_if(nodes, [](auto& node) { return node.name == "c"; });
     nodes.push_back({77, "d", "host-d", 7309, {"acceptor", "leader", "replica"}, 1});
     auto all = file.members();
     all.add({1, nodes}, 300);
@@ -42,7 +42,7 @@ struct fixture {
     return found;
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
   cluster file;
   membership subject;
@@ -97,7 +97,7 @@ TEST_CASE_FIXTURE(fixture, "peers come from the decided configuration, the local
 TEST_CASE_FIXTURE(fixture, "differences between the cluster file and the decided configuration are reported") {
   subject.learn(later());
   CHECK(subject.contradiction(file).value().find("names node 'c', which is not in configuration 1") != std::string::npos);
-  std::erase_if(file.nodes, [](auto& x) { return x.name == "c"; });
+  std::erase_if(file.nodes, [](auto& node) { return node.name == "c"; });
   CHECK(subject.contradiction(file).value().find("has node 'd', which the cluster file does not name") != std::string::npos);
   file.nodes[0].address.port = 1;
   auto moved = subject.address_mismatches(file, 0);
@@ -145,8 +145,8 @@ TEST_CASE_FIXTURE(fixture, "configurations of another cluster with the same name
 TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles is an error") {
   subject.learn(later());
   CHECK_FALSE(subject.role_mismatch(file, id("a")));
-  for (auto& each : file.nodes)
-    each.roles = {"replica", "leader", "gateway"};
+  for (auto& node : file.nodes)
+    node.roles = {"replica", "leader", "gateway"};
   CHECK(subject.role_mismatch(file, id("a")).value().find("has no role acceptor in the cluster file") != std::string::npos);
 }
 

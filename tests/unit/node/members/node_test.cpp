@@ -64,7 +64,7 @@ struct fixture {
       hellos = std::make_unique<hello_exchange>(of.config, of.config->find(name)->id, token, tokens);
     }
 
-    simulation::platter on{1, 0};
+    simulation::simulated_disk on{1, 0};
     std::unique_ptr<disk> files;
     std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
     std::unique_ptr<hello_exchange> hellos;
@@ -84,14 +84,14 @@ struct fixture {
     run_jobs();
     if (!from->has<message<schema::Hello>, handles>())
       return {};
-    auto [answer, brought] = from->take<message<schema::Hello>, handles>();
-    return {answer, brought};
+    auto [reply, brought] = from->take<message<schema::Hello>, handles>();
+    return {reply, brought};
   }
   /// Runs both steps of the hello.
-  void connect(probe& from, const other& x) {
-    send_hello(from, x.hellos->opening());
-    auto [answer, brought] = send_hello(from, x.hellos->accepting({"leader"}), {from.ptr()});
-    REQUIRE(answer);
+  void connect(probe& from, const other& value) {
+    send_hello(from, value.hellos->opening());
+    auto [reply, brought] = send_hello(from, value.hellos->accepting({"leader"}), {from.ptr()});
+    REQUIRE(reply);
     CHECK(brought.size() == 2);
   }
   /// Returns the handle of the last `peer` message to the local role; null if it reported a loss or there was none.
@@ -102,7 +102,7 @@ struct fixture {
     return last;
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files;
   std::vector<std::function<void()>> jobs;
   std::shared_ptr<const cluster> config;
@@ -127,11 +127,11 @@ TEST_CASE_FIXTURE(fixture, "role handles are exchanged only in the second step o
   auto [shown, none] = send_hello(b, of_b.hellos->opening());
   REQUIRE(shown);
   CHECK(shown->getToken() == 9);
-  CHECK_FALSE(shown->getTakes());
+  CHECK_FALSE(shown->getAccepts());
   CHECK(none.empty());
   CHECK_FALSE(last_peer_handle());
   auto [accepting, brought] = send_hello(b, of_b.hellos->accepting({"leader"}), {b.ptr()});
-  CHECK(accepting->getTakes());
+  CHECK(accepting->getAccepts());
   REQUIRE(brought.size() == 2);
   CHECK(brought[0] == role.ptr());
   CHECK(last_peer_handle() == b.ptr());
@@ -155,8 +155,8 @@ TEST_CASE_FIXTURE(fixture, "a node with a wiped directory gets no handles and do
   probe impostor{in};
   other emptied{*this, "b", 8};
   for (auto& hello : {emptied.hellos->opening(), emptied.hellos->accepting({"leader"})}) {
-    auto [answer, brought] = send_hello(impostor, hello, {impostor.ptr()});
-    CHECK(has(answer->getRefusal().cStr(), "was wiped or replaced"));
+    auto [reply, brought] = send_hello(impostor, hello, {impostor.ptr()});
+    CHECK(has(reply->getRefusal().cStr(), "was wiped or replaced"));
     CHECK(brought.empty());
   }
   CHECK(role->count<peer>() == 0);
@@ -183,8 +183,8 @@ TEST_CASE_FIXTURE(fixture, "a new identity is passed on to connected peers, and 
   a.send(subject, of_a.hellos->opening(), handles{});
   in.run();
   run_jobs();
-  auto [asked, none] = b->take<message<schema::Hello>, handles>();
-  CHECK(tokens_of(asked->getKnown()) == peer_identities::tokens{{"a", 5}, {"b", 7}});
+  auto [request, none] = b->take<message<schema::Hello>, handles>();
+  CHECK(tokens_of(request->getKnown()) == peer_identities::tokens{{"a", 5}, {"b", 7}});
   CHECK(none.empty());
   // b first agrees on a's token, then disagrees.
   send_hello(b, other{*this, "b", 7, {{"a", 5}}}.hellos->opening());
@@ -213,8 +213,8 @@ TEST_CASE_FIXTURE(fixture, "an unknown node is logged once") {
   stranger->setNode("intruder");
   auto hello = stranger.finish();
   for (int i = 0; i < 3; ++i) {
-    auto [answer, brought] = send_hello(b, hello);
-    CHECK(has(answer->getRefusal().cStr(), "'intruder' is not listed as a peer"));
+    auto [reply, brought] = send_hello(b, hello);
+    CHECK(has(reply->getRefusal().cStr(), "'intruder' is not listed as a peer"));
     CHECK(brought.empty());
   }
   auto text = logged.str();

@@ -22,7 +22,7 @@ struct fixture {
 
   void remember(const tokens& reported) { REQUIRE(!subject.remember_now(*files, reported)); }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files;
   peer_identities subject;
 };

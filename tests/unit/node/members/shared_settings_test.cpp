@@ -29,19 +29,22 @@ std::string difference_by(void (*change)(cluster&), std::string (*of)(const clus
 } // namespace
 
 TEST_CASE("the order of nodes and roles in a cluster file does not matter") {
-  CHECK(difference_by([](cluster& x) {
-          std::reverse(x.nodes.begin(), x.nodes.end());
-          std::reverse(x.nodes[0].roles.begin(), x.nodes[0].roles.end());
+  CHECK(difference_by([](cluster& config) {
+          std::reverse(config.nodes.begin(), config.nodes.end());
+          std::reverse(config.nodes[0].roles.begin(), config.nodes[0].roles.end());
         }).empty());
 }
 
 TEST_CASE("a difference is reported with the lines of both sides") {
-  CHECK(difference_by([](cluster& x) { x.nodes.pop_back(); }).find(" | (not set)") != std::string::npos);
-  CHECK(difference_by([](cluster& x) { x.nodes[0].id = 99; }).find("node 99 is 'a'") != std::string::npos);
-  CHECK(difference_by([](cluster& x) { x.nodes[0].roles = {"replica", "gateway"}; }).find("with replica") != std::string::npos);
-  CHECK(difference_by([](cluster& x) { x.role_options["replica"].set("window", int64_t{7}); }).find("WINDOW 7")
+  CHECK(difference_by([](cluster& config) { config.nodes.pop_back(); }).find(" | (not set)") != std::string::npos);
+  CHECK(difference_by([](cluster& config) { config.nodes[0].id = 99; }).find("node 99 is 'a'") != std::string::npos);
+  CHECK(difference_by([](cluster& config) {
+          config.nodes[0].roles = {"replica", "gateway"};
+        }).find("with replica")
         != std::string::npos);
-  CHECK(difference_by([](cluster& x) { x.state_machine = "bank"; }).find("state machine bank") != std::string::npos);
+  CHECK(difference_by([](cluster& config) { config.role_options["replica"].set("window", int64_t{7}); }).find("WINDOW 7")
+        != std::string::npos);
+  CHECK(difference_by([](cluster& config) { config.state_machine = "bank"; }).find("state machine bank") != std::string::npos);
 }
 
 TEST_CASE("lease settings cannot change, and are omitted if leases are off") {
@@ -61,24 +64,24 @@ TEST_CASE("lease settings cannot change, and are omitted if leases are off") {
 }
 
 TEST_CASE("local options may differ between nodes") {
-  CHECK(difference_by([](cluster& x) { x.role_options["gateway"].set("max-clients", int64_t{7}); }).empty());
-  CHECK(difference_by([](cluster& x) { x.nodes[0].roles.push_back("auditor"); }).empty());
-  CHECK(difference_by([](cluster& x) { x.nodes[1].address.port = 9; }).empty());
+  CHECK(difference_by([](cluster& config) { config.role_options["gateway"].set("max-clients", int64_t{7}); }).empty());
+  CHECK(difference_by([](cluster& config) { config.nodes[0].roles.push_back("auditor"); }).empty());
+  CHECK(difference_by([](cluster& config) { config.nodes[1].address.port = 9; }).empty());
 }
 
 TEST_CASE("without_members drops the members and keeps the other settings") {
-  auto common = [](const cluster& x) { return without_members(shared_settings_of(x)); };
-  CHECK(difference_by([](cluster& x) { x.nodes.pop_back(); }, common).empty());
-  CHECK_FALSE(difference_by([](cluster& x) { x.role_options["replica"].set("window", int64_t{7}); }, common).empty());
-  CHECK_FALSE(difference_by([](cluster& x) { x.machine_options.set("value-limit", int64_t{7}); }, common).empty());
+  auto common = [](const cluster& config) { return without_members(shared_settings_of(config)); };
+  CHECK(difference_by([](cluster& config) { config.nodes.pop_back(); }, common).empty());
+  CHECK_FALSE(difference_by([](cluster& config) { config.role_options["replica"].set("window", int64_t{7}); }, common).empty());
+  CHECK_FALSE(difference_by([](cluster& config) { config.machine_options.set("value-limit", int64_t{7}); }, common).empty());
 }
 
 TEST_CASE("members are those of the latest configuration") {
-  auto text = difference_by([](cluster& x) {
-    auto next = x.members().latest().nodes();
+  auto text = difference_by([](cluster& config) {
+    auto next = config.members().latest().nodes();
     next[0].roles = {"acceptor"};
-    x.decided = x.members();
-    x.decided.add({1, next}, 300);
+    config.decided = config.members();
+    config.decided.add({1, next}, 300);
   });
   CHECK(text.find("' with acceptor") != std::string::npos);
 }

@@ -60,8 +60,8 @@ TEST_CASE_FIXTURE(fixture, "a node does not start if spawning a role throws") {
 }
 
 TEST_CASE_FIXTURE(fixture, "a node does not start if a role quits during its initialization") {
-  CHECK(start([](const role_context& x) -> caf::expected<caf::actor> {
-          return x.environment->system().spawn( // With an argument: see local_disk_test.cpp.
+  CHECK(start([](const role_context& context) -> caf::expected<caf::actor> {
+          return context.environment->system().spawn( // With an argument: see local_disk_test.cpp.
             [](caf::event_based_actor* self, int) { self->quit(caf::make_error(caf::sec::runtime_error, "it is too late")); }, 0);
         })
         == 1);
@@ -69,8 +69,8 @@ TEST_CASE_FIXTURE(fixture, "a node does not start if a role quits during its ini
 }
 
 TEST_CASE_FIXTURE(fixture, "a node does not start if a role throws during its initialization") {
-  CHECK(start([](const role_context& x) -> caf::expected<caf::actor> {
-          return x.environment->system().spawn(
+  CHECK(start([](const role_context& context) -> caf::expected<caf::actor> {
+          return context.environment->system().spawn(
             [](caf::event_based_actor*, int) -> caf::behavior { throw std::runtime_error{"a bad day"}; }, 0);
         })
         == 1);

@@ -53,8 +53,8 @@ struct fixture {
     known.add(role_definition{"odd", "does not serve", {}, std::move(spawn)});
     arguments.insert(arguments.begin(), {"program", "--config-file=" + (scratch.path() / "cluster.conf").string()});
     std::vector<char*> pointers;
-    for (auto& each : arguments)
-      pointers.push_back(each.data());
+    for (auto& argument : arguments)
+      pointers.push_back(argument.data());
     ::_exit(program(known, static_cast<int>(pointers.size()), pointers.data()));
   }
   void notify_parent() const { static_cast<void>(::write(ready_pipe[1], "x", 1)); }

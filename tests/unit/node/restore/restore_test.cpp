@@ -48,8 +48,8 @@ struct fixture {
     state_snapshot source{state, {"old", "key-value"}, 99};
     unfinished_file file{*files, backup};
     for (auto records = source.next(); !records.empty(); records = source.next())
-      for (auto& each : records) {
-        std::span<const std::byte> parts[]{std::as_bytes(std::span{&each.header, 1}), std::as_bytes(each.content->words())};
+      for (auto& record : records) {
+        std::span<const std::byte> parts[]{std::as_bytes(std::span{&record.header, 1}), std::as_bytes(record.content->words())};
         REQUIRE(!file.append(parts));
       }
     REQUIRE(!file.finish());
@@ -79,8 +79,8 @@ struct fixture {
     std::string all;
     std::string cluster = config.name, node = config.nodes.front().name;
     std::filesystem::path data{"/data"};
-    std::function<void(const finding&)> on_finding = [&](const finding& x) {
-      all += (x.is_problem ? "PROBLEM " : "") + x.text + "\n";
+    std::function<void(const finding&)> on_finding = [&](const finding& finding) {
+      all += (finding.is_problem ? "PROBLEM " : "") + finding.text + "\n";
     };
     std::function<progress(const std::string&)> reading = [](const std::string&) { return progress{}; };
     for (auto* name : {"acceptor", "replica"})
@@ -94,7 +94,7 @@ struct fixture {
            && all.find("every slot below 42") != std::string::npos;
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
   std::filesystem::path backup{"/backups/one"};
   snapshot_description what;

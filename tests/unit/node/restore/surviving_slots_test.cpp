@@ -17,7 +17,7 @@ namespace {
 struct no_client : execution::replies {
   bool wanted(uint64_t) override { return false; }
   bool can_send() override { return true; }
-  void send(builder<schema::Responses>&) override {}
+  void send(builder<schema::CommandReplies>&) override {}
 };
 
 struct fixture {
@@ -26,8 +26,8 @@ struct fixture {
     auto log = write_ahead_log::open(*files, {"/" + node + "/acceptor", "test", node, 64 << 10, 7, false},
                                      [](record_kind, const block_ptr&, const record_position&) {});
     REQUIRE(log);
-    for (auto& each : all)
-      (*log)->append(record_kind::pvalue, each.content());
+    for (auto& item : all)
+      (*log)->append(record_kind::pvalue, item.content());
     REQUIRE(!(*log)->settle());
     REQUIRE(!subject.add({"/" + node, "test", node}, {}));
   }
@@ -46,12 +46,12 @@ struct fixture {
     CHECK(replica.slot_out() == subject.end());
     CHECK(replica.members().latest().number() == 0);
     std::string_view get[]{"GET", "log"};
-    builder<schema::Reply> answer;
-    replica.state().machine->query(get, reply{*answer});
-    return answer->isBulk() ? std::string{view(answer->asReader().getBulk())} : "";
+    builder<schema::Reply> outgoing;
+    replica.state().machine->query(get, reply{*outgoing});
+    return outgoing->isBulk() ? std::string{view(outgoing->asReader().getBulk())} : "";
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
   surviving_slots subject{*files};
 };
@@ -68,8 +68,8 @@ message<schema::Pvalue> opening(slot_number slot, uint64_t number, uint64_t repl
 message<schema::Pvalue> appending(slot_number slot, uint64_t session, uint64_t first_cid, const std::vector<std::string>& texts,
                                   ballot under = {1, 1, 1}) {
   std::vector<std::vector<std::string>> commands;
-  for (auto& each : texts)
-    commands.push_back({"APPEND", "log", each});
+  for (auto& text : texts)
+    commands.push_back({"APPEND", "log", text});
   return pvalue_of(under, slot, {request_of(session, first_cid, commands)});
 }
 

@@ -31,7 +31,7 @@ struct fixture {
     REQUIRE(!(*files->open(file))->write(offset, parts));
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files;
   data_directory subject;
   uint64_t token = 5;

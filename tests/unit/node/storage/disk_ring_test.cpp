@@ -30,14 +30,14 @@ struct fixture {
   /// Returns the next `size` bytes to append.
   disk::records records(size_t size) {
     std::string text(size, static_cast<char>('a' + expected.size() % 23));
-    disk::records x{file, expected.size(), size, {}};
+    disk::records records{file, expected.size(), size, {}};
     expected += text;
-    x.parts = [this, text = std::make_shared<std::string>(std::move(text))] {
+    records.parts = [this, text = std::make_shared<std::string>(std::move(text))] {
       ++(loop.in_loop() ? in_ring : in_thread);
       auto bytes = std::as_bytes(std::span{*text});
       return std::vector<std::span<const std::byte>>{bytes.first(bytes.size() / 3), bytes.subspan(bytes.size() / 3)};
     };
-    return x;
+    return records;
   }
 
   /// Runs on the loop's thread, with the number of a completed job.
@@ -45,8 +45,8 @@ struct fixture {
   disk::completion call(uint64_t number) {
     return {role, [this, number](auto& failure) { then(number, failure); }};
   }
-  void start(continuation x) {
-    then = std::move(x);
+  void start(continuation continuation) {
+    then = std::move(continuation);
     role = system.spawn([](caf::event_based_actor*) -> caf::behavior {
       return {[](const io_completed& completed) { completed.then(completed.failure); }};
     });
@@ -125,13 +125,13 @@ TEST_CASE_FIXTURE(fixture, "jobs submitted during a ring write run after it, in 
 }
 
 TEST_CASE_FIXTURE(fixture, "finish waits for the ring's write") {
-  std::promise<void> asked;
+  std::promise<void> request;
   start([&](uint64_t, auto&) {
     files.append(records(10'000), {});
     files.append(records(10), {});
-    asked.set_value();
+    request.set_value();
   });
-  asked.get_future().get();
+  request.get_future().get();
   files.finish();
   check_content();
 }
@@ -162,7 +162,7 @@ TEST_CASE("a ring reports the error number of a failed write") {
     auto closed = ::dup(0);
     ::close(closed);
     failure = 0;
-    if (subject.write(closed, 0, block, [&](int x) { failure = x; }))
+    if (subject.write(closed, 0, block, [&](int number) { failure = number; }))
       subject.finish();
   }}.join();
   CHECK(failure == EBADF);

@@ -43,7 +43,7 @@ struct threads {
   threads() {
     // Pass an argument, because without one CAF binds a null reference, which a sanitizer reports.
     auto listen = [](caf::event_based_actor*, threads*) -> caf::behavior {
-      return {[](const io_completed& x) { x.then(x.failure); }};
+      return {[](const io_completed& completion) { completion.then(completion.failure); }};
     };
     asker = system.spawn(listen, this);
   }
@@ -95,8 +95,8 @@ TEST_CASE_FIXTURE(fixture, "a write may have more than IOV_MAX parts") {
     expected += std::to_string(i);
     texts.push_back(bytes_of(std::to_string(i)));
   }
-  for (auto& each : texts)
-    parts.emplace_back(each);
+  for (auto& text : texts)
+    parts.emplace_back(text);
   REQUIRE(!(*files.create(path("f")))->write(0, parts));
   CHECK(content_of(files, path("f")) == expected);
 }
@@ -265,8 +265,8 @@ TEST_CASE_FIXTURE(fixture, "jobs from many threads all finish before the disk is
                        },
                        {});
       });
-    for (auto& each : askers)
-      each.join();
+    for (auto& asker : askers)
+      asker.join();
   }
   CHECK(done == 2000);
 }

@@ -41,10 +41,10 @@ struct fixture {
   bool verify() {
     problems.clear();
     all.clear();
-    return verify_data_directory(built_in(), files, path, [&](const finding& x) {
-      all += x.part + ": " + x.text + "\n";
-      if (x.is_problem)
-        problems.push_back(x.part + ": " + x.text);
+    return verify_data_directory(built_in(), files, path, [&](const finding& finding) {
+      all += finding.part + ": " + finding.text + "\n";
+      if (finding.is_problem)
+        problems.push_back(finding.part + ": " + finding.text);
     });
   }
 

@@ -7,7 +7,7 @@ synod_sources(unit-tests
   link_handshake_test.cpp
   loop_scheduler_test.cpp
   peer_listener_test.cpp
-  rejected_peers_test.cpp
+  refused_peers_test.cpp
   remote_link_test.cpp
   socket_server_test.cpp
   tcp_test.cpp

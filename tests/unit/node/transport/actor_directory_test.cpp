@@ -19,7 +19,9 @@ public:
       throw std::invalid_argument{"negative"};
   }
   behavior_type make_behavior() override {
-    return {[this](int32_t x, int32_t y) { return y != 0 ? x / y + added_ : throw std::domain_error{"division by zero"}; }};
+    return {[this](int32_t number, int32_t operand) {
+      return operand != 0 ? number / operand + added_ : throw std::domain_error{"division by zero"};
+    }};
   }
 
 private:
@@ -50,7 +52,7 @@ struct fixture {
   template <class Handle>
   caf::expected<Handle> from_role(std::function<void(caf::event_based_actor*, std::function<void(caf::expected<Handle>)>)> call) {
     auto result = std::make_shared<std::promise<caf::expected<Handle>>>();
-    first.process.system.spawn([=](caf::event_based_actor* role) { call(role, [=](auto x) { result->set_value(x); }); });
+    first.process.system.spawn([=](caf::event_based_actor* role) { call(role, [=](auto item) { result->set_value(item); }); });
     return result->get_future().get();
   }
   caf::expected<calculator> spawn(node_id node, caf::message arguments = caf::make_message(1), const char* type = "divider") {
@@ -60,7 +62,7 @@ struct fixture {
   caf::expected<calculator> lookup(node_id node, const char* name) {
     return from_role<calculator>([=, this](auto* role, auto then) { first.actors.lookup<calculator>(role, node, name, then); });
   }
-  static std::string error_of(const caf::expected<calculator>& x) { return x ? "no error" : text_of(x.error()); }
+  static std::string error_of(const caf::expected<calculator>& result) { return result ? "no error" : text_of(result.error()); }
 
   test_node first{1}, second{2}, third{3};
   caf::scoped_actor self{first.process.system};

@@ -19,9 +19,9 @@ namespace {
 using namespace std::chrono_literals;
 
 cluster named(const char* name) {
-  cluster x;
-  x.name = name;
-  return x;
+  cluster config;
+  config.name = name;
+  return config;
 }
 
 std::shared_ptr<const cluster_keys> keys_of(const char* name) {
@@ -48,7 +48,7 @@ struct host : local_process {
   caf::actor published;
   std::atomic<int> accepted{0};
   std::shared_ptr<const cluster> config = std::make_shared<const cluster>(named("test"));
-  peer_listener listener{{keys_of("test"), "b", to_string(system.node()), std::make_shared<rejected_peers>(config),
+  peer_listener listener{{keys_of("test"), "b", to_string(system.node()), std::make_shared<refused_peers>(config),
                           std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
                           [this](peer_connection with) {
                             ++accepted;
@@ -68,7 +68,7 @@ struct fixture : local_process {
   uint64_t number_of(const caf::strong_actor_ptr& actor) {
     uint64_t number = 0;
     self->request(caf::actor_cast<caf::actor>(actor), 30s, caf::get_atom::value)
-      .receive([&](uint64_t x) { number = x; }, [](const caf::error& why) { FAIL(text_of(why)); });
+      .receive([&](uint64_t value) { number = value; }, [](const caf::error& why) { FAIL(text_of(why)); });
     return number;
   }
 

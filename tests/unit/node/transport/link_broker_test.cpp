@@ -27,11 +27,11 @@ struct bare_peer {
 
   /// Appends a frame with those values.
   template <class... Ts>
-  void add(header frame, Ts... xs) {
-    auto write = caf::make_callback([&](caf::serializer& sink) -> caf::error { return sink(xs...); });
+  void add(header frame, Ts... values) {
+    auto write = caf::make_callback([&](caf::serializer& sink) -> caf::error { return sink(values...); });
     caf::actor_system& system = process.system;
     caf::scoped_execution_unit unit{&system};
-    instance::write(&unit, bytes, frame, sizeof...(xs) > 0 ? &write : nullptr);
+    instance::write(&unit, bytes, frame, sizeof...(values) > 0 ? &write : nullptr);
   }
   void add_handshake(const caf::node_id& node, caf::actor_id published) {
     add({message_type::server_handshake, 0, 0, version, 0, 0}, node, std::vector<std::string>{"generic-caf-app"}, published,
@@ -157,13 +157,13 @@ TEST_CASE("malformed frames end the connection") {
     add(subject);
     CHECK(end_after_sending(subject, published) == "the peer sent a malformed frame");
   };
-  ends([](auto& x) { x.bytes.assign(header_size, '\xff'); });
-  ends([](auto& x) { x.add({message_type::heartbeat, 0, 0, 1, 0, 0}); });
-  ends([](auto& x) { x.add_handshake(x.node, 5); }); // A second handshake.
-  ends([](auto& x) { x.add({message_type::down_message, 0, 0, 0, 5, 0}, std::string{"no node"}); });
-  ends([](auto& x) {
-    x.add(message_from(5), std::string{});
-    std::memset(x.bytes.data() + 4, '\x7f', 4); // The payload length.
+  ends([](auto& item) { item.bytes.assign(header_size, '\xff'); });
+  ends([](auto& item) { item.add({message_type::heartbeat, 0, 0, 1, 0, 0}); });
+  ends([](auto& item) { item.add_handshake(item.node, 5); }); // A second handshake.
+  ends([](auto& item) { item.add({message_type::down_message, 0, 0, 0, 5, 0}, std::string{"no node"}); });
+  ends([](auto& item) {
+    item.add(message_from(5), std::string{});
+    std::memset(item.bytes.data() + 4, '\x7f', 4); // The payload length.
   });
 }
 
@@ -172,7 +172,7 @@ TEST_CASE("a message with an excessive size or depth is dropped, and the link st
   auto published = subject.accept();
   std::promise<uint64_t> received;
   auto receiver = subject.process.system.spawn(
-    [&](caf::event_based_actor*) -> caf::behavior { return {[&](uint64_t x) { received.set_value(x); }}; });
+    [&](caf::event_based_actor*) -> caf::behavior { return {[&](uint64_t number) { received.set_value(number); }}; });
   subject.process.system.registry().put(receiver.id(), caf::actor_cast<caf::strong_actor_ptr>(receiver));
   std::vector<caf::strong_actor_ptr> stages;
   auto deep = caf::make_message(uint64_t{1});

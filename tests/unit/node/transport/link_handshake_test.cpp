@@ -18,13 +18,13 @@ std::shared_ptr<cluster_keys> keys_with(std::vector<std::string> secrets, const 
 
 /// Node b connects to node a.
 struct fixture {
-  /// Runs a new handshake, with the bytes in pieces of that size. Returns whether both sides have completed it.
-  bool run(size_t piece = 1 << 20) {
+  /// Runs a new handshake, with the bytes in chunks of that size. Returns whether both sides have completed it.
+  bool run(size_t chunk = 1 << 20) {
     connecting.emplace(tls_side::connects, of_connecting);
     accepting.emplace(tls_side::accepts, of_accepting);
-    auto pass = [piece](const std::string& bytes, link_handshake& to) {
-      for (size_t at = 0; at < bytes.size(); at += piece)
-        to.receive(bytes.substr(at, piece));
+    auto pass = [chunk](const std::string& bytes, link_handshake& to) {
+      for (size_t at = 0; at < bytes.size(); at += chunk)
+        to.receive(bytes.substr(at, chunk));
       return bytes;
     };
     for (int flight = 0; flight < 2; ++flight) {
@@ -59,8 +59,8 @@ std::string transfer(tls_stream& from, tls_stream& to) {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "two processes of a cluster learn each other's node and continue encrypted") {
-  for (size_t piece : {1 << 20, 1, 100}) {
-    REQUIRE(run(piece));
+  for (size_t chunk : {1 << 20, 1, 100}) {
+    REQUIRE(run(chunk));
     CHECK(connecting->other_node() == "a");
     CHECK(accepting->other_node() == "b");
     auto b = connecting->finish(-1).tls, a = accepting->finish(-1).tls;

@@ -81,8 +81,8 @@ TEST_CASE_FIXTURE(fixture, "all messages from many threads arrive, in the order 
       for (int number = 0; number < messages; ++number)
         caf::anon_send(counts, i, number);
     });
-  for (auto& each : senders)
-    each.join();
+  for (auto& sender : senders)
+    sender.join();
   auto all = done.get_future();
   REQUIRE(all.wait_for(30s) == std::future_status::ready);
   CHECK(all.get());

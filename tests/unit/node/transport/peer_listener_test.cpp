@@ -81,8 +81,8 @@ struct fixture {
   }
   ~fixture() {
     subject = nullptr;
-    for (auto each : accepted)
-      ::close(each);
+    for (auto entry : accepted)
+      ::close(entry);
   }
 
   int next_accepted() {
@@ -100,7 +100,7 @@ struct fixture {
     return x;
   }();
   std::shared_ptr<const cluster_keys> keys = std::make_shared<cluster_keys>(config);
-  std::shared_ptr<rejected_peers> refused = std::make_shared<rejected_peers>(std::make_shared<const cluster>(config));
+  std::shared_ptr<refused_peers> refused = std::make_shared<refused_peers>(std::make_shared<const cluster>(config));
   std::shared_ptr<spdlog::logger> log = std::make_shared<spdlog::logger>("a", std::make_shared<spdlog::sinks::null_sink_mt>());
   std::mutex mutex;
   std::condition_variable changed;

@@ -30,8 +30,8 @@ struct job {
 };
 
 template <class Inspector>
-typename Inspector::result_type inspect(Inspector& f, job& x) {
-  return f(caf::meta::type_name("job"), x.name, x.parts, x.limit, x.reply_to);
+typename Inspector::result_type inspect(Inspector& f, job& job) {
+  return f(caf::meta::type_name("job"), job.name, job.parts, job.limit, job.reply_to);
 }
 
 /// A type that is not registered, and so cannot be sent to another process.
@@ -40,8 +40,8 @@ struct secret {
 };
 
 template <class Inspector>
-typename Inspector::result_type inspect(Inspector& f, secret& x) {
-  return f(x.x);
+typename Inspector::result_type inspect(Inspector& f, secret& value) {
+  return f(value.x);
 }
 
 using calculator = caf::typed_actor<caf::replies_to<int32_t, int32_t>::with<int32_t>>;
@@ -57,7 +57,8 @@ struct test_process {
   /// An actor that sends back what it receives.
   caf::actor echo() {
     return system.spawn([](caf::event_based_actor*) -> caf::behavior {
-      return {[](const std::string& text) { return text; }, [](uint64_t x) { return x; }, [](double x) { return x; }};
+      return {[](const std::string& text) { return text; }, [](uint64_t number) { return number; },
+              [](double number) { return number; }};
     });
   }
 
@@ -90,7 +91,7 @@ inline caf::actor connect(test_process& from, test_process& to, const caf::actor
   auto [one, other] = local_sockets();
   auto connected = std::make_shared<std::promise<caf::strong_actor_ptr>>();
   auto found = connected->get_future();
-  remote_link::connect(from.system, {one}, [connected](auto& x) { connected->set_value(x); });
+  remote_link::connect(from.system, {one}, [connected](auto& item) { connected->set_value(item); });
   remote_link::accept(to.system, {other}, caf::actor_cast<caf::strong_actor_ptr>(published));
   REQUIRE(found.wait_for(30s) == std::future_status::ready);
   return caf::actor_cast<caf::actor>(found.get());
@@ -103,17 +104,17 @@ inline std::string reason_of_end(caf::scoped_actor& self) {
   return reason;
 }
 
-/// Sends a request. Returns the response, or the error in its place.
+/// Sends a request. Returns the reply, or the error in its place.
 template <class Result, class Handle, class... Ts>
-std::pair<Result, caf::error> ask(caf::scoped_actor& self, const Handle& target, Ts&&... xs) {
+std::pair<Result, caf::error> ask(caf::scoped_actor& self, const Handle& target, Ts&&... values) {
   std::pair<Result, caf::error> got;
-  self->request(target, 30s, std::forward<Ts>(xs)...)
-    .receive([&](Result& x) { got.first = std::move(x); }, [&](caf::error& why) { got.second = std::move(why); });
+  self->request(target, 30s, std::forward<Ts>(values)...)
+    .receive([&](Result& result) { got.first = std::move(result); }, [&](caf::error& why) { got.second = std::move(why); });
   return got;
 }
 
-inline void end(const caf::actor& x) {
-  caf::anon_send_exit(x, caf::exit_reason::user_shutdown);
+inline void end(const caf::actor& handle) {
+  caf::anon_send_exit(handle, caf::exit_reason::user_shutdown);
 }
 
 } // namespace synod::test

@@ -48,8 +48,8 @@ TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
               for (uint64_t i = 0; i < count; ++i)
                 actor->send(served_proxy, i);
             },
-            [=, &in_order](uint64_t x) {
-              *right_so_far &= x == (*next)++;
+            [=, &in_order](uint64_t number) {
+              *right_so_far &= number == (*next)++;
               if (*next == count)
                 in_order.set_value(*right_so_far);
             }};
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(fixture, "when a connection ends, its actors end with the reas
   });
   auto remote = connect(left, right, silent);
   self->monitor(remote);
-  auto response = self->request(remote, 30s, uint64_t{1});
+  auto reply = self->request(remote, 30s, uint64_t{1});
   received.get_future().get();
   std::promise<caf::strong_actor_ptr> other_side;
   auto closes = right.system.spawn([&](caf::event_based_actor* actor) -> caf::behavior {
@@ -91,8 +91,7 @@ TEST_CASE_FIXTURE(fixture, "when a connection ends, its actors end with the reas
   });
   auto remote_closes = connect(left, right, closes);
   self->send(remote_closes, uint64_t{1});
-  response.receive([](uint64_t) { FAIL("answered"); },
-                   [](const caf::error& why) { CHECK(why == caf::sec::request_receiver_down); });
+  reply.receive([](uint64_t) { FAIL("answered"); }, [](const caf::error& why) { CHECK(why == caf::sec::request_receiver_down); });
   auto reason = reason_of_end(self); // With bytes in flight, the kernel may report a reset or a broken pipe.
   CHECK((reason == "the peer closed the connection" || reason == "connection reset by peer" || reason == "broken pipe"));
   for (auto& each : {silent, closes})
@@ -118,11 +117,11 @@ TEST_CASE_FIXTURE(fixture, "a process that connects with itself finds its own ac
 
 TEST_CASE_FIXTURE(fixture, "messages carry users' types with handles in them, and CAF's types") {
   auto worker = right.system.spawn([](caf::event_based_actor* actor) -> caf::behavior {
-    return {[=](const job& x) { actor->send(x.reply_to, x.name + x.parts.at(1) + std::to_string(x.limit.count())); }};
+    return {[=](const job& job) { actor->send(job.reply_to, job.name + job.parts.at(1) + std::to_string(job.limit.count())); }};
   });
   std::promise<std::string> received;
   auto replies = left.system.spawn(
-    [&](caf::event_based_actor*) -> caf::behavior { return {[&](const std::string& x) { received.set_value(x); }}; });
+    [&](caf::event_based_actor*) -> caf::behavior { return {[&](const std::string& text) { received.set_value(text); }}; });
   self->send(connect(left, right, worker), job{"a", {"b", "c"}, caf::timespan{7}, replies});
   auto result = received.get_future();
   REQUIRE(result.wait_for(30s) == std::future_status::ready);
@@ -132,8 +131,9 @@ TEST_CASE_FIXTURE(fixture, "messages carry users' types with handles in them, an
 }
 
 TEST_CASE_FIXTURE(fixture, "a typed handle in a message can be used, and its actor can be linked") {
-  auto multiplies = right.system.spawn(
-    [](calculator::pointer) -> calculator::behavior_type { return {[](int32_t x, int32_t y) { return x * y; }}; });
+  auto multiplies = right.system.spawn([](calculator::pointer) -> calculator::behavior_type {
+    return {[](int32_t number, int32_t operand) { return number * operand; }};
+  });
   auto names =
     right.system.spawn([=](caf::event_based_actor*) -> caf::behavior { return {[=](caf::get_atom) { return multiplies; }}; });
   auto got = ask<calculator>(self, connect(left, right, names), caf::get_atom::value).first;
@@ -141,7 +141,7 @@ TEST_CASE_FIXTURE(fixture, "a typed handle in a message can be used, and its act
   CHECK(ask<int32_t>(self, got, int32_t{6}, int32_t{7}).first == 42);
   auto linked = left.system.spawn([=](caf::event_based_actor* actor) -> caf::behavior {
     actor->link_to(got);
-    return {[](uint64_t x) { return x; }};
+    return {[](uint64_t number) { return number; }};
   });
   self->monitor(linked);
   REQUIRE(ask<uint64_t>(self, linked, uint64_t{1}).first == 1);
@@ -182,12 +182,12 @@ TEST_CASE_FIXTURE(fixture, "an actor of a third process is reachable through a r
 }
 
 TEST_CASE_FIXTURE(fixture, "a message of an unknown type is refused, and the connection stays") {
-  auto answers =
+  auto replies =
     right.system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](const std::string&) { return secret{1}; }}; });
   CHECK(ask<uint64_t>(self, served_proxy, secret{1}).second == caf::sec::unknown_type);
-  CHECK(ask<secret>(self, connect(left, right, answers), std::string{}).second == caf::sec::unknown_type);
+  CHECK(ask<secret>(self, connect(left, right, replies), std::string{}).second == caf::sec::unknown_type);
   CHECK(ask<uint64_t>(self, served_proxy, uint64_t{1}).first == 1);
-  end(answers);
+  end(replies);
 }
 
 TEST_CASE_FIXTURE(fixture, "the end of a blocking actor is reported to another process") {

@@ -81,9 +81,9 @@ TEST_CASE("end_turn_soon ends the turn after all ready actors have run") {
   subject->start();
   auto last = system.spawn([&](caf::event_based_actor*) -> caf::behavior { return {[&](int) { seen.on_actor(2, *subject); }}; });
   auto first = system.spawn([&](caf::event_based_actor* self) -> caf::behavior {
-    return {[&, self](int x) {
+    return {[&, self](int number) {
       seen.on_actor(1, *subject);
-      self->send(last, x);
+      self->send(last, number);
     }};
   });
   caf::anon_send(first, 0);

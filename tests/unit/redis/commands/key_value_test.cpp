@@ -390,9 +390,9 @@ TEST_CASE("the sorted entries of a shard do not depend on the order of insertion
     one.insert(key_value::entry::make("k" + std::to_string(i), 0, false));
     other.insert(key_value::entry::make("k" + std::to_string(99 - i), 0, false));
   }
-  auto keys = [](const key_value::store::shard& x) {
+  auto keys = [](const key_value::store::shard& shard) {
     std::vector<std::string> found;
-    for (auto* each : key_value::store::sorted(x))
+    for (auto* each : key_value::store::sorted(shard))
       found.emplace_back(each->key());
     return found;
   };

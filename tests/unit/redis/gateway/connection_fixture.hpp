@@ -30,8 +30,8 @@ struct test_services : gateway_services {
     if (full)
       return false;
     std::string text = how;
-    for (auto each : args)
-      text += " " + std::string{each};
+    for (auto word : args)
+      text += " " + std::string{word};
     all.push_back({text, origin});
     return true;
   }
@@ -42,7 +42,7 @@ struct test_services : gateway_services {
     return take(decided ? "decide-versions" : "versions", origin, keys);
   }
   bool submit_transaction(ticket origin, const transaction& whole) override {
-    auto count = std::count_if(whole.commands().begin(), whole.commands().end(), [](auto& each) { return !each.local(); });
+    auto count = std::count_if(whole.commands().begin(), whole.commands().end(), [](auto& command) { return !command.local(); });
     std::string text = std::to_string(count) + " commands";
     for (auto& [key, version] : whole.watched())
       text += " " + key + "@" + std::to_string(version);
@@ -59,8 +59,8 @@ struct test_services : gateway_services {
   const std::vector<setting>& settings() const override { return known_settings; }
   std::vector<client_view> clients() const override {
     std::vector<client_view> all;
-    for (auto* each : connections)
-      all.push_back(each->view());
+    for (auto* connection : connections)
+      all.push_back(connection->view());
     return all;
   }
   void disconnect_client(uint64_t id) override { ended.push_back(id); }
@@ -87,7 +87,7 @@ struct connection_fixture {
     give(index, [&](auto reply) { reply.setStatus(status); });
     subject.resume();
   }
-  void answer_list(size_t index, std::vector<int64_t> numbers) {
+  void report_list(size_t index, std::vector<int64_t> numbers) {
     builder<schema::Reply> reply;
     auto list = reply->initArray(static_cast<unsigned>(numbers.size()));
     for (unsigned i = 0; i < list.size(); ++i)
@@ -96,7 +96,7 @@ struct connection_fixture {
     subject.deliver(services_.all[index].origin.number, *built);
     subject.resume();
   }
-  void answer_bulk(size_t index, std::string_view bytes) {
+  void write_bulk(size_t index, std::string_view bytes) {
     give(index, [&](auto reply) { reply.setBulk(as_data(bytes)); });
     subject.resume();
   }

@@ -83,10 +83,10 @@ TEST_CASE_FIXTURE(fixture, "wrong arity and unknown commands are refused without
 TEST_CASE_FIXTURE(fixture, "INFO combines the sections of gateway and state machine, also in a transaction") {
   CHECK(say("INFO").empty());
   CHECK(submitted(0) == "read INFO");
-  answer_bulk(0, "# Keyspace\r\n");
+  write_bulk(0, "# Keyspace\r\n");
   CHECK(out() == "$24\r\n# Server\r\n\r\n# Keyspace\r\n\r\n");
   say("INFO keyspace");
-  answer_bulk(1, "# Keyspace\r\n");
+  write_bulk(1, "# Keyspace\r\n");
   CHECK(out() == "$12\r\n# Keyspace\r\n\r\n");
   say("MULTI\r\nPING\r\nINFO\r\nEXEC");
   out();
@@ -99,7 +99,7 @@ TEST_CASE_FIXTURE(fixture, "INFO combines the sections of gateway and state mach
 
 TEST_CASE_FIXTURE(fixture, "INFO returns the gateway's sections if the read fails") {
   say("INFO");
-  subject.deliver_error(services_.all[0].origin.number, "TIMEOUT no answer");
+  subject.deliver_error(services_.all[0].origin.number, "TIMEOUT no reply");
   CHECK(out() == "$10\r\n# Server\r\n\r\n");
 }
 

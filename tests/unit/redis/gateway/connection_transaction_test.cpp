@@ -14,7 +14,7 @@ TEST_CASE_FIXTURE(fixture, "WATCH is decided after a write in flight, and later 
   CHECK(submitted(1) == "decide-versions a");
   CHECK(submitted(2) == "nothing");
   answer(0, "OK");
-  answer_list(1, {5});
+  report_list(1, {5});
   CHECK(submitted(2) == "decide SET a 2");
 }
 
@@ -37,7 +37,7 @@ TEST_CASE_FIXTURE(fixture, "a transaction is submitted as a whole, and local rep
   CHECK(say("WATCH a") == "-ERR WATCH inside MULTI is not allowed\r\n");
   CHECK(say("EXEC").empty());
   CHECK(submitted(0) == "transaction 2 commands");
-  answer_list(0, {7, 8});
+  report_list(0, {7, 8});
   CHECK(out() == "*3\r\n:7\r\n$2\r\nhi\r\n:8\r\n");
   CHECK(say("EXEC") == "-ERR EXEC without MULTI\r\n");
   CHECK(say("DISCARD") == "-ERR DISCARD without MULTI\r\n");
@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(fixture, "an invalid subcommand discards a transaction") {
 TEST_CASE_FIXTURE(fixture, "EXEC ends a transaction, and forgets the watched keys, also with a wrong number of arguments") {
   say("WATCH k");
   CHECK(say("EXEC now").empty()); // The error follows the reply to WATCH.
-  answer_list(0, {7});
+  report_list(0, {7});
   CHECK(out() == "+OK\r\n-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command\r\n");
   say("MULTI");
   say("SET a 1");
@@ -78,7 +78,7 @@ TEST_CASE_FIXTURE(fixture, "EXEC ends a transaction, and forgets the watched key
 TEST_CASE_FIXTURE(fixture, "an empty transaction is answered with an empty list") {
   say("MULTI");
   say("EXEC");
-  answer_list(0, {});
+  report_list(0, {});
   CHECK(out() == "*0\r\n");
 }
 
@@ -86,14 +86,14 @@ TEST_CASE_FIXTURE(fixture, "WATCH asks for versions, which EXEC carries; UNWATCH
   say("WATCH a b");
   CHECK(submitted(0) == "versions a b");
   say("MULTI"); // Arrives before the versions.
-  answer_list(0, {5, 0});
+  report_list(0, {5, 0});
   CHECK(out() == "+OK\r\n+OK\r\n");
   say("EXEC");
   CHECK(submitted(1) == "transaction 0 commands a@5 b@0");
-  answer_list(1, {});
+  report_list(1, {});
   out();
   say("WATCH a");
-  answer_list(2, {6});
+  report_list(2, {6});
   say("UNWATCH");
   say("MULTI");
   say("EXEC");
@@ -102,7 +102,7 @@ TEST_CASE_FIXTURE(fixture, "WATCH asks for versions, which EXEC carries; UNWATCH
 
 TEST_CASE_FIXTURE(fixture, "an EXEC that is given up ends its transaction") {
   say("WATCH k");
-  answer_list(0, {7});
+  report_list(0, {7});
   say("MULTI");
   CHECK(say("SET a 1").find("QUEUED") != std::string::npos);
   services_.full = true;
@@ -146,7 +146,7 @@ TEST_CASE_FIXTURE(fixture, "the reply to WATCH is OK for any number of versions"
   say("SET x 1");
   say("WATCH " + std::string(100, 'k'));
   answer(0, "OK");
-  answer_list(1, std::vector<int64_t>(100, 7));
+  report_list(1, std::vector<int64_t>(100, 7));
   CHECK(out() == "+OK\r\n+OK\r\n");
 }
 

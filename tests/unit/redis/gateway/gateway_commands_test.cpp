@@ -53,15 +53,15 @@ TEST_CASE("a positive arity is the exact number of arguments, and a negative one
 }
 
 TEST_CASE("every local command has a function or subcommands with functions") {
-  auto check = [](const gateway_command& x) {
-    auto answers =
-      x.how == gateway_command::kind::local || x.how == gateway_command::kind::immediate || x.how == gateway_command::kind::info;
-    CHECK_MESSAGE(answers == (x.answer || x.subcommands), x.spec.name);
+  auto check = [](const gateway_command& command) {
+    auto replies = command.how == gateway_command::kind::local || command.how == gateway_command::kind::immediate
+                   || command.how == gateway_command::kind::info;
+    CHECK_MESSAGE(replies == (command.answer || command.subcommands), command.spec.name);
   };
-  for (auto& each : local_commands()) {
-    check(each);
-    if (each.subcommands)
-      for (auto& part : each.subcommands())
+  for (auto& local_command : local_commands()) {
+    check(local_command);
+    if (local_command.subcommands)
+      for (auto& part : local_command.subcommands())
         check(part);
   }
 }

@@ -98,10 +98,10 @@ struct gateway_fixture {
   }
   /// Answers the request to open a session that the replica received.
   void open(probe& replica, uint64_t session) {
-    auto [asked] = replica->take<message<schema::Request>>();
-    REQUIRE(asked->isOpen());
+    auto [request] = replica->take<message<schema::Request>>();
+    REQUIRE(request->isOpen());
     builder<schema::Opened> opened;
-    opened->setNumber(asked->getOpen().getNumber());
+    opened->setNumber(request->getOpen().getNumber());
     opened->setSession(session);
     replica.send(subject, opened.finish());
     in.run();
@@ -111,10 +111,10 @@ struct gateway_fixture {
     in.run();
   }
   void respond(probe& replica, uint64_t session, uint64_t cid, const char* status, uint64_t ack_offset = 0) {
-    builder<schema::Responses> built;
+    builder<schema::CommandReplies> built;
     built->setSession(session);
     built->setFirstCid(cid);
-    built->setAnswered(1);
+    built->setReplyCount(1);
     built->initReplies(1)[0].setStatus(status);
     built->setAckOffset(ack_offset);
     replica.send(subject, built.finish());
@@ -124,19 +124,19 @@ struct gateway_fixture {
 
   /// Answers a query of one read.
   void answer(probe& replica, uint64_t query) {
-    builder<schema::Answers> answers;
-    answers->setNumber(query);
-    answers->setAnswered(1);
-    replica.send(subject, answers.finish());
+    builder<schema::QueryReplies> replies;
+    replies->setNumber(query);
+    replies->setReplyCount(1);
+    replica.send(subject, replies.finish());
     in.run();
   }
 
   /// Answers `count` commands in one message.
   void respond_to_all(probe& replica, uint64_t session, uint64_t first_cid, unsigned count) {
-    builder<schema::Responses> built;
+    builder<schema::CommandReplies> built;
     built->setSession(session);
     built->setFirstCid(first_cid);
-    built->setAnswered(count);
+    built->setReplyCount(count);
     for (auto each : built->initReplies(count))
       each.setStatus("OK");
     replica.send(subject, built.finish());

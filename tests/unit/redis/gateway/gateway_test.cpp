@@ -38,11 +38,11 @@ TEST_CASE_FIXTURE(fixture, "a read goes to the replica as a query") {
   clients->connect(5);
   receive(5, "GET a\r\n");
   auto [query] = local_replica->take<message<schema::Query>>();
-  builder<schema::Answers> answers;
-  answers->setNumber(query->getNumber());
-  answers->setAnswered(1);
-  answers->initReplies(1)[0].setInteger(3);
-  local_replica.send(subject, answers.finish());
+  builder<schema::QueryReplies> replies;
+  replies->setNumber(query->getNumber());
+  replies->setReplyCount(1);
+  replies->initReplies(1)[0].setInteger(3);
+  local_replica.send(subject, replies.finish());
   in.run();
   clients->turn_end();
   CHECK(clients->take(5) == ":3\r\n");
@@ -103,17 +103,17 @@ TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that opens no session, 
   receive(5, "SET a 2\r\n");
   in.pass(std::chrono::milliseconds{5000});
   CHECK(remote_replica->has<message<schema::Request>>());
-  auto asked = local_replica->count<message<schema::Request>>();
+  auto request = local_replica->count<message<schema::Request>>();
   in.pass(std::chrono::milliseconds{4500}); // The second command times out unsent, which causes no further switch.
-  CHECK(local_replica->count<message<schema::Request>>() == asked);
+  CHECK(local_replica->count<message<schema::Request>>() == request);
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway leaves a lagging replica and sends the waiting commands to the next one") {
   auto report_lag = [&](probe& replica) {
-    auto [asked] = replica->take<message<schema::Request>>();
+    auto [request] = replica->take<message<schema::Request>>();
     builder<schema::Opened> opened;
-    opened->setNumber(asked->getOpen().getNumber());
-    opened->setBehind();
+    opened->setNumber(request->getOpen().getNumber());
+    opened->setLagging();
     replica.send(subject, opened.finish());
     in.run();
   };
@@ -236,7 +236,7 @@ TEST_CASE_FIXTURE(fixture, "ack offsets return to their replica at the next tick
   receive(5, "SET a 1\r\nSET b 2\r\nSET c 3\r\n");
   respond(local_replica, 77, 1, "OK");
   in.pass(std::chrono::milliseconds{100});
-  CHECK_FALSE(local_replica->has<message<schema::Received>>()); // The response had no ack offset.
+  CHECK_FALSE(local_replica->has<message<schema::Received>>()); // The reply had no ack offset.
   respond(local_replica, 77, 2, "OK", 1000);
   CHECK_FALSE(local_replica->has<message<schema::Received>>());
   in.pass(std::chrono::milliseconds{100});
@@ -255,9 +255,9 @@ TEST_CASE_FIXTURE(fixture, "the gateway does not read from a client while its co
   CHECK(clients->reading[5]);
   receive(5, "SET a 1\r\n");
   CHECK_FALSE(clients->reading[5]);
-  builder<schema::Answers> versions;
+  builder<schema::QueryReplies> versions;
   versions->setNumber(1);
-  versions->setAnswered(1);
+  versions->setReplyCount(1);
   versions->initReplies(1)[0].initArray(1)[0].setInteger(7);
   local_replica.send(subject, versions.finish());
   in.run();

@@ -29,15 +29,15 @@ struct unread_fixture : gateway_fixture {
   void answer_all() {
     while (local_replica->has<message<schema::Query>>()) {
       auto [query] = local_replica->take<message<schema::Query>>();
-      builder<schema::Answers> answers;
-      answers->setNumber(query->getNumber());
-      answers->setAnswered(query->getOperations().getCount());
+      builder<schema::QueryReplies> replies;
+      replies->setNumber(query->getNumber());
+      replies->setReplyCount(query->getOperations().getCount());
       std::string value(value_bytes, 'x');
-      for (auto each : answers->initReplies(query->getOperations().getCount())) {
+      for (auto each : replies->initReplies(query->getOperations().getCount())) {
         each.setBulk(as_data(value));
         ++answered;
       }
-      local_replica.send(subject, answers.finish());
+      local_replica.send(subject, replies.finish());
       in.run();
       clients->turn_end();
       max_unread = std::max(max_unread, unread());
@@ -67,7 +67,7 @@ struct unread_fixture : gateway_fixture {
     in.run();
     auto [status] = asker->take<message<schema::RoleStatus>>();
     for (auto entry : status->getEntries())
-      if (std::string{entry.getName().cStr()} == "bytes of replies unread")
+      if (std::string{entry.getName().cStr()} == "unread reply bytes")
         return entry.getNumber();
     return -1;
   }

@@ -25,8 +25,8 @@ struct fixture {
   }
   std::string execute(const message<schema::Reply>& reply) {
     std::string bytes;
-    subject.write_reply(*reply, {bytes, 2}, [&](auto& each, auto) {
-      bytes += "+" + each.args[0] + "\r\n";
+    subject.write_reply(*reply, {bytes, 2}, [&](auto& item, auto) {
+      bytes += "+" + item.args[0] + "\r\n";
       return 2;
     });
     subject.end_execution();
@@ -157,7 +157,7 @@ TEST_CASE_FIXTURE(fixture, "EXEC's reply has one element for each command even i
   CHECK(execute(list({7})) == "*2\r\n:7\r\n-ERR the state machine has not answered this command\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "an empty transaction waits for its answer, too") {
+TEST_CASE_FIXTURE(fixture, "an empty transaction waits for its reply, too") {
   subject.begin();
   subject.begin_execution();
   CHECK(subject.waits());

@@ -37,8 +37,8 @@ std::vector<command> parse(const std::string& bytes, size_t chunk_bytes = SIZE_M
 
 std::string array(const command& args) {
   std::string bytes = "*" + std::to_string(args.size()) + "\r\n";
-  for (auto& each : args)
-    bytes += "$" + std::to_string(each.size()) + "\r\n" + each + "\r\n";
+  for (auto& word : args)
+    bytes += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
   return bytes;
 }
 

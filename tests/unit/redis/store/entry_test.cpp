@@ -11,8 +11,8 @@ using namespace synod::key_value;
 
 namespace {
 
-void assign(entry& x, std::string_view value) {
-  std::copy(value.begin(), value.end(), x.resize(value.size()));
+void assign(entry& item, std::string_view value) {
+  std::copy(value.begin(), value.end(), item.resize(value.size()));
 }
 
 } // namespace

@@ -32,20 +32,20 @@ struct key_value_fixture {
     return {parser.arguments().begin(), parser.arguments().end()};
   }
 
-  static std::string text(schema::Reply::Reader x) {
-    switch (x.which()) {
+  static std::string text(schema::Reply::Reader reply) {
+    switch (reply.which()) {
       case schema::Reply::STATUS:
-        return std::string{"+"} + x.getStatus().cStr();
+        return std::string{"+"} + reply.getStatus().cStr();
       case schema::Reply::ERROR:
-        return std::string{"-"} + x.getError().cStr();
+        return std::string{"-"} + reply.getError().cStr();
       case schema::Reply::INTEGER:
-        return ":" + std::to_string(x.getInteger());
+        return ":" + std::to_string(reply.getInteger());
       case schema::Reply::BULK:
-        return "$" + std::string{view(x.getBulk())};
+        return "$" + std::string{view(reply.getBulk())};
       case schema::Reply::ARRAY: {
         std::string all = "*";
-        for (auto each : x.getArray())
-          all += text(each) + " ";
+        for (auto element : reply.getArray())
+          all += text(element) + " ";
         return all;
       }
       default:

@@ -14,9 +14,9 @@ struct fixture : test::key_value_fixture {
 
   void set(int key, const std::string& value) { run({"SET", "key:" + std::to_string(key), value}); }
 
-  static std::string written(const key_value::machine& x) {
+  static std::string written(const key_value::machine& machine) {
     std::string all;
-    x.snapshot([&](std::string_view chunk) { all += chunk; });
+    machine.snapshot([&](std::string_view chunk) { all += chunk; });
     return all;
   }
 
@@ -130,7 +130,7 @@ TEST_CASE_FIXTURE(fixture, "snapshot chunks are small") {
   auto source = subject.begin_snapshot();
   size_t chunk_count = 0;
   for (auto chunk = source->next(); !chunk.empty(); chunk = source->next(), ++chunk_count)
-    CHECK(chunk.size() < 2 * snapshot_piece_bytes);
+    CHECK(chunk.size() < 2 * snapshot_chunk_bytes);
   CHECK(chunk_count > 5);
 }
 

@@ -110,7 +110,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is the same bytes on every host") {
   at(258);
   run({"SET", "k", "v"});
   std::string chunk;
-  subject.snapshot([&](std::string_view each) { chunk += each; });
+  subject.snapshot([&](std::string_view text) { chunk += text; });
   using namespace std::string_literals;
   auto number = [](char low, char next = 0) { return std::string{low, next, 0, 0, 0, 0, 0, 0}; };
   CHECK(chunk

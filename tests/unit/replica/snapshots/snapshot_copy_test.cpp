@@ -35,22 +35,22 @@ struct fixture : actor_world {
     return subject.to_ask(connected, leading, now);
   }
 
-  static message<schema::AskSnapshot> as_message(const snapshot_copy::chunk_request& x) {
+  static message<schema::AskSnapshot> as_message(const snapshot_copy::chunk_request& request) {
     builder<schema::AskSnapshot> built;
-    built->setAbove(x.above);
-    built->setToken(x.token);
-    built->setOffset(x.offset);
+    built->setAbove(request.above);
+    built->setToken(request.token);
+    built->setOffset(request.offset);
     return built.finish();
   }
 
   /// Returns the serving replica's reply.
-  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& x, probe& from) {
-    auto work = serving.on_ask(from.ptr(), *as_message(x), available, now);
+  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& request, probe& from) {
+    auto work = serving.on_ask(from.ptr(), *as_message(request), available, now);
     if (!work)
       return serving.empty_reply();
     return serving.done(from.ptr(), work->run());
   }
-  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& x) { return answer(x, asker); }
+  message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& request) { return answer(request, asker); }
 
   /// Delivers and writes a chunk. Returns `nullopt` if it is ignored.
   std::optional<snapshot_copy::outcome> take(const message<schema::SnapshotChunk>& chunk) {
@@ -80,7 +80,7 @@ struct fixture : actor_world {
 
   snapshot_origin origin{"test", "key-value"};
   std::string value = std::string(9000, 'v');
-  simulation::platter there{1, 0}, here{1, 1};
+  simulation::simulated_disk there{1, 0}, here{1, 1};
   std::unique_ptr<disk> files_there = there.plug(), files_here = here.plug();
   snapshots::time_point now{std::chrono::hours{1}};
   replicated_state state = fresh();
@@ -133,12 +133,12 @@ TEST_CASE_FIXTURE(fixture, "a lost chunk is requested again; repeated, damaged a
     change(*other);
     return other.finish();
   };
-  CHECK_FALSE(take(damaged([](auto& x) { x.getBytes()[500] ^= 1; })));
+  CHECK_FALSE(take(damaged([](auto& item) { item.getBytes()[500] ^= 1; })));
   CHECK(std::string_view{subject.ignore_reason()}.starts_with("its size or checksum is wrong"));
-  CHECK_FALSE(take(damaged([](auto& x) { x.setOffset(1000); })));
-  CHECK_FALSE(take(damaged([](auto& x) { x.setNode(2); })));
-  CHECK_FALSE(take(damaged([](auto& x) { x.setSlotOut(7); })));
-  CHECK_FALSE(take(damaged([](auto& x) { x.setFileBytes(900); })));
+  CHECK_FALSE(take(damaged([](auto& item) { item.setOffset(1000); })));
+  CHECK_FALSE(take(damaged([](auto& item) { item.setNode(2); })));
+  CHECK_FALSE(take(damaged([](auto& item) { item.setSlotOut(7); })));
+  CHECK_FALSE(take(damaged([](auto& item) { item.setFileBytes(900); })));
   CHECK(take(chunk) == snapshot_copy::outcome::needs_more);
   CHECK_FALSE(take(chunk));
   auto next = to_ask();

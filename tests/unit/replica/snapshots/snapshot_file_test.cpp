@@ -28,9 +28,9 @@ struct fixture {
     unfinished_file file{*files, path};
     bytes = 0;
     for (auto records = source.next(); !records.empty(); records = source.next())
-      for (auto& each : records) {
-        std::span<const std::byte> parts[]{std::as_bytes(std::span{&each.header, 1}), std::as_bytes(each.content->words())};
-        bytes += record_bytes(each.content);
+      for (auto& record : records) {
+        std::span<const std::byte> parts[]{std::as_bytes(std::span{&record.header, 1}), std::as_bytes(record.content->words())};
+        bytes += record_bytes(record.content);
         REQUIRE(!file.append(parts));
       }
     REQUIRE(!file.finish());
@@ -60,7 +60,7 @@ struct fixture {
 
   void write(std::span<const std::byte> all) { REQUIRE(!write_atomically(*files, path, all)); }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
   snapshot_origin origin{"test", "key-value"};
   std::filesystem::path path = snapshot_path("/s", 7);
@@ -140,10 +140,10 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that lacks whole records is reported as d
   state_snapshot source{state, origin, 99};
   unfinished_file file{*files, path};
   for (auto records = source.next(); !records.empty(); records = source.next())
-    for (auto& each : records) {
-      if (each.header.kind == record_kind::snapshot_piece)
+    for (auto& record : records) {
+      if (record.header.kind == record_kind::snapshot_chunk)
         continue;
-      std::span<const std::byte> parts[]{std::as_bytes(std::span{&each.header, 1}), std::as_bytes(each.content->words())};
+      std::span<const std::byte> parts[]{std::as_bytes(std::span{&record.header, 1}), std::as_bytes(record.content->words())};
       REQUIRE(!file.append(parts));
     }
   REQUIRE(!file.finish());
@@ -157,9 +157,9 @@ TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage
   state_snapshot other{state, origin, 98};
   std::vector<std::byte> mixed;
   for (auto records = other.next(); !records.empty(); records = other.next())
-    for (auto& each : records) {
-      auto header = std::as_bytes(std::span{&each.header, 1});
-      auto words = std::as_bytes(each.content->words());
+    for (auto& record : records) {
+      auto header = std::as_bytes(std::span{&record.header, 1});
+      auto words = std::as_bytes(record.content->words());
       mixed.insert(mixed.end(), header.begin(), header.end());
       mixed.insert(mixed.end(), words.begin(), words.end());
     }
@@ -178,26 +178,26 @@ TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is re
   CHECK(problem().find("expected 'test' with 'bank'") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a state machine must read all its pieces, but need not read past the last one") {
+TEST_CASE_FIXTURE(fixture, "a state machine must read all its chunks, but need not read past the last one") {
   struct reads : state_machine {
-    explicit reads(int pieces) : pieces_{pieces} {}
+    explicit reads(int chunks) : chunks_{chunks} {}
     std::span<const command_spec> commands() const override { return {}; }
     void apply(arguments, reply) override {}
     void query(arguments, reply) const override {}
     void snapshot(const std::function<void(std::string_view)>& write) const override { write("one"), write("two"); }
     std::optional<std::string> restore(const std::function<std::string()>& read) override {
-      for (int i = 0; i < pieces_; ++i)
+      for (int i = 0; i < chunks_; ++i)
         read();
       return std::nullopt;
     }
-    int pieces_;
+    int chunks_;
   };
   state.machine = std::make_unique<reads>(2);
   write();
-  for (int pieces : {1, 2, 3}) {
+  for (int chunks : {1, 2, 3}) {
     auto into = fresh();
-    into.machine = std::make_unique<reads>(pieces);
-    CHECK(static_cast<bool>(restore_snapshot(*files, path, origin, into)) == (pieces > 1));
+    into.machine = std::make_unique<reads>(chunks);
+    CHECK(static_cast<bool>(restore_snapshot(*files, path, origin, into)) == (chunks > 1));
   }
 }
 

@@ -74,7 +74,7 @@ struct fixture {
     REQUIRE(!(*files->open(snapshot_path("/s", slot)))->write(100, {&part, 1}));
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files;
   snapshot_origin origin{"test", "key-value"};
   std::unique_ptr<replicated_state> state;

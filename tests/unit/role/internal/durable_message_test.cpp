@@ -34,7 +34,7 @@ struct fixture {
     REQUIRE(!(*files->open("/data/number"))->write(offset, parts));
   }
 
-  simulation::platter on{1, 0};
+  simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
 };
 
@@ -101,14 +101,14 @@ TEST_CASE("a write starts with the damaged copy, so that a torn write cannot des
 TEST_CASE_FIXTURE(fixture, "the file grows with its message, up to the size limit") {
   for (size_t bytes : {10, 4000, 4100, 9000, 4000, 20'000, 40'000, 10}) {
     builder<schema::Identity> grown{bytes + 64};
-    grown->setAgreement(std::string(bytes, 'x'));
+    grown->setSharedSettings(std::string(bytes, 'x'));
     REQUIRE(!write_in_place(*files, "/data/grown", grown.finish().content()));
     auto found = read_message<schema::Identity>(*files, "/data/grown");
     REQUIRE(found);
-    CHECK((*found)->getAgreement().size() == bytes);
+    CHECK((*found)->getSharedSettings().size() == bytes);
   }
   builder<schema::Identity> too_large{70'000};
-  too_large->setAgreement(std::string(70'000, 'x'));
+  too_large->setSharedSettings(std::string(70'000, 'x'));
   CHECK(write_in_place(*files, "/data/grown", too_large.finish().content()));
 }
 

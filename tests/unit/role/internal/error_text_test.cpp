@@ -13,8 +13,8 @@ namespace synod::error_text_test {
 namespace {
 
 template <class Exception>
-std::string text_of_thrown(Exception x) {
-  return text_of(std::make_exception_ptr(std::move(x)));
+std::string text_of_thrown(Exception failure) {
+  return text_of(std::make_exception_ptr(std::move(failure)));
 }
 
 } // namespace

@@ -36,7 +36,7 @@ TEST_CASE("a record is parsed as written, regardless of the bytes after it") {
   CHECK(std::equal(found->content.begin(), found->content.end(), content->words().begin(), content->words().end()));
 }
 
-TEST_CASE("a record with a flipped bit is rejected") {
+TEST_CASE("a record with a flipped bit is refused") {
   auto words = encoded(3, 2, numbered(7));
   for (size_t bit = 0; bit < words.size() * 64; bit += 5) {
     words[bit / 64] ^= uint64_t{1} << bit % 64;
@@ -46,7 +46,7 @@ TEST_CASE("a record with a flipped bit is rejected") {
   CHECK(record_in(std::as_bytes(std::span{words}), token));
 }
 
-TEST_CASE("incomplete records and zeros are rejected") {
+TEST_CASE("incomplete records and zeros are refused") {
   auto words = encoded(3, 2, numbered(7));
   for (size_t size = 0; size < words.size(); ++size)
     CHECK_FALSE(record_in(std::as_bytes(std::span{words}.first(size)), token));
@@ -54,7 +54,7 @@ TEST_CASE("incomplete records and zeros are rejected") {
   CHECK_FALSE(record_in(std::as_bytes(std::span{zeros}), token));
 }
 
-TEST_CASE("a record with another log's token is rejected, except for a segment start") {
+TEST_CASE("a record with another log's token is refused, except for a segment start") {
   auto content = numbered(7);
   auto words = encoded(3, 2, content);
   CHECK_FALSE(record_in(std::as_bytes(std::span{words}), token + 1));

@@ -29,20 +29,20 @@ struct line {
 
 history history_of(const std::vector<line>& lines) {
   history all;
-  for (auto& x : lines) {
-    operation each{static_cast<uint32_t>(all.size()), operation::kind::command, {split(x.command)}};
-    each.called = milliseconds{x.called};
-    if (x.returned != 0) {
-      each.returned = milliseconds{x.returned};
-      each.reply = x.reply;
+  for (auto& line : lines) {
+    operation op{static_cast<uint32_t>(all.size()), operation::kind::command, {split(line.command)}};
+    op.called = milliseconds{line.called};
+    if (line.returned != 0) {
+      op.returned = milliseconds{line.returned};
+      op.reply = line.reply;
     }
-    each.position = x.position;
-    each.stream = x.stream;
-    if (x.stream != 0)
-      each.client = 0;
-    each.earliest_log_time = x.earliest_log_time;
-    each.latest_log_time = x.latest_log_time;
-    all.push_back(std::move(each));
+    op.position = line.position;
+    op.stream = line.stream;
+    if (line.stream != 0)
+      op.client = 0;
+    op.earliest_log_time = line.earliest_log_time;
+    op.latest_log_time = line.latest_log_time;
+    all.push_back(std::move(op));
   }
   return all;
 }
@@ -164,16 +164,16 @@ TEST_CASE("the model supports commands with options and with several keys") {
 TEST_CASE("a transaction is atomic and aborts if a watched key has changed") {
   auto transaction = [](int called, int returned, std::vector<words> commands, std::optional<std::string> expects,
                         std::string reply) {
-    operation x{9, operation::kind::transaction, std::move(commands)};
-    x.called = milliseconds{called};
-    x.returned = milliseconds{returned};
-    x.expects = std::move(expects);
-    x.reply = std::move(reply);
-    return x;
+    operation op{9, operation::kind::transaction, std::move(commands)};
+    op.called = milliseconds{called};
+    op.returned = milliseconds{returned};
+    op.expects = std::move(expects);
+    op.reply = std::move(reply);
+    return op;
   };
-  auto check = [](std::vector<line> lines, operation x) {
+  auto check = [](std::vector<line> lines, operation op) {
     auto all = history_of(lines);
-    all.push_back(std::move(x));
+    all.push_back(std::move(op));
     std::stable_sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.called < b.called; });
     return check_linearizable(all).what == verdict::kind::linearizable;
   };
@@ -197,8 +197,8 @@ TEST_CASE("the search gives up at its step limit") {
   for (int i = 0; i < 40; ++i)
     lines.push_back({1, 100, "APPEND l " + std::to_string(i) + ";", "9999"});
   CHECK(check_linearizable(history_of(lines), 1000).what != verdict::kind::linearizable);
-  for (auto& x : lines)
-    x = {1, 100, "SET r " + x.command.substr(9), "OK"};
+  for (auto& line : lines)
+    line = {1, 100, "SET r " + line.command.substr(9), "OK"};
   lines.push_back({101, 102, "GET r", "\"other\""});
   CHECK(check_linearizable(history_of(lines), 1000).what == verdict::kind::undecided);
 }

@@ -34,9 +34,10 @@ public:
 
   caf::behavior make_behavior() override {
     set_down_handler([this](const caf::down_msg&) { ++seen_.lost_workers; });
-    return {[this](const peer& x) {
-              if (x.role == "acceptor" && x.handle && x.node != own_)
-                actors_.spawn<caf::actor>(this, x.node, "worker", {}, [this](auto hired) { hired ? employ(*hired) : void(); });
+    return {[this](const peer& change) {
+              if (change.role == "acceptor" && change.handle && change.node != own_)
+                actors_.spawn<caf::actor>(this, change.node, "worker", {},
+                                          [this](auto hired) { hired ? employ(*hired) : void(); });
             },
             [this](tick_atom, const caf::actor& hired) { ask(hired); }};
   }

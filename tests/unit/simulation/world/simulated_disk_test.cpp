@@ -1,14 +1,15 @@
 #include "acceptor/log/logs.hpp"
 
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::platter_test {
+namespace synod::simulated_disk_test {
 
 using namespace synod::test;
-using synod::simulation::platter;
 using synod::simulation::random_stream;
+using synod::simulation::simulated_disk;
 
 namespace {
 
@@ -54,9 +55,9 @@ struct disk_owner {
       static_cast<void>(log.close().append());
   }
 
-  static std::string text_of(const caf::error& x) { return caf::to_string(x); }
+  static std::string text_of(const caf::error& problem) { return caf::to_string(problem); }
 
-  platter disk;
+  simulated_disk disk;
   random_stream random;
   int64_t acknowledged = 0;
   int cuts = 0;
@@ -91,7 +92,7 @@ TEST_CASE("records replayed from a completely full segment become durable") {
   // The segment reserves space for the record that marks a clean close.
   auto full = 2 * sizes.start_bytes() + count * record_bytes(numbered(1));
   log_segments::options options{"/log", "test", "a", full};
-  platter disk{1, 0};
+  simulated_disk disk{1, 0};
   {
     auto files = disk.plug();
     opened_log opened{*files, options};
@@ -113,13 +114,13 @@ TEST_CASE("records replayed from a completely full segment become durable") {
   CHECK(opened_log{*files, options}.found == numbers(1, count));
 }
 
-TEST_CASE("a platter may lose data that was not synced successfully") {
-  platter subject{1, 0};
+TEST_CASE("a simulated_disk may lose data that was not synced successfully") {
+  simulated_disk subject{1, 0};
   auto read = [&] {
     auto files = subject.plug();
     auto file = files->open("/f");
     REQUIRE(file);
-    std::vector<std::byte> bytes(2 * platter::sector_bytes);
+    std::vector<std::byte> bytes(2 * simulated_disk::sector_bytes);
     REQUIRE(!(*file)->read(0, bytes));
     return std::pair{static_cast<char>(bytes.front()), static_cast<char>(bytes.back())};
   };
@@ -127,7 +128,7 @@ TEST_CASE("a platter may lose data that was not synced successfully") {
     auto files = subject.plug();
     auto file = files->open("/f");
     REQUIRE(file);
-    std::vector<std::byte> bytes(2 * platter::sector_bytes, static_cast<std::byte>(what));
+    std::vector<std::byte> bytes(2 * simulated_disk::sector_bytes, static_cast<std::byte>(what));
     std::span<const std::byte> parts[]{bytes};
     REQUIRE(!(*file)->write(0, parts));
     return syncs ? (*file)->sync() : caf::error{};
@@ -136,7 +137,7 @@ TEST_CASE("a platter may lose data that was not synced successfully") {
     auto files = subject.plug();
     return (*files->open("/f"))->sync();
   };
-  REQUIRE(!write_atomically(*subject.plug(), "/f", std::vector<std::byte>(2 * platter::sector_bytes)));
+  REQUIRE(!write_atomically(*subject.plug(), "/f", std::vector<std::byte>(2 * simulated_disk::sector_bytes)));
   REQUIRE(!write('a', true));
   subject.cut_power();
   CHECK(read() == std::pair{'a', 'a'});
@@ -184,7 +185,7 @@ TEST_CASE("a file name is certain to survive a power cut only if its directory w
   int made = 0, renamed = 0, removed = 0;
   for (uint64_t seed = 0; seed < 100; ++seed) {
     CAPTURE(seed);
-    platter subject{seed, 0};
+    simulated_disk subject{seed, 0};
     auto files = subject.plug();
     subject.behaviour().torn = true;
     for (auto* name : {"/d/kept", "/d/old", "/d/doomed"})
@@ -210,7 +211,7 @@ TEST_CASE("a file name is certain to survive a power cut only if its directory w
 }
 
 TEST_CASE("file names survive a kill, and synced file names survive a power cut") {
-  platter subject{1, 0};
+  simulated_disk subject{1, 0};
   auto files = subject.plug();
   REQUIRE(files->create("/d/a"));
   REQUIRE(!files->rename("/d/a", "/d/b"));
@@ -226,7 +227,7 @@ TEST_CASE("a file is replaced atomically, whenever the power fails") {
   int before = 0, after = 0;
   for (uint64_t seed = 0; seed < 200; ++seed) {
     CAPTURE(seed);
-    platter subject{seed, 0};
+    simulated_disk subject{seed, 0};
     subject.behaviour().torn = seed % 2 == 0;
     REQUIRE(!write_atomically(*subject.plug(), "/d/f", content('a')));
     auto files = subject.plug();
@@ -253,7 +254,7 @@ TEST_CASE("a file is replaced atomically, whenever the power fails") {
 TEST_CASE("after a power cut, a file with unsynced growth has its old or its new size") {
   int grown = 0;
   for (uint64_t seed = 0; seed < 50; ++seed) {
-    platter subject{seed, 0};
+    simulated_disk subject{seed, 0};
     REQUIRE(!write_atomically(*subject.plug(), "/f", std::vector<std::byte>(100, std::byte{1})));
     std::vector<std::byte> more(2000, std::byte{2});
     std::span<const std::byte> parts[]{more};
@@ -268,8 +269,8 @@ TEST_CASE("after a power cut, a file with unsynced growth has its old or its new
   CHECK(grown < 45);
 }
 
-TEST_CASE("an unplugged platter ignores modifications") {
-  platter subject{1, 0};
+TEST_CASE("an unplugged simulated_disk ignores modifications") {
+  simulated_disk subject{1, 0};
   auto files = subject.plug();
   REQUIRE(files->create("/d/a"));
   subject.unplug_after(2);
@@ -281,7 +282,7 @@ TEST_CASE("an unplugged platter ignores modifications") {
   CHECK(!files->remove("/d/a"));
   files->submit(disk::lane::durable,
                 [] {
-                  FAIL("a job ran on an unplugged platter");
+                  FAIL("a job ran on an unplugged simulated_disk");
                   return caf::error{};
                 },
                 {});
@@ -289,11 +290,11 @@ TEST_CASE("an unplugged platter ignores modifications") {
 }
 
 TEST_CASE("on a full disk, files cannot grow but can be overwritten") {
-  platter on{1, 0};
+  simulated_disk on{1, 0};
   auto files = on.plug();
   std::vector<std::byte> bytes(1000, std::byte{1});
   std::span<const std::byte> part{bytes};
-  CHECK(*files->free_bytes("/d") == platter::unlimited_bytes);
+  CHECK(*files->free_bytes("/d") == simulated_disk::unlimited_bytes);
   REQUIRE(!write_atomically(*files, "/d/one", part));
   on.fill(1500);
   CHECK(*files->free_bytes("/d") == 1500);
@@ -314,4 +315,4 @@ TEST_CASE("on a full disk, files cannot grow but can be overwritten") {
   CHECK(!write_atomically(*files, "/d/four", part));
 }
 
-} // namespace synod::platter_test
+} // namespace synod::simulated_disk_test

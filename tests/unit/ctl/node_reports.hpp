@@ -1,7 +1,7 @@
 // Builds the answers of nodes for tests of synod-ctl.
 #pragma once
 
-#include "synod-ctl/asking.hpp"
+#include "synod-ctl/status_request.hpp"
 
 #include "synod/messages/status.hpp"
 
@@ -12,9 +12,9 @@ namespace synod::test {
 
 using role_report = std::pair<std::string, std::vector<status_entry>>;
 
-inline ctl::answer reached(const std::string& name, node_id id, const std::vector<role_report>& roles,
-                           const std::vector<std::pair<std::string, std::string>>& connections = {}) {
-  ctl::answer x;
+inline ctl::node_report reached(const std::string& name, node_id id, const std::vector<role_report>& roles,
+                                const std::vector<std::pair<std::string, std::string>>& connections = {}) {
+  ctl::node_report x;
   x.node = {name, id, {"127.0.0.1", 7301}, {}, {}};
   builder<schema::NodeStatus> built;
   built->setNode(name);
@@ -26,7 +26,7 @@ inline ctl::answer reached(const std::string& name, node_id id, const std::vecto
     x.node.roles.push_back(roles[i].first);
     list.setWithCaveats(i, *role_status(roles[i].first.c_str(), roles[i].second));
   }
-  // Each connection is a node name with "up", "down" or the reason for a rejection.
+  // Each connection is a node name with "up", "down" or the reason for a refusal.
   auto links = built->initConnections(static_cast<unsigned>(connections.size()));
   for (unsigned i = 0; i < links.size(); ++i) {
     links[i].setNode(connections[i].first);
@@ -38,7 +38,7 @@ inline ctl::answer reached(const std::string& name, node_id id, const std::vecto
   return x;
 }
 
-inline ctl::answer not_reached(const std::string& name, node_id id, const std::string& why) {
+inline ctl::node_report not_reached(const std::string& name, node_id id, const std::string& why) {
   return {{name, id, {"127.0.0.1", 7303}, {}, {"replica"}}, {}, why};
 }
 

@@ -15,15 +15,15 @@ namespace synod {
 ///
 /// Bounds: `limit_bytes` per replica, plus probes (see `flow_control`). Above `max_learners` replicas, the least recently active
 /// one is dropped.
-class learners {
+class learn_flow_control {
 public:
   static constexpr size_t max_learners = 64;
 
-  explicit learners(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
+  explicit learn_flow_control(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
   /// Records a request that acknowledges everything up to `ack_offset`, and selects its replica for `admit`.
   void on_request(const caf::actor_addr& replica, uint64_t ack_offset) {
-    auto found = std::find_if(known_.begin(), known_.end(), [&](auto& x) { return x.replica == replica; });
+    auto found = std::find_if(known_.begin(), known_.end(), [&](auto& entry) { return entry.replica == replica; });
     if (found == known_.end()) {
       if (known_.size() >= max_learners)
         known_.pop_back();
@@ -44,8 +44,8 @@ public:
   /// Returns the maximum over all replicas.
   uint64_t max_unacknowledged_bytes() const {
     uint64_t max_bytes = 0;
-    for (auto& each : known_)
-      max_bytes = std::max(max_bytes, each.flow.unacknowledged_bytes());
+    for (auto& entry : known_)
+      max_bytes = std::max(max_bytes, entry.flow.unacknowledged_bytes());
     return max_bytes;
   }
 

@@ -1,10 +1,10 @@
-#include "synod/actors/leader/leadership.hpp"
+#include "synod/actors/leader/failure_detector.hpp"
 
 #include "synod/messages/message.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::leadership_test {
+namespace synod::failure_detector_test {
 
 using std::chrono::milliseconds;
 
@@ -14,8 +14,8 @@ constexpr ballot of_one{4, 1, 1};
 
 /// The leader of node 0, which watches the leader of node 1.
 struct fixture {
-  leadership subject{0, {milliseconds{100}, milliseconds{500}, milliseconds{5000}}, 7};
-  leadership::time_point now = leadership::time_point{} + std::chrono::hours{1};
+  failure_detector subject{0, {milliseconds{100}, milliseconds{500}, milliseconds{5000}}, 7};
+  failure_detector::time_point now = failure_detector::time_point{} + std::chrono::hours{1};
 
   fixture() { subject.start(false, now); }
 
@@ -24,7 +24,7 @@ struct fixture {
     built->setNode(from);
     write(known, built->initBallot());
     built->setActive(active);
-    built->setHears(leader_alive);
+    built->setHasLeaderContact(leader_alive);
     auto reported = built.finish();
     subject.on_pong(*reported, connected, now);
   }
@@ -239,11 +239,11 @@ TEST_CASE_FIXTURE(fixture, "a leader that connects for the first time gets one t
 }
 
 TEST_CASE("the first leader of a new cluster does not wait for pongs") {
-  leadership subject{0, {milliseconds{100}, milliseconds{500}, milliseconds{5000}}, 7};
-  auto now = leadership::time_point{} + std::chrono::hours{1};
+  failure_detector subject{0, {milliseconds{100}, milliseconds{500}, milliseconds{5000}}, 7};
+  auto now = failure_detector::time_point{} + std::chrono::hours{1};
   subject.start(true, now);
   subject.on_connected(1, now);
   CHECK(subject.timed_out(now));
 }
 
-} // namespace synod::leadership_test
+} // namespace synod::failure_detector_test

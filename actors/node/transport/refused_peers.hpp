@@ -17,13 +17,13 @@ namespace synod {
 /// file gets at most one line per `log_throttle::interval`; all other peers share one such limit. Safe to use from any thread.
 ///
 /// Names are unverified claims of the peers. Bound: one entry per node of the cluster file, plus one.
-class rejected_peers {
+class refused_peers {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
   static constexpr std::chrono::seconds remembered_for{10};
 
-  explicit rejected_peers(std::shared_ptr<const cluster> config) : config_{std::move(config)} {}
+  explicit refused_peers(std::shared_ptr<const cluster> config) : config_{std::move(config)} {}
 
   /// Records a refusal of the address `from`, which claimed `name` (may be empty). Returns the log line, or `nullopt` if
   /// throttled.

@@ -11,9 +11,9 @@ namespace synod::test {
 inline std::string as_text(const message<schema::RoleStatus>& status) {
   std::string all = status->getRole().cStr();
   const char* separator = ": ";
-  for (auto each : status->getEntries()) {
-    all += separator + std::string{each.getName().cStr()} + " "
-           + (each.isNumber() ? std::to_string(each.getNumber()) : std::string{each.getText().cStr()});
+  for (auto entry : status->getEntries()) {
+    all += separator + std::string{entry.getName().cStr()} + " "
+           + (entry.isNumber() ? std::to_string(entry.getNumber()) : std::string{entry.getText().cStr()});
     separator = ", ";
   }
   return all;

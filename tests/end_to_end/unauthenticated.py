@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Unauthenticated connections to a node's port are rejected at a bounded cost, while the cluster keeps serving."""
+"""Unauthenticated connections to a node's port are refused at a bounded cost, while the cluster keeps serving."""
 
 import contextlib
 import functools

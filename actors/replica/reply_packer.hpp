@@ -12,7 +12,7 @@ namespace synod {
 
 /// Replies to a session's commands, <session, first_cid + i>.
 struct commands_format {
-  using schema = synod::schema::Responses;
+  using schema = synod::schema::CommandReplies;
   static constexpr const char* too_large = "ERR the command was performed, its reply is larger than the limit of 60 MiB";
   /// The error that replaces each reply if flow control blocks the client. Null means that replies are sent regardless.
   static constexpr const char* client_too_slow =
@@ -28,7 +28,7 @@ struct commands_format {
 
 /// Replies to the operations of a query.
 struct query_format {
-  using schema = synod::schema::Answers;
+  using schema = synod::schema::QueryReplies;
   static constexpr const char* too_large = "ERR the reply is larger than the limit of 60 MiB";
   static constexpr const char* client_too_slow = nullptr; // Reads wait between messages instead.
 
@@ -55,13 +55,13 @@ public:
 /// A reply above `reply_limit_bytes` is replaced by `Format::too_large`. If flow control blocks the client, all replies of a
 /// message are replaced by `Format::client_too_slow`.
 template <class Format>
-class response_writer {
+class reply_packer {
 public:
   static constexpr unsigned max_replies = 1024;
   static constexpr size_t full_bytes = 1u << 20;
 
   /// Prepares for `count` replies, starting with the operation at index `first` of the request or query.
-  response_writer(Format format, unsigned first, unsigned count, reply_sink<Format>& sink)
+  reply_packer(Format format, unsigned first, unsigned count, reply_sink<Format>& sink)
     : format_{format}, first_{first}, left_{count}, sink_{sink} {}
 
   /// Returns whether the next reply starts a new message.
@@ -84,7 +84,7 @@ public:
       return;
     leave_out_if_too_large();
     check_invariant(bytes() + sizeof(capnp::word) <= message_limit_bytes, "reply", "{} replies take {} bytes", used_, bytes());
-    (*built_)->setAnswered(used_);
+    (*built_)->setReplyCount(used_);
     if (Format::client_too_slow && !sink_.can_send())
       refuse(Format::client_too_slow);
     else
@@ -131,9 +131,9 @@ private:
   void refuse(const char* why) {
     message_builder refusal{64 + refusal_bytes * used_};
     format_.begin(*refusal, first_);
-    refusal->setAnswered(used_);
-    for (auto each : refusal->initReplies(used_))
-      each.setError(why);
+    refusal->setReplyCount(used_);
+    for (auto placeholder : refusal->initReplies(used_))
+      placeholder.setError(why);
     sink_.send(refusal);
   }
 

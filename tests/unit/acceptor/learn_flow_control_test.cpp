@@ -1,10 +1,10 @@
 #include "harness.hpp"
 
-#include "synod/actors/acceptor/learners.hpp"
+#include "synod/actors/acceptor/learn_flow_control.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::learners_test {
+namespace synod::learn_flow_control_test {
 
 using namespace synod::test;
 
@@ -18,7 +18,7 @@ struct fixture : actor_world {
   }
 
   probe one{*this}, other{*this};
-  learners subject{1000};
+  learn_flow_control subject{1000};
   uint64_t ack_offset = 0;
 };
 
@@ -41,14 +41,14 @@ TEST_CASE_FIXTURE(fixture, "above max_learners, the least recently active replic
   subject.on_request(address(one), 0);
   CHECK(admit(700));
   std::deque<probe> many;
-  for (size_t i = 1; i < learners::max_learners; ++i)
+  for (size_t i = 1; i < learn_flow_control::max_learners; ++i)
     subject.on_request(address(many.emplace_back(*this)), 0);
   subject.on_request(address(one), 0);
   CHECK(subject.max_unacknowledged_bytes() == 700);
   for (size_t i = 0; i < 3; ++i)
     subject.on_request(address(many.emplace_back(*this)), 0);
-  CHECK(subject.size() == learners::max_learners);
+  CHECK(subject.size() == learn_flow_control::max_learners);
   CHECK(subject.max_unacknowledged_bytes() == 700);
 }
 
-} // namespace synod::learners_test
+} // namespace synod::learn_flow_control_test

@@ -1,4 +1,4 @@
-#include "synod/actors/leader/leadership.hpp"
+#include "synod/actors/leader/failure_detector.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -18,26 +18,26 @@ constexpr std::chrono::milliseconds time_to_connect{2000};
 
 } // namespace
 
-leadership::leadership(node_id self, limits timing, uint64_t seed)
+failure_detector::failure_detector(node_id self, limits timing, uint64_t seed)
   : self_{self}, limits_{timing}, random_{static_cast<std::minstd_rand::result_type>(seed)}, timeout_{timing.min_timeout} {}
 
-void leadership::start(bool first, time_point now) {
+void failure_detector::start(bool first, time_point now) {
   first_ = first;
   started_ = last_alive_ = now;
   jittered_timeout_ = first ? milliseconds{0} : timeout_ + jitter();
 }
 
-bool leadership::watched_is_alive(time_point now) const {
+bool failure_detector::watched_is_alive(time_point now) const {
   return watched_ && !connection_lost_ && now - last_alive_ < 3 * limits_.ping_interval;
 }
 
-void leadership::on_local_pause(milliseconds length, time_point now) {
+void failure_detector::on_local_pause(milliseconds length, time_point now) {
   last_alive_ = std::min(last_alive_ + length, now);
   if (early_deadline_)
     *early_deadline_ += length;
 }
 
-bool leadership::timed_out(time_point now) const {
+bool failure_detector::timed_out(time_point now) const {
   auto never_connected = watched_ && watched_->leader != self_ && !ever_connected_.contains(watched_->leader);
   if (never_connected && now - started_ < time_to_connect)
     return false;
@@ -46,7 +46,7 @@ bool leadership::timed_out(time_point now) const {
   return now - last_alive_ >= jittered_timeout_ || (early_deadline_ && now >= *early_deadline_);
 }
 
-void leadership::preempted(ballot by, time_point now) {
+void failure_detector::preempted(ballot by, time_point now) {
   last_growth_ = {by, timeout_};
   auto grown = static_cast<int64_t>(static_cast<double>(timeout_.count()) * timeout_growth);
   timeout_ = std::min(limits_.max_timeout, milliseconds{grown});
@@ -55,12 +55,12 @@ void leadership::preempted(ballot by, time_point now) {
     jittered_timeout_ = milliseconds{0}; // The ballot is from an earlier incarnation of this leader, so waiting is pointless.
 }
 
-void leadership::on_higher_ballot(ballot reported, time_point now) {
+void failure_detector::on_higher_ballot(ballot reported, time_point now) {
   if (!watched_ || reported > *watched_)
     watch(reported, now);
 }
 
-void leadership::watch(ballot active, time_point now) {
+void failure_detector::watch(ballot active, time_point now) {
   if (!watched_ || active > *watched_)
     watched_ = active;
   last_alive_ = now;
@@ -70,10 +70,10 @@ void leadership::watch(ballot active, time_point now) {
   relay_asked_ = false;
 }
 
-void leadership::on_pong(schema::Pong::Reader pong, const node_set& connected, time_point now) {
+void failure_detector::on_pong(schema::Pong::Reader pong, const node_set& connected, time_point now) {
   auto reported = ballot_of(pong.getBallot());
   if (watched_ && reported == *watched_ && pong.getNode() != watched_->leader)
-    pong.getHears() ? note_relay(pong.getNode()) : note_suspicion(pong.getNode(), connected, now);
+    pong.getHasLeaderContact() ? note_relay(pong.getNode()) : note_suspicion(pong.getNode(), connected, now);
   auto higher = reported != ballot{} && (!watched_ || reported > *watched_);
   if (pong.getActive() && reported.leader == pong.getNode() && (higher || reported == watched_)) {
     ever_connected_.insert(reported.leader);
@@ -84,59 +84,59 @@ void leadership::on_pong(schema::Pong::Reader pong, const node_set& connected, t
   }
 }
 
-void leadership::note_relay(node_id node) {
+void failure_detector::note_relay(node_id node) {
   relay_ = node;
   suspecting_.clear();
   early_deadline_.reset();
 }
 
-void leadership::note_suspicion(node_id node, const node_set& connected, time_point now) {
+void failure_detector::note_suspicion(node_id node, const node_set& connected, time_point now) {
   if (relay_ == node)
     relay_.reset();
   if (!connection_lost_)
     return;
   suspecting_.insert(node);
-  auto all = std::all_of(connected.begin(), connected.end(), [this](auto each) { return suspecting_.contains(each); });
+  auto all = std::all_of(connected.begin(), connected.end(), [this](auto item) { return suspecting_.contains(item); });
   if (all && !early_deadline_)
     early_deadline_ = now + jitter();
 }
 
-void leadership::on_decisions(uint64_t count) {
+void failure_detector::on_decisions(uint64_t count) {
   auto max_steps = static_cast<uint64_t>((timeout_ - limits_.min_timeout).count());
   timeout_ -= timeout_shrink * static_cast<int64_t>(std::min(count, max_steps));
 }
 
-void leadership::on_planned(ballot by) {
+void failure_detector::on_planned(ballot by) {
   if (last_growth_.first == by && by != ballot{})
     timeout_ = std::min(timeout_, std::exchange(last_growth_, {}).second);
 }
 
-void leadership::on_quiet_time(milliseconds elapsed) {
+void failure_detector::on_quiet_time(milliseconds elapsed) {
   auto surplus = timeout_ - limits_.min_timeout;
   timeout_ -= std::min(surplus, std::max(milliseconds{1}, surplus * elapsed.count() / timeout_decay_time.count()));
 }
 
-bool leadership::on_disconnected(node_id node) {
+bool failure_detector::on_disconnected(node_id node) {
   if (!watched_ || node != watched_->leader)
     return false;
   connection_lost_ = true;
   return true;
 }
 
-void leadership::on_connected(node_id node, time_point now) {
+void failure_detector::on_connected(node_id node, time_point now) {
   if (ever_connected_.insert(node))
     first_pong_deadline_ = now + limits_.min_timeout;
   if (watched_ && node == watched_->leader)
     clear_suspicion();
 }
 
-void leadership::clear_suspicion() {
+void failure_detector::clear_suspicion() {
   connection_lost_ = false;
   suspecting_.clear();
   early_deadline_.reset();
 }
 
-std::optional<node_id> leadership::take_relay(const node_set& connected) {
+std::optional<node_id> failure_detector::take_relay(const node_set& connected) {
   auto relay = std::exchange(relay_, std::nullopt);
   if (!relay || relay_asked_ || !connected.contains(*relay))
     return std::nullopt;
@@ -146,12 +146,12 @@ std::optional<node_id> leadership::take_relay(const node_set& connected) {
   return relay;
 }
 
-uint64_t leadership::next_round(uint64_t last_round) {
+uint64_t failure_detector::next_round(uint64_t last_round) {
   relay_asked_ = false;
   return std::max(last_round, watched_ ? watched_->round : 0) + 1;
 }
 
-leadership::milliseconds leadership::jitter() {
+failure_detector::milliseconds failure_detector::jitter() {
   return milliseconds{std::uniform_int_distribution<int64_t>{0, timeout_.count() / 2}(random_)};
 }
 

@@ -1,10 +1,10 @@
-#include "synod/actors/role/internal/explained.hpp"
+#include "synod/actors/role/internal/slot_description.hpp"
 
 #include "harness.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::explained_test {
+namespace synod::slot_description_test {
 
 using namespace synod::test;
 
@@ -37,4 +37,4 @@ TEST_CASE("command names from clients are sanitized, and limited in length and n
   CHECK(commands_in({request_of(5, 1, many)}).ends_with("C15 and 3 others"));
 }
 
-} // namespace synod::explained_test
+} // namespace synod::slot_description_test

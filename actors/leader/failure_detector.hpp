@@ -22,7 +22,7 @@ namespace synod {
 ///   ping, because it may be active or know the active leader.
 /// - In a partial partition, the best connected leader should lead. A "relay" is a leader that has contact with both this
 ///   leader and the watched one. This leader asks a relay to lead before starting its own election.
-class leadership {
+class failure_detector {
 public:
   using time_point = caf::actor_clock::time_point;
   using milliseconds = std::chrono::milliseconds;
@@ -33,7 +33,7 @@ public:
     milliseconds max_timeout;
   };
 
-  leadership(node_id self, limits timing, uint64_t seed);
+  failure_detector(node_id self, limits timing, uint64_t seed);
 
   /// Starts the timeout. The `first` leader of a cluster times out immediately.
   void start(bool first, time_point now);

@@ -1,8 +1,8 @@
-#include "synod/actors/node/transport/rejected_peers.hpp"
+#include "synod/actors/node/transport/refused_peers.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::rejected_peers_test {
+namespace synod::refused_peers_test {
 
 namespace {
 
@@ -11,11 +11,11 @@ struct fixture {
     auto known = std::make_shared<cluster>();
     for (auto* name : {"a", "b"})
       known->nodes.push_back({.name = name, .id = id_of_name(name), .address = {}, .resp = {}, .roles = {}});
-    subject = std::make_unique<rejected_peers>(known);
+    subject = std::make_unique<refused_peers>(known);
   }
 
-  std::unique_ptr<rejected_peers> subject;
-  rejected_peers::time_point now{};
+  std::unique_ptr<refused_peers> subject;
+  refused_peers::time_point now{};
 };
 
 } // namespace
@@ -47,8 +47,8 @@ TEST_CASE_FIXTURE(fixture, "a refusal is forgotten when its node is accepted, or
   subject->refused("x", "b", "no", now);
   subject->forget("a");
   CHECK_FALSE(subject->why("a", now));
-  CHECK(subject->why("b", now + rejected_peers::remembered_for));
-  CHECK_FALSE(subject->why("b", now + rejected_peers::remembered_for + std::chrono::milliseconds{1}));
+  CHECK(subject->why("b", now + refused_peers::remembered_for));
+  CHECK_FALSE(subject->why("b", now + refused_peers::remembered_for + std::chrono::milliseconds{1}));
 }
 
-} // namespace synod::rejected_peers_test
+} // namespace synod::refused_peers_test

@@ -1,4 +1,4 @@
-#include "synod/actors/role/internal/explained.hpp"
+#include "synod/actors/role/internal/slot_description.hpp"
 
 #include "synod/messages/operations.hpp"
 
@@ -16,8 +16,8 @@ std::string name_of(arguments command) {
   if (command.empty())
     return "(no name)";
   std::string name;
-  for (auto each : command[0].substr(0, max_name))
-    name += each >= 'a' && each <= 'z' ? static_cast<char>(each - 'a' + 'A') : each > ' ' && each < 127 ? each : '?';
+  for (auto letter : command[0].substr(0, max_name))
+    name += letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter > ' ' && letter < 127 ? letter : '?';
   return name;
 }
 
@@ -25,7 +25,7 @@ std::string name_of(arguments command) {
 class counted_names {
 public:
   void add(std::string name) {
-    auto found = std::find_if(names_.begin(), names_.end(), [&](auto& x) { return x.first == name; });
+    auto found = std::find_if(names_.begin(), names_.end(), [&](auto& entry) { return entry.first == name; });
     if (found != names_.end())
       ++found->second;
     else if (names_.size() < max_explained_names)
@@ -46,14 +46,14 @@ private:
   uint64_t others_ = 0;
 };
 
-void add_names(counted_names& to, const operation& x) {
-  switch (x.what()) {
+void add_names(counted_names& to, const operation& op) {
+  switch (op.what()) {
     case operation::kind::command:
-      return to.add(name_of(x.texts()));
+      return to.add(name_of(op.texts()));
     case operation::kind::transaction:
       to.add("EXEC");
-      for (size_t i = 0; i < x.commands(); ++i)
-        to.add(name_of(x.command(i)));
+      for (size_t i = 0; i < op.commands(); ++i)
+        to.add(name_of(op.command(i)));
       return;
     case operation::kind::close:
       return to.add("close a session");
@@ -79,19 +79,19 @@ std::string commands_of(schema::Batch::Reader batch) {
     else
       for (operations.begin(request.getCommands().getOperations()); operations.next();)
         add_names(names, *operations);
-  return batch.getFails() ? "failed by --fail-slot: " + names.text() : names.text();
+  return batch.getFailed() ? "failed by --fail-slot: " + names.text() : names.text();
 }
 
 void add(std::vector<status_entry>& to, const char* name, int64_t value) {
-  auto& x = to.emplace_back();
-  x.name = name;
-  x.value = value;
+  auto& entry = to.emplace_back();
+  entry.name = name;
+  entry.value = value;
 }
 
 void add(std::vector<status_entry>& to, const char* name, std::string value) {
-  auto& x = to.emplace_back();
-  x.name = name;
-  x.value = std::move(value);
+  auto& entry = to.emplace_back();
+  entry.name = name;
+  entry.value = std::move(value);
 }
 
 void add_value(std::vector<status_entry>& to, const message<schema::Pvalue>& pvalue) {

@@ -1,0 +1,183 @@
+#include "status_request.hpp"
+
+#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/transport/connector.hpp"
+#include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace synod::ctl {
+
+namespace {
+
+/// Sends requests to several nodes in parallel, and keeps the connections between requests.
+class node_group {
+public:
+  explicit node_group(const cluster& file) : file_{file} {}
+  ~node_group() {
+    for (auto& target : targets_)
+      self_->send_exit(target.connector, caf::exit_reason::user_shutdown);
+  }
+  node_group(const node_group&) = delete;
+  node_group& operator=(const node_group&) = delete;
+
+  /// Selects the nodes for the following requests. Connects to each node that was never selected before.
+  void select(const std::vector<node_description>& nodes) {
+    auto ask = [this](const target& target) {
+      return self_->request(target.connector, reply_timeout, caf::connect_atom::value, target.node.address.host,
+                            target.node.address.port);
+    };
+    std::vector<std::pair<size_t, decltype(ask(targets_[0]))>> request;
+    selected_.clear();
+    for (auto& node : nodes) {
+      selected_.push_back(find(node));
+      if (selected_.back() < targets_.size())
+        continue;
+      targets_.push_back({node, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}), {}, {}});
+      request.emplace_back(targets_.size() - 1, ask(targets_.back()));
+    }
+    for (auto& [i, connecting] : request)
+      connecting.receive([&to = targets_[i]](const caf::strong_actor_ptr& actor) { to.actor = actor; },
+                         [&to = targets_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
+  }
+
+  /// Sends a request to each selected node that is connected. Calls `on_reply` for each reply.
+  template <class Reply, class... Request>
+  void ask(const std::function<void(const node_description&, const Reply&)>& on_reply, const Request&... values) {
+    auto ask_one = [&](const target& target) {
+      return self_->request(caf::actor_cast<node_actor>(target.actor), reply_timeout, values...);
+    };
+    std::vector<std::pair<size_t, decltype(ask_one(targets_[0]))>> request;
+    for (auto i : selected_)
+      if (targets_[i].actor)
+        request.emplace_back(i, ask_one(targets_[i]));
+    for (auto& [i, response_handle] : request)
+      response_handle.receive([&to = targets_[i], &on_reply](const Reply& found) { on_reply(to.node, found); },
+                              [&to = targets_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
+  }
+
+  /// Returns the status of each selected node, or the reason why it is missing. `reported` is indexed by node name.
+  std::vector<node_report> reports(const std::map<std::string, message<schema::NodeStatus>>& reported) const {
+    std::vector<node_report> all;
+    for (auto i : selected_) {
+      auto& target = targets_[i];
+      auto found = reported.find(target.node.name);
+      if (found == reported.end())
+        all.push_back({target.node, {}, target.problem});
+      else if (std::string name = found->second->getNode().cStr(); name != target.node.name)
+        all.push_back({target.node, {}, "its address is used by node " + name});
+      else
+        all.push_back({target.node, found->second, {}});
+    }
+    return all;
+  }
+
+private:
+  struct target {
+    node_description node;
+    connector_actor connector;
+    caf::strong_actor_ptr actor; // null if the connection failed
+    std::string problem;         // the last error
+  };
+
+  size_t find(const node_description& node) const {
+    auto found = std::find_if(targets_.begin(), targets_.end(), [&](auto& target) {
+      return target.node.name == node.name && to_string(target.node.address) == to_string(node.address);
+    });
+    return static_cast<size_t>(found - targets_.begin());
+  }
+
+  const cluster& file_;
+  system_config settings_;
+  caf::actor_system system_{settings_};
+  caf::scoped_actor self_{system_};
+  std::vector<target> targets_;
+  std::vector<size_t> selected_; // indexes into `targets_`
+};
+
+/// Returns the members of the latest configuration that a node reports, or the nodes of the cluster file if no change was
+/// decided. Adds other running nodes of the file, which are about to join or leave. A non-empty `only` selects the node with that
+/// name.
+std::vector<node_description> nodes_to_ask(node_group& group, const cluster& file, const std::string& only) {
+  group.select(file.nodes);
+  membership latest;
+  std::vector<node_description> others;
+  group.ask<message<schema::Hello>>(
+    [&](const node_description& from, const message<schema::Hello>& reported) {
+      latest.learn(configurations_of(reported->getConfigurations()));
+      others.push_back(from);
+      others.back().name = reported->getNode().cStr(); // The file may be older than the node.
+    },
+    caf::get_atom_v);
+  auto nodes = latest.number() == 0 ? file.nodes : std::vector<node_description>{};
+  if (latest.number() > 0) {
+    for (auto& node : latest.all().latest().nodes())
+      nodes.push_back({node.name, node.id, {node.host, node.port}, {}, node.roles});
+    if (auto* named = file.find(only))
+      others.push_back(*named);
+    for (auto& other : others)
+      if (std::none_of(nodes.begin(), nodes.end(), [&](auto& node) { return node.name == other.name; }))
+        nodes.push_back(other);
+  }
+  std::erase_if(nodes, [&](auto& node) { return !only.empty() && node.name != only; });
+  auto file_position = [&](const node_description& candidate) {
+    return std::find_if(file.nodes.begin(), file.nodes.end(), [&](auto& node) { return node.name == candidate.name; })
+           - file.nodes.begin();
+  };
+  std::stable_sort(nodes.begin(), nodes.end(),
+                   [&](auto& first, auto& second) { return file_position(first) < file_position(second); });
+  return nodes;
+}
+
+} // namespace
+
+std::vector<node_report> ask_nodes(const cluster& config, const std::string& only, std::optional<uint64_t> slot) {
+  node_group group{config};
+  group.select(nodes_to_ask(group, config, only));
+  std::map<std::string, message<schema::NodeStatus>> reported;
+  auto on_reply = [&](const node_description& from, const message<schema::NodeStatus>& found) { reported[from.name] = found; };
+  if (slot)
+    group.ask<message<schema::NodeStatus>>(on_reply, explain_atom_v, *slot);
+  else
+    group.ask<message<schema::NodeStatus>>(on_reply, status_atom_v);
+  return group.reports(reported);
+}
+
+bool all_reached(const std::vector<node_report>& reports) {
+  return std::all_of(reports.begin(), reports.end(), [](auto& report) { return static_cast<bool>(report.status); });
+}
+
+std::optional<schema::RoleStatus::Reader> role_of(const node_report& from, const std::string& role) {
+  if (from.status)
+    for (auto entry : from.status->getRoles())
+      if (entry.getRole() == role.c_str())
+        return entry;
+  return std::nullopt;
+}
+
+namespace {
+
+std::optional<schema::Entry::Reader> entry_of(const node_report& from, const std::string& role, const std::string& name) {
+  if (auto found = role_of(from, role))
+    for (auto entry : found->getEntries())
+      if (entry.getName() == name.c_str())
+        return entry;
+  return std::nullopt;
+}
+
+} // namespace
+
+std::optional<int64_t> number_of(const node_report& from, const std::string& role, const std::string& entry) {
+  auto found = entry_of(from, role, entry);
+  return found && found->isNumber() ? std::optional{found->getNumber()} : std::nullopt;
+}
+
+std::optional<std::string> text_of(const node_report& from, const std::string& role, const std::string& entry) {
+  auto found = entry_of(from, role, entry);
+  return found && found->isText() ? std::optional<std::string>{found->getText().cStr()} : std::nullopt;
+}
+
+} // namespace synod::ctl
