@@ -10,6 +10,7 @@ cmake_dependent_option(SYNOD_TESTS "Build the tests and their dependencies" ${PR
 option(SYNOD_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_UNITY "Compile several sources together: a whole build takes a third of the time, a small change takes longer" OFF)
 option(SYNOD_WERROR "Stop at compiler warnings" OFF)
+option(SYNOD_HARDENING "Use Debian's hardening flags" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_FUZZERS "Build the fuzz targets; needs Clang and the address sanitizer" OFF)
 option(SYNOD_MIMALLOC "Link the servers and the simulator with the allocator mimalloc" ON)
 
@@ -35,6 +36,9 @@ if(PROJECT_IS_TOP_LEVEL)
     add_compile_options(-Wshadow=local -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
     add_compile_options(--param=ggc-min-heapsize=1000000) # The compiler saves time by collecting garbage only above 1 GB.
   endif()
+endif()
+if(SYNOD_HARDENING)
+  include(config/cmake/hardening.cmake)
 endif()
 if(SYNOD_FUZZERS)
   add_compile_options(-fsanitize-coverage=inline-8bit-counters,pc-table) # Tracing comparisons too would slow down all other tests.

@@ -87,4 +87,12 @@ struct NodeStatus {
   }
   residentBytes @4 :UInt64;  # memory of the node's process; 0: not known
   uptimeMs @5 :UInt64;
+  credentials @6 :List(Credential);
+  struct Credential {
+    option @0 :Text;         # secret-file; for a node with a gateway also users-file and resp-tls
+    id @1 :Text;             # describes what is in use and must be equal on all nodes; "none" if the option is not set
+    reloadFailure @2 :Text;  # why the present files are not in use; empty otherwise
+    expiry @3 :Text;         # describes a certificate in use that is invalid or expires soon; empty otherwise
+    validUntil @4 :Int64;    # of the certificate in use, in seconds since 1970; 0 for other options
+  }
 }

@@ -160,7 +160,8 @@ void leader::update_watched_leader(schema::Pong::Reader pong) {
   failure_detector_.on_pong(pong, leaders_.nodes(), clock().now());
   auto sender_is_active = pong.getActive() && reported.leader == pong.getNode() && failure_detector_.watched() == reported;
   if (sender_is_active && std::exchange(logged_winner_, reported) != reported)
-    environment_->log().info("the active leader is on node {}; ballot={}", node_name(reported.leader), to_string(reported));
+    environment_->log().info("the active leader is on node {0}; ballot={1} leader={0}", node_name(reported.leader),
+                             to_string(reported));
   // Do not preempt a leader that turns out to be alive. Continue only if the election was requested, or if an acceptor has
   // answered: its promise preempts that leader anyway.
   auto* election = std::get_if<candidate>(&state_);

@@ -1,6 +1,7 @@
 #include "synod/actors/role/check_invariant.hpp"
 
 #include <cstdio>
+#include <tuple>
 #include <utility>
 
 #include <unistd.h>
@@ -24,7 +25,7 @@ void fail_invariant(std::string_view invariant, const std::string& details) {
   if (auto& handler = current_handler())
     handler(invariant, details);
   auto text = fmt::format("invariant {} is violated: {}; stopping the process\n", invariant, details);
-  static_cast<void>(::write(STDERR_FILENO, text.data(), text.size())); // A failed write cannot be reported anywhere.
+  std::ignore = ::write(STDERR_FILENO, text.data(), text.size()); // A failed write cannot be reported anywhere.
   ::_exit(1);
 }
 

@@ -34,18 +34,25 @@ struct node_description {
   endpoint address;             ///< for connections from other nodes
   std::optional<endpoint> resp; ///< for Redis clients; set if the node has a gateway
   std::vector<std::string> roles;
+  std::optional<endpoint> listen{};      ///< the address to bind instead of `address`; may be a wildcard
+  std::optional<endpoint> resp_listen{}; ///< the address to bind instead of `resp`
 
   bool has(const std::string& role) const;
+  /// Returns the address to bind for connections from other nodes.
+  const endpoint& node_port() const { return listen ? *listen : address; }
+  /// Returns the address to bind for clients. Requires `resp`.
+  const endpoint& client_port() const { return resp_listen ? *resp_listen : *resp; }
 };
 
 /// Returns the default id of a node: a non-zero hash of its name, so that the id does not depend on the other nodes.
 node_id id_of_name(const std::string& name);
 
-/// The PEM files of the table `[resp-tls]`.
+/// The table `[resp-tls]`, which names PEM files.
 struct tls_files {
   std::filesystem::path certificate;
   std::filesystem::path key;
-  std::filesystem::path client_authorities; ///< empty: clients need no certificate
+  std::filesystem::path authorities; ///< of the other side's certificates; empty: clients need no certificate
+  bool requires_tls_1_3 = false;
 };
 
 /// A validated cluster file (read by node/process/cluster_file.hpp), plus the membership known when the node started. Node names

@@ -6,6 +6,7 @@
 #include <caf/all.hpp>
 
 #include <algorithm>
+#include <set>
 #include <sstream>
 
 namespace synod {
@@ -70,13 +71,28 @@ std::string user_table::hash(std::string_view password) {
   return to_hex(sha256(password));
 }
 
+std::optional<std::string_view> user_table::find(std::string_view user) const {
+  auto named = users_.find(user);
+  return named == users_.end() ? std::nullopt : std::optional<std::string_view>{named->first};
+}
+
+std::string user_table::fingerprint() const {
+  std::ostringstream all;
+  for (auto& [name, user] : users_) {
+    all << '\n' << name << ' ' << user.rights.read << user.rights.write << user.rights.admin;
+    for (auto& accepted : std::set<std::string>{user.hashes.begin(), user.hashes.end()})
+      all << accepted;
+  }
+  return hash(all.str());
+}
+
 std::optional<login> user_table::authenticate(std::string_view user, const std::string& password_hash) const {
   auto named = users_.find(user);
   if (named == users_.end())
     return std::nullopt;
   auto matches = false;
-  for (auto& hashe : named->second.hashes)
-    matches |= equal_in_constant_time(hashe, password_hash);
+  for (auto& accepted : named->second.hashes)
+    matches |= equal_in_constant_time(accepted, password_hash);
   return matches ? std::optional{login{named->first, password_hash, named->second.rights}} : std::nullopt;
 }
 

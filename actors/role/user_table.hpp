@@ -37,6 +37,10 @@ public:
 
   /// Returns the login, or `nullopt` if the user is unknown or has no password with this hash. Compares hashes in constant time.
   std::optional<login> authenticate(std::string_view user, const std::string& password_hash) const;
+  /// Returns the stored name, or `nullopt` if there is no such user.
+  std::optional<std::string_view> find(std::string_view user) const;
+  /// Returns a hash of the names, rights and passwords. Comments and the order in the file have no effect on it.
+  std::string fingerprint() const;
   size_t size() const { return users_.size(); }
 
 private:

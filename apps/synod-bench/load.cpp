@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <cmath>
 #include <cstring>
+#include <tuple>
 #include <utility>
 
 namespace synod::bench {
@@ -106,7 +107,7 @@ caf::error load::run() {
   uv_poll_start(&due_poll_, UV_READABLE, [](uv_poll_t* poll, int, int) {
     auto* self = static_cast<load*>(poll->data);
     uint64_t passed = 0;
-    static_cast<void>(::read(self->due_timer_, &passed, sizeof passed));
+    std::ignore = ::read(self->due_timer_, &passed, sizeof passed);
     self->waits_for_due_ = false;
     self->send_due();
   });

@@ -7,6 +7,7 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
+#include "synod/actors/node/transport/certificates.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -103,7 +104,7 @@ caf::error load_credentials(const credential_files& files, options& into) {
   }
   if (!files.tls)
     return {};
-  auto context = synod::load_certificates(synod::tls_side::connects, files.certificate, files.key, files.authorities);
+  auto context = synod::load_certificates(synod::tls_side::connects, {files.certificate, files.key, files.authorities});
   if (!context)
     return context.error();
   into.tls = *context;

@@ -139,7 +139,7 @@ void own_cluster::watch_roles(registry& known) {
   if (options_.clients > 0)
     return;
   change("gateway", [&watch](const role_context& context) -> caf::expected<caf::actor> {
-    auto clients = context.environment->listen(*context.self.self().resp);
+    auto clients = context.environment->listen(context.self.self().client_port());
     if (!clients)
       return clients.error();
     auto watched = std::make_shared<watched_sockets>(*clients, watch);

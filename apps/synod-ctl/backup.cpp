@@ -16,7 +16,11 @@
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstring>
+#include <fstream>
 #include <iostream>
 
 namespace synod::ctl {
@@ -27,6 +31,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using clock = std::chrono::steady_clock;
 
+constexpr const char* standard_output = "-";
 constexpr seconds retry_interval{2};
 constexpr seconds read_limit{15};      // for a majority to answer
 constexpr seconds silence_limit{30};   // between two valid replies
@@ -162,27 +167,51 @@ std::vector<node_report> sources(const cluster& file, const std::string& only) {
   return found;
 }
 
-int show(const std::filesystem::path& path, const snapshot_description& description, const char* done, bool json) {
+int show(std::ostream& out, const std::filesystem::path& path, const snapshot_description& description, const char* done,
+         bool json) {
   if (json)
-    std::cout << nlohmann::json{{"file", path.string()},
-                                {"cluster", description.origin.cluster},
-                                {"state machine", description.origin.machine},
-                                {"slot_out", description.info.slot_out},
-                                {"log time ms", description.log_time},
-                                {"bytes", description.info.bytes},
-                                {"token", fmt::format("{:016x}", description.info.token)}}
-                   .dump(2)
-              << std::endl;
+    out << nlohmann::json{{"file", path.string()},
+                          {"cluster", description.origin.cluster},
+                          {"state machine", description.origin.machine},
+                          {"slot_out", description.info.slot_out},
+                          {"log time ms", description.log_time},
+                          {"bytes", description.info.bytes},
+                          {"token", fmt::format("{:016x}", description.info.token)}}
+             .dump(2)
+        << std::endl;
   else
-    std::cout << fmt::format("{}: {}: backup {:016x} of cluster '{}', state machine {}, every slot below {}, log time {} UTC, "
-                             "{} bytes",
-                             path.string(), done, description.info.token, description.origin.cluster, description.origin.machine,
-                             description.info.slot_out, time_text(description.log_time), description.info.bytes)
-              << std::endl;
+    out << fmt::format("{}: {}: backup {:016x} of cluster '{}', state machine {}, every slot below {}, log time {} UTC, "
+                       "{} bytes",
+                       path.string(), done, description.info.token, description.origin.cluster, description.origin.machine,
+                       description.info.slot_out, time_text(description.log_time), description.info.bytes)
+        << std::endl;
   return exit_status::clean;
 }
 
-/// Verifies the downloaded temporary file and renames it to `to`.
+/// Copies a file to standard output. Removes the file first, because the reader may end this process.
+fetch_result print_and_discard(unfinished_file& temporary, const std::filesystem::path& path, uint64_t bytes) {
+  std::ifstream content{path, std::ios::binary};
+  temporary.discard();
+  std::vector<char> chunk(1u << 20);
+  while (bytes > 0 && std::cout
+         && content.read(chunk.data(), static_cast<std::streamsize>(std::min<uint64_t>(bytes, chunk.size())))) {
+    std::cout.write(chunk.data(), content.gcount());
+    bytes -= static_cast<uint64_t>(content.gcount());
+  }
+  if (bytes > 0 || !std::cout.flush())
+    return {std::string{"cannot copy the backup to standard output: "} + std::strerror(errno), true};
+  return {};
+}
+
+/// Returns the path next to which the download is stored.
+std::filesystem::path download_path(const std::filesystem::path& to) {
+  if (to != standard_output)
+    return std::filesystem::absolute(to);
+  auto* folder = std::getenv("TMPDIR");
+  return std::filesystem::absolute(folder && *folder ? folder : "/var/tmp") / "synod-backup";
+}
+
+/// Verifies the downloaded temporary file, and renames or prints it.
 fetch_result finish(disk& files, unfinished_file& temporary, const std::filesystem::path& to, terminal_progress& shown,
                     bool json) {
   auto path = temporary.flush();
@@ -191,12 +220,18 @@ fetch_result finish(disk& files, unfinished_file& temporary, const std::filesyst
   auto checked = check_backup(files, *path, shown);
   if (!checked)
     return {"the downloaded snapshot is damaged: " + synod::text_of(checked.error())};
+  if (to == standard_output) {
+    auto printed = print_and_discard(temporary, *path, checked->info.bytes);
+    if (!printed.problem)
+      show(std::cerr, to, *checked, "written", json);
+    return printed;
+  }
   std::error_code none;
   if (std::filesystem::exists(to, none))
     return {to.string() + ": was created by another process during the backup", true};
   if (auto failure = temporary.finish())
     return {synod::text_of(failure), true};
-  show(to, *checked, "written", json);
+  show(std::cout, to, *checked, "written", json);
   return {};
 }
 
@@ -204,7 +239,9 @@ fetch_result finish(disk& files, unfinished_file& temporary, const std::filesyst
 
 int backup(const cluster& file, const std::string& only, const std::filesystem::path& to, bool json) {
   std::error_code none;
-  if (std::filesystem::exists(to, none))
+  if (to == standard_output && ::isatty(STDOUT_FILENO) == 1)
+    return bad_arguments("standard output is a terminal: expected a pipe or a file for the backup");
+  if (to != standard_output && std::filesystem::exists(to, none))
     return failure(to.string() + ": already exists; choose a new file name");
   terminal_progress shown;
   system_config settings;
@@ -218,10 +255,10 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     return failure(only.empty() ? "no node with a replica is reachable; check the addresses in the cluster file"
                                 : "node " + only + " is unreachable or has no replica");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
-  auto suffix = fmt::format(".{:08x}", random_number() >> 32); // Concurrent backups use different temporary files.
+  auto suffix = fmt::format(".{:016x}", random_number()); // Concurrent backups use different temporary files.
   std::string problems;
   for (auto& source : from) {
-    unfinished_file unfinished{files, std::filesystem::absolute(to), suffix.c_str()};
+    unfinished_file unfinished{files, download_path(to), suffix.c_str()};
     if (auto problem = unfinished.append({})) // Detects an unwritable file before a replica creates a snapshot.
       return failure(synod::text_of(problem));
     node_connection node{self, file, source.node.address};
@@ -253,7 +290,7 @@ int verify_backup(const std::filesystem::path& file, bool json) {
   terminal_progress shown;
   local_disk files;
   auto found = check_backup(files, file, shown);
-  return found ? show(file, *found, "is intact", json) : failure(synod::text_of(found.error()));
+  return found ? show(std::cout, file, *found, "is intact", json) : failure(synod::text_of(found.error()));
 }
 
 } // namespace synod::ctl

@@ -10,6 +10,7 @@
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/verify.hpp"
@@ -96,12 +97,15 @@ int restore_from(const synod::cluster& config, const std::string& node, const st
 
 int run(int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN); // A write beyond the file size limit then returns an error, like on a full disk.
-  std::string config_file, node, directory, file, name, by, address;
+  synod::forbid_core_dumps();
+  std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name, by, address;
   bool json = false;
   uint64_t slot = 0;
   CLI::App app{"Inspects a Synod cluster and its data directories, makes and restores backups, and changes the members.",
                "synod-ctl"};
-  app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)");
+  auto* config_option =
+    app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)")
+      ->capture_default_str();
   app.add_option("--node", node, "Use only the node with this name");
   app.add_flag("--json", json, "Print JSON");
   app.set_version_flag("--version", synod::release_version);
@@ -117,7 +121,11 @@ int run(int argc, char** argv) {
     app.add_subcommand("verify", "Checks the data directory of a stopped node, or a backup, for damage; changes nothing");
   verify->add_option("DIR", directory, "The data directory or the backup file")->required();
   auto* backup = app.add_subcommand("backup", "Writes a consistent snapshot of the running cluster to a file");
-  backup->add_option("FILE", file, "The file to create; it must not exist")->required();
+  backup
+    ->add_option("FILE", file,
+                 "The file to create; it must not exist. With -, the backup is verified in TMPDIR (default: /var/tmp) and then "
+                 "written to standard output")
+    ->required();
   auto* restore = app.add_subcommand(
     "restore", "Creates the data directories of a new cluster that starts with a backup: for --node, or for all nodes of the "
                "cluster file in DIR/NAME. After the loss of a majority of disks, give the surviving data directories instead of "
@@ -162,8 +170,8 @@ int run(int argc, char** argv) {
   if (verify->parsed())
     return std::filesystem::is_regular_file(directory, none) ? synod::ctl::verify_backup(directory, json)
                                                              : show_directory(directory, json);
-  if (config_file.empty())
-    return synod::bad_arguments("--config-file is required");
+  if (config_option->empty() && !std::filesystem::exists(config_file, none) && !none)
+    return synod::bad_arguments("--config-file is required, because " + config_file + " does not exist");
   auto config = synod::read_cluster(config_file, synod::built_in().accept_unknown());
   if (!config)
     return synod::bad_arguments(synod::text_of(config.error()));

@@ -17,7 +17,11 @@
 #include <spdlog/fmt/fmt.h>
 #include <spdlog/fmt/ranges.h>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstring>
 #include <deque>
 #include <iostream>
 
@@ -29,7 +33,7 @@ namespace {
 
 constexpr slot_number max_lost_slots = 10'000'000; // Each takes a record in the new log.
 
-constexpr const char* delete_first = " (delete all data directories that this command created before you try again)";
+constexpr const char* incomplete_restore = " (the restore is incomplete: repeat it with another target directory)";
 
 /// Reads the whole snapshot into a state machine. A user's state machine is not known here, so only the records are checked.
 caf::error check_state(disk& files, const fs::path& backup, const cluster& config, terminal_progress& shown) {
@@ -56,6 +60,20 @@ caf::error check_target_directory(disk& files, const fs::path& directory) {
   return fs::exists(directory, unreadable) || unreadable ? check_empty(files, directory) : caf::error{};
 }
 
+/// Gives the files that root has created to the owner of their directory. That owner is the user of the service.
+caf::error inherit_owner(const fs::path& directory) {
+  struct stat top {};
+  if (::geteuid() != 0 || ::stat(directory.c_str(), &top) != 0 || top.st_uid == 0)
+    return caf::none;
+  std::error_code problem;
+  for (fs::recursive_directory_iterator entry{directory, problem}, end; !problem && entry != end; entry.increment(problem))
+    if (entry->path().filename() == "lost+found")
+      entry.disable_recursion_pending();
+    else if (::lchown(entry->path().c_str(), top.st_uid, top.st_gid) != 0)
+      return runtime_failure(entry->path().string() + ": cannot change the owner: " + std::strerror(errno));
+  return problem ? runtime_failure(directory.string() + ": cannot list: " + problem.message()) : caf::error{};
+}
+
 caf::error restore_node(disk& files, const fs::path& directory, const cluster& config, const node_description& node,
                         const initial_state& from, terminal_progress& shown) {
   if (auto problem = files.make_directory(directory))
@@ -66,7 +84,7 @@ caf::error restore_node(disk& files, const fs::path& directory, const cluster& c
   auto problem = restore_data_directory(built_in(), files, directory, config, node, from, random_number,
                                         [&](const std::string& what) { return shown.of(what); });
   shown.clear();
-  return problem;
+  return problem ? problem : inherit_owner(directory);
 }
 
 void print_created(const fs::path& directory, const node_description& node, const cluster& config) {
@@ -97,7 +115,7 @@ int restore_backup(const cluster& file, const std::string& only, const fs::path&
   auto done = nlohmann::json::array();
   for (auto& [node, path] : nodes) {
     if (auto problem = restore_node(files, path, config, *node, {from, backup->origin.machine, backup->info.slot_out}, shown))
-      return failure(synod::text_of(problem) + delete_first);
+      return failure(synod::text_of(problem) + incomplete_restore);
     if (json)
       done.push_back({{"node", node->name}, {"directory", path.string()}, {"slot_out", backup->info.slot_out}});
     else
@@ -273,7 +291,7 @@ int restore_survivors(const cluster& file, const std::string& node, const surviv
     return slots.restore(log, append, shown.of("writing the accepted slots"));
   };
   if (auto problem = restore_node(files, directory, config, config.nodes.front(), state, shown))
-    return failure(synod::text_of(problem) + delete_first);
+    return failure(synod::text_of(problem) + incomplete_restore);
   if (json)
     std::cout << summary.dump(2) << std::endl;
   else

@@ -43,6 +43,11 @@ nlohmann::json json_of(const node_report& got) {
     result["silent"].push_back(role);
   for (auto link : status->getConnections())
     result["connections"][link.getNode().cStr()] = link.getUp();
+  for (auto credential : status->getCredentials()) {
+    auto& to = result["credentials"][credential.getOption().cStr()] = {{"id", credential.getId().cStr()}};
+    if (credential.getValidUntil() != 0)
+      to["valid until"] = credential.getValidUntil();
+  }
   return result;
 }
 
@@ -133,6 +138,51 @@ std::string gateways_table(reports_ref reports) {
   return rows.empty() ? "" : "\n" + rows.text();
 }
 
+std::optional<schema::NodeStatus::Credential::Reader> credential_of(const node_report& from, const char* option) {
+  if (from.status)
+    for (auto credential : from.status->getCredentials())
+      if (credential.getOption() == option)
+        return credential;
+  return std::nullopt;
+}
+
+std::optional<std::string> id_of(const node_report& from, const char* option) {
+  auto credential = credential_of(from, option);
+  return credential ? std::optional<std::string>{credential->getId().cStr()} : std::nullopt;
+}
+
+std::string credentials_table(reports_ref reports) {
+  table rows{
+    {{"credentials", false}, {"secret-file", false}, {"users-file", false}, {"resp-tls", false}, {"valid until (UTC)", false}}};
+  auto has_any = false;
+  for (auto& report : reports) {
+    if (!report.status)
+      continue;
+    for (auto credential : report.status->getCredentials())
+      has_any |= credential.getId() != "none";
+    auto tls = credential_of(report, "resp-tls");
+    rows.add({report.node.name, cell(id_of(report, "secret-file")), cell(id_of(report, "users-file")),
+              cell(id_of(report, "resp-tls")), tls && tls->getValidUntil() != 0 ? time_text(tls->getValidUntil() * 1000) : ""});
+  }
+  return has_any ? "\n" + rows.text() : "";
+}
+
+/// Returns the problem if the nodes use different content for this option.
+std::optional<problem> difference_in(reports_ref reports, const char* option) {
+  std::set<std::string> ids;
+  std::string list;
+  for (auto& report : reports)
+    if (auto id = id_of(report, option)) {
+      ids.insert(*id);
+      list += fmt::format("{}node {} has {}", list.empty() ? "" : ", ", report.node.name, *id);
+    }
+  if (ids.size() < 2)
+    return std::nullopt;
+  return problem{
+    "credentials-differ", "",
+    fmt::format("the nodes differ in {}: {}; give all hosts the same files and the same cluster file", option, list)};
+}
+
 /// Lists all status entries of user-defined roles.
 std::string other_roles(reports_ref reports) {
   const std::set<std::string> known{"leader", "replica", "acceptor", "gateway"};
@@ -203,6 +253,14 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
       else if (!link.getUp() && !has_just_started(node_status) && !may_lack_connection(link.getNode().cStr()))
         report("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
                                             name, link.getNode().cStr()));
+    for (auto credential : node_status.status->getCredentials()) {
+      if (credential.getReloadFailure().size() > 0)
+        report("reload-failed",
+               fmt::format("node {} cannot reload {}, so it uses the previous content and may fail at its next start: {}", name,
+                           credential.getOption().cStr(), credential.getReloadFailure().cStr()));
+      if (credential.getExpiry().size() > 0)
+        report("certificate-expires", fmt::format("node {} uses {}; replace the file", name, credential.getExpiry().cStr()));
+    }
     if (text_of(node_status, "leader", "majority") == "does not answer")
       report("no-majority", fmt::format("no majority of acceptors answers the leader of node {}, so it cannot decide commands; "
                                         "start or reconnect the missing acceptors",
@@ -230,6 +288,9 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
              fmt::format("the disk of node {} is full, so its acceptor refuses new values; free disk space or enlarge the disk",
                          name));
   }
+  for (auto* option : {"secret-file", "users-file", "resp-tls"})
+    if (auto difference = difference_in(reports, option))
+      all.push_back(std::move(*difference));
   auto has_leader =
     std::any_of(reports.begin(), reports.end(), [](auto& report) { return role_of(report, "leader").has_value(); });
   if (covers_all_nodes && has_leader && std::none_of(reports.begin(), reports.end(), leads))
@@ -253,7 +314,7 @@ nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all
 
 std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto text = active_leaders_text(reports) + nodes_table(reports) + leaders_table(reports) + replicas_table(reports)
-              + acceptors_table(reports) + gateways_table(reports) + other_roles(reports) + legend;
+              + acceptors_table(reports) + gateways_table(reports) + credentials_table(reports) + other_roles(reports) + legend;
   auto problems = problems_of(reports, window, covers_all_nodes);
   text += problems.empty() ? "" : "\n";
   for (auto& problem : problems)

@@ -10,7 +10,6 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <chrono>
-#include <iostream>
 
 namespace synod {
 
@@ -18,7 +17,6 @@ namespace {
 
 constexpr std::chrono::seconds join_reply_timeout{5};
 constexpr std::chrono::milliseconds pause{500};
-constexpr int rounds_between_messages = 20;
 
 /// Returns why this node cannot join the sender's cluster, or `nullopt`.
 std::optional<std::string> check_cluster(const cluster& file, const node_description& self, schema::Hello::Reader hello) {
@@ -52,7 +50,8 @@ caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& asker, co
   return hello;
 }
 
-caf::expected<join_info> fetch_join_info(const cluster& file, const std::string& self) {
+caf::expected<join_info> fetch_join_info(const cluster& file, const std::string& self,
+                                         const std::function<void(const node_description&, const std::string&)>& on_failure) {
   auto& own = *file.find(self);
   if (file.nodes.size() < 2)
     return caf::make_error(caf::sec::invalid_argument,
@@ -61,7 +60,7 @@ caf::expected<join_info> fetch_join_info(const cluster& file, const std::string&
   caf::actor_system system{settings};
   caf::scoped_actor asker{system};
   auto present = file;
-  for (int round = 0;; ++round) {
+  for (;;) {
     if (auto secrets = read_secrets(file.secret_file)) // The operator may correct the file while this node waits.
       present.secrets = std::move(*secrets);
     for (auto& node : file.nodes) {
@@ -73,9 +72,7 @@ caf::expected<join_info> fetch_join_info(const cluster& file, const std::string&
           return invalid_input(fmt::format("cannot join through node {} at {}: {}", node.name, to_string(node.address), *reason));
         return join_info{configurations_of((*hello)->getConfigurations()), origin_in((*hello)->getSharedSettings().cStr())};
       }
-      if (round % rounds_between_messages == 0)
-        std::cerr << "waiting for node " << node.name << " at " << to_string(node.address) << ": " << text_of(hello.error())
-                  << std::endl;
+      on_failure(node, text_of(hello.error()));
     }
     asker->receive([] {}, caf::after(pause) >> [] {});
   }

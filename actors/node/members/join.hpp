@@ -15,9 +15,11 @@ struct join_info {
   std::string origin; ///< see `cluster::origin`
 };
 
-/// Asks the other nodes of the cluster file in turn until one answers, and reports the wait on standard error. Returns an error
-/// if the cluster does not match the file, or has already used this node's name or id. Blocks without a time limit.
-caf::expected<join_info> fetch_join_info(const cluster& file, const std::string& self);
+/// Asks the other nodes of the cluster file in turn until one answers. Calls `on_failure` after each failed attempt. Returns an
+/// error if the cluster does not match the file, or has already used this node's name or id. Blocks without a time limit.
+caf::expected<join_info>
+fetch_join_info(const cluster& file, const std::string& self,
+                const std::function<void(const node_description& member, const std::string& why)>& on_failure);
 
 /// Fetches the hello of the node at `where` without becoming its peer. Blocks.
 caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& asker, const cluster& file, const endpoint& where);

@@ -134,7 +134,7 @@ void node::connect(node_id other) {
 /// Connects to a peer that should have connected to this node. This node may have been removed without learning of it.
 void node::connect_instead(node_id other) {
   auto& link = links_.at(other);
-  options_.log->warn("node {} has not connected to this node at {}; connecting to it at {} instead", link.name,
+  options_.log->warn("node {0} has not connected to this node at {1}; connecting to it at {2} instead; peer={0}", link.name,
                      to_string(self().address), to_string(link.address));
   if (!options_.connects)
     return; // All nodes are in this process.
@@ -310,7 +310,7 @@ void node::refuse(node_id other, const std::string& why) {
     return;
   link.refused = clock().now();
   if (std::exchange(link.problem, why) != why) // Log once, not for each attempt.
-    options_.log->error("cannot work with node {} at {}: {}", link.name, to_string(link.address), why);
+    options_.log->error("cannot work with node {0} at {1}: {2}; peer={0}", link.name, to_string(link.address), why);
 }
 
 /// Exits the process if the peer has seen a later start of this node.
@@ -380,7 +380,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
   monitor(link.other);
   events_.changed("connected to a peer", "both nodes accepted the hello", {{"peer", node_ref{other}}});
   note_hello(other, hello_of_other);
-  options_.log->info("connected with node {}{}", link.name, link.joiner ? ", which is not a member" : "");
+  options_.log->info("connected with node {0}{1}; peer={0}", link.name, link.joiner ? ", which is not a member" : "");
   auto names = hello_of_other.getRoles();
   if (last_report_ && !options_.members.is_member(options_.self))
     send(caf::actor_cast<node_actor>(link.other), last_report_);
@@ -393,7 +393,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
 
 void node::link_down(node_id other, const std::string& why) {
   auto& link = links_.at(other);
-  options_.log->info("lost connection to node {}: {}", link.name, why);
+  options_.log->info("lost connection to node {0}: {1}; peer={0}", link.name, why);
   events_.changed("disconnected from a peer", why, {{"peer", node_ref{other}}});
   performed_.erase(other);
   demonitor(link.other->address());
@@ -425,6 +425,8 @@ node::handles node::role_handles() const {
 /// repaired since and may now just have a wrong address for this node.
 void node::on_tick() {
   delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
+  if (options_.report_alive)
+    options_.report_alive();
   forget_links();
   if (std::exchange(retry_store_, false))
     store_members();
@@ -437,7 +439,7 @@ void node::on_tick() {
     if (!link.connector)
       connect_instead(other);
     else
-      options_.log->warn("node {} is unreachable at {}; retrying", link.name, to_string(link.address));
+      options_.log->warn("node {0} is unreachable at {1}; retrying; peer={0}", link.name, to_string(link.address));
   }
   check_majority();
   leave_if_not_needed();
@@ -499,7 +501,8 @@ void node::check_majority() {
     options_.log->info("a majority is reachable");
   else
     options_.log->error(
-      "no majority: {} of {} nodes with acceptors are connected to this node, counting itself; its clients get errors",
+      "no majority: {0} of {1} nodes with acceptors are connected to this node, counting itself; its clients get errors; "
+      "connected_acceptors={0}",
       acceptors.size(), members.acceptors().size());
 }
 
@@ -546,8 +549,8 @@ message<schema::NodeStatus> node::write_status(const std::vector<message<schema:
   built->setVersion(release_version);
   built->setUptimeMs(
     static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(clock().now() - started_).count()));
-  if (options_.resident_bytes)
-    built->setResidentBytes(options_.resident_bytes());
+  if (options_.describe_process)
+    options_.describe_process(*built);
   auto list = built->initRoles(static_cast<unsigned>(roles.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     list.setWithCaveats(i, *roles[i]);

@@ -67,7 +67,8 @@ public:
     std::function<void(const std::string& why)> refuse_directory; ///< exits the process because its directory is an older copy
     std::function<void(const std::string& text)> report_status;   ///< for the service manager; may be empty
     std::function<void()> leave;                                  ///< shuts the process down after the node was removed
-    std::function<uint64_t()> resident_bytes;                     ///< returns the memory use of the process; may be empty
+    std::function<void(schema::NodeStatus::Builder)> describe_process; ///< adds memory and credentials to a status; may be empty
+    std::function<void()> report_alive;                                ///< called every second, for a watchdog; may be empty
   };
 
   node(caf::actor_config& config, options opts);

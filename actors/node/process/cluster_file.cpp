@@ -159,13 +159,22 @@ private:
       else if (name == "key")
         files.key = path_in(setting, name);
       else if (name == "client-authorities")
-        files.client_authorities = path_in(setting, name);
+        files.authorities = path_in(setting, name);
+      else if (name == "min-version")
+        files.requires_tls_1_3 = is_tls_1_3(setting);
       else
-        unknown_key(key.source(), name, "[resp-tls]", {"certificate", "key", "client-authorities"});
+        unknown_key(key.source(), name, "[resp-tls]", {"certificate", "key", "client-authorities", "min-version"});
     }
     if (files.certificate.empty() || files.key.empty())
       refuse(value.source(), "[resp-tls]: expected both 'certificate' and 'key'");
     result_.resp_tls = std::move(files);
+  }
+
+  bool is_tls_1_3(const toml::node& value) const {
+    auto version = value.value_exact<std::string>();
+    if (version != "1.2" && version != "1.3")
+      refuse(value.source(), R"(key 'min-version': expected "1.2" or "1.3")");
+    return version == "1.3";
   }
 
   const state_machine_definition* choose_machine(const toml::source_region& where, const std::string& name) {
@@ -279,14 +288,14 @@ private:
           refuse(value.source(), "key 'address': expected \"HOST:PORT\", found '" + text(value, name) + "'");
         if (is_any_address(where->host))
           refuse(value.source(), "key 'address': expected an address at which other nodes reach this one, found '"
-                                   + text(value, name) + "', which is a wildcard address");
+                                   + text(value, name) + "', which is a wildcard address; the key 'listen' accepts one");
         node.address = *where;
       } else if (name == "resp") {
         node.resp = read_resp(value);
       } else if (name == "roles") {
         read_roles(value, node);
-      } else {
-        unknown_key(key.source(), name, "[[node]]", {"name", "id", "address", "resp", "roles"});
+      } else if (name != "listen" && name != "resp-listen") {
+        unknown_key(key.source(), name, "[[node]]", {"name", "id", "address", "listen", "resp", "resp-listen", "roles"});
       }
     }
     for (auto* needed : {"name", "address", "roles"})
@@ -304,6 +313,10 @@ private:
                                + std::to_string(node.id) + ": expected a unique 'id' (the default is derived from the name)");
     if (node.has("gateway") && !node.resp)
       refuse(table.source(), "node '" + node.name + "' has a gateway and no 'resp': expected resp = \"HOST:PORT\"");
+    if (auto* given = table.get("listen"))
+      node.listen = read_listen(*given, "listen", node.address);
+    if (auto* given = table.get("resp-listen"))
+      node.resp_listen = read_listen(*given, "resp-listen", node.resp);
     register_addresses(table, node);
     node_lines_.push_back(table.source());
     result_.nodes.push_back(std::move(node));
@@ -318,11 +331,36 @@ private:
     return *where;
   }
 
-  /// Refuses duplicate listening addresses, and records those that other hosts can reach.
+  /// Reads "HOST" or "HOST:PORT". The default port is the announced one.
+  endpoint read_listen(const toml::node& value, const std::string& key, const std::optional<endpoint>& announced) const {
+    if (!announced)
+      refuse(value.source(), "key '" + key + "': expected also the key 'resp'");
+    auto given = text(value, key);
+    auto where = is_ip_address(given) ? endpoint{given, announced->port} : parse_endpoint(given);
+    if (!where && given.find_first_not_of("0123456789") != given.npos) // A bare number would be resolved as an IPv4 address.
+      where = parse_endpoint(given + ":" + std::to_string(announced->port));
+    if (!where || (where->port == 0 && announced->port != 0))
+      refuse(value.source(), "key '" + key + "': expected \"HOST\" or \"HOST:PORT\", found '" + given + "'");
+    return {plain_host(where->host), where->port};
+  }
+
+  /// Refuses duplicate announced addresses, and records the addresses that other hosts can reach.
   void register_addresses(const toml::table& table, const node_description& node) {
     register_address(*table.get("address"), "address", node, node.address);
-    if (node.resp)
-      register_address(*table.get("resp"), "resp", node, *node.resp);
+    note_exposed("address", table, "address", node, node.address);
+    if (node.listen)
+      note_exposed("address", table, "listen", node, *node.listen);
+    if (!node.resp)
+      return;
+    register_address(*table.get("resp"), "resp", node, *node.resp);
+    note_exposed("resp", table, node.resp_listen ? "resp-listen" : "resp", node, node.client_port());
+  }
+
+  void note_exposed(const std::string& port, const toml::table& table, const std::string& key, const node_description& node,
+                    const endpoint& where) {
+    if (!is_loopback(where.host))
+      exposed_.try_emplace(port, table.get(key)->source(),
+                           fmt::format("key '{}': node '{}': others can reach {}", key, node.name, to_string(where)));
   }
 
   /// Returns the key for detecting duplicates. Equal loopback or wildcard addresses on different hosts do not conflict.
@@ -340,9 +378,6 @@ private:
     if (!fresh && where.port != 0) // Port 0 selects any free port.
       refuse(value.source(), fmt::format("key '{}': node '{}' has the {} of node '{}' in line {}, {}: expected a unique address",
                                          key, node, taken->second.key, taken->second.node, taken->second.line, taken->first));
-    if (!is_loopback(where.host))
-      exposed_.try_emplace(key, value.source(),
-                           fmt::format("key '{}': node '{}': others can reach {}", key, node, to_string(where)));
   }
 
   void read_roles(const toml::node& value, node_description& node) {
@@ -399,7 +434,7 @@ private:
   cluster result_;
   std::vector<toml::source_region> node_lines_;
   std::map<std::string, address_use> used_addresses_;
-  std::map<std::string, std::pair<toml::source_region, std::string>> exposed_; // by key: the first address that is not loopback
+  std::map<std::string, std::pair<toml::source_region, std::string>> exposed_; // by port: the first address that is not loopback
 };
 
 } // namespace
@@ -410,7 +445,7 @@ caf::expected<cluster> parse_cluster(std::string_view text, const std::string& n
 
 caf::expected<cluster> read_cluster(const std::filesystem::path& file, const registry& known,
                                     const std::filesystem::path& secret_file) {
-  auto text = read_config_file(file);
+  auto text = read_config_file(file, others_may::read);
   if (!text)
     return text.error();
   return reader{file.string(), known, secret_file}.read(*text);

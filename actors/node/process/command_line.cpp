@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <caf/exit_reason.hpp>
 #include <caf/sec.hpp>
+#include <spdlog/logger.h>
 
 #include <iostream>
 #include <string>
@@ -12,6 +13,19 @@
 #include <vector>
 
 namespace synod {
+
+namespace {
+
+std::shared_ptr<spdlog::logger> error_log; // null: plain lines
+
+void print(spdlog::level::level_enum level, const char* prefix, const std::string& text) {
+  if (error_log)
+    error_log->log(level, "{}", text);
+  else
+    std::cerr << prefix << text << std::endl;
+}
+
+} // namespace
 
 caf::error parse_command_line(CLI::App& app, int argc, char** argv) {
   // For "--name=" the library would take the next argument as the value.
@@ -41,13 +55,21 @@ int report_error(const caf::error& problem) {
 }
 
 int bad_arguments(const std::string& why) {
-  std::cerr << "error: " << why << std::endl;
+  print(spdlog::level::err, "error: ", why);
   return exit_status::bad_arguments;
 }
 
 int failure(const std::string& why) {
-  std::cerr << "error: " << why << std::endl;
+  print(spdlog::level::err, "error: ", why);
   return exit_status::failed;
+}
+
+void print_warning(const std::string& text) {
+  print(spdlog::level::warn, "warning: ", text);
+}
+
+void print_errors_with(std::shared_ptr<spdlog::logger> log) {
+  error_log = std::move(log);
 }
 
 } // namespace synod

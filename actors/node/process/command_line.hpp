@@ -3,10 +3,15 @@
 
 #include <caf/error.hpp>
 
+#include <memory>
 #include <string>
 
 namespace CLI {
 class App;
+}
+
+namespace spdlog {
+class logger;
 }
 
 namespace synod {
@@ -29,5 +34,9 @@ int report_error(const caf::error& problem);
 int bad_arguments(const std::string& why);
 /// Prints the error to standard error and returns `exit_status::failed`.
 int failure(const std::string& why);
+void print_warning(const std::string& text);
+
+/// Makes the functions above write to `log` instead. Call it before starting any thread.
+void print_errors_with(std::shared_ptr<spdlog::logger> log);
 
 } // namespace synod

@@ -5,12 +5,15 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <fstream>
 #include <sstream>
 
 namespace synod {
@@ -23,6 +26,14 @@ constexpr size_t max_secrets = 16;
 
 caf::error bad_config_file(const std::filesystem::path& file, const std::string& why) {
   return caf::make_error(caf::sec::invalid_argument, file.string() + ": " + why);
+}
+
+/// A container's volumes are often writable by mode, but mounted read-only.
+bool lets_everybody_replace_files(const std::filesystem::path& folder) {
+  struct stat info {};
+  struct statvfs mounted {};
+  return ::stat(folder.c_str(), &info) == 0 && (info.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH
+         && ::statvfs(folder.c_str(), &mounted) == 0 && (mounted.f_flag & ST_RDONLY) == 0;
 }
 
 } // namespace
@@ -38,6 +49,8 @@ caf::expected<std::string> read_config_file(const std::filesystem::path& file, o
     return unreadable("expected a regular file");
   if (allowed != others_may::write && (info.st_mode & S_IWOTH) != 0)
     return bad_config_file(file, "everybody on this host can change it: expected a file that others cannot write (chmod o-w)");
+  if (allowed != others_may::write && lets_everybody_replace_files(file.parent_path() / "."))
+    return bad_config_file(file, "everybody on this host can replace it: expected a folder that others cannot write (chmod o-w)");
   if (allowed == others_may::nothing && (info.st_mode & S_IROTH) != 0)
     return bad_config_file(file, "everybody on this host can read it: expected a file that others cannot read (chmod o=)");
   std::string text;
@@ -71,6 +84,15 @@ caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path
   if ((secrets.empty() && !may_be_empty) || secrets.size() > max_secrets)
     return bad_config_file(file, fmt::format("expected 1 to {} secrets, found {}", max_secrets, secrets.size()));
   return secrets;
+}
+
+void forbid_core_dumps() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_CORE, &limit) == 0) {
+    limit.rlim_cur = 0;
+    ::setrlimit(RLIMIT_CORE, &limit);
+  }
+  std::ofstream{"/proc/self/coredump_filter"} << 0; // The kernel ignores the limit if it pipes core dumps to a program.
 }
 
 } // namespace synod

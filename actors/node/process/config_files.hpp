@@ -9,7 +9,8 @@
 
 namespace synod {
 
-/// The highest permission that a file's mode may grant to "others". A file that grants more is refused.
+/// The highest permission that a file's mode may grant to "others". A file that grants more is refused. Permission to
+/// replace the file in its folder counts as permission to write it.
 enum class others_may { write, read, nothing };
 
 /// Returns the content of a regular file of at most 1 MiB, or an error that starts with its path. Follows symbolic links.
@@ -18,5 +19,8 @@ caf::expected<std::string> read_config_file(const std::filesystem::path& file, o
 /// Returns the lines of a secret file without surrounding blanks, or an error that starts with its path. Skips empty lines and
 /// lines that start with `#`. A file without a secret is an error unless `may_be_empty` is set.
 caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path& file, bool may_be_empty = false);
+
+/// Keeps the memory of this process out of core dumps. Call it before reading a secret.
+void forbid_core_dumps();
 
 } // namespace synod

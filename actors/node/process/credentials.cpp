@@ -3,9 +3,10 @@
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
+#include <spdlog/fmt/chrono.h>
 #include <spdlog/spdlog.h>
 
-#include <condition_variable>
+#include <algorithm>
 #include <utility>
 
 namespace synod {
@@ -24,59 +25,123 @@ std::string fingerprint_of_files(const std::vector<std::filesystem::path>& files
   return all;
 }
 
+std::string short_id(const std::string& hash) {
+  return hash.substr(0, 8);
+}
+
+std::chrono::sys_seconds present_second() {
+  return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+}
+
+std::string utc_text(std::chrono::sys_seconds time) {
+  return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(time.time_since_epoch().count())));
+}
+
+/// Returns why `subject` is not valid from now until `notice` has passed, or `nullopt`.
+std::optional<std::string> check_dates(const std::string& subject, const validity& period, std::chrono::days notice) {
+  auto now = present_second();
+  if (period.until < now)
+    return subject + " has expired at " + utc_text(period.until);
+  if (period.from > now)
+    return subject + " is not valid before " + utc_text(period.from);
+  if (period.until < now + notice)
+    return subject + " expires at " + utc_text(period.until);
+  return std::nullopt;
+}
+
+std::optional<std::string> check_dates(const tls_files& files, const validity& chain,
+                                       std::optional<std::chrono::sys_seconds> authorities_expire, std::chrono::days notice) {
+  auto problem = check_dates(files.certificate.string() + ": the certificate or an intermediate certificate", chain, notice);
+  if (problem || !authorities_expire)
+    return problem;
+  return check_dates(files.authorities.string() + ": the last authority", {.until = *authorities_expire}, notice);
+}
+
 } // namespace
 
 credentials::credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log)
   : config_{std::move(config)}, log_{std::move(log)}, keys_{std::make_shared<cluster_keys>(*config_)} {}
 
 caf::error credentials::load(bool has_gateway) {
-  if (!config_->secret_file.empty())
-    sources_.push_back({"secret-file", {config_->secret_file}, &credentials::load_secrets});
-  if (has_gateway && !config_->users_file.empty())
+  sources_.push_back({"secret-file", {config_->secret_file}, &credentials::load_secrets});
+  if (auto tls = config_->resp_tls.value_or(tls_files{}); has_gateway) {
     sources_.push_back({"users-file", {config_->users_file}, &credentials::load_users});
-  if (auto& tls = config_->resp_tls; has_gateway && tls)
-    sources_.push_back({"resp-tls", {tls->certificate, tls->key, tls->client_authorities}, &credentials::load_client_tls});
-  for (auto& source : sources_) {
-    source.loaded = source.polled = fingerprint_of_files(source.files);
-    if (auto problem = (this->*source.load)())
-      return caf::make_error(caf::sec::invalid_argument, source.option + (": " + text_of(problem)));
+    sources_.push_back({"resp-tls", {tls.certificate, tls.key, tls.authorities}, &credentials::load_client_tls});
   }
+  for (auto& source : sources_) {
+    std::erase(source.files, std::filesystem::path{});
+    if (source.files.empty())
+      continue;
+    source.loaded = source.polled = fingerprint_of_files(source.files);
+    auto id = (this->*source.load)();
+    if (!id)
+      return invalid_input(source.option + (": " + text_of(id.error())));
+    source.id = std::move(*id);
+  }
+  check_expiry();
   return {};
 }
 
 void credentials::start_polling() {
-  if (sources_.empty())
+  if (std::all_of(sources_.begin(), sources_.end(), [](auto& source) { return source.files.empty(); }))
     return;
   poller_ = std::jthread{[this](const std::stop_token& stop) {
-    std::mutex unshared;
-    std::unique_lock lock{unshared};
-    while (!std::condition_variable_any{}.wait_for(lock, stop, poll_interval, [&] { return stop.stop_requested(); }))
-      poll();
+    for (std::unique_lock lock{mutex_};; lock.lock()) {
+      requested_.wait_for(lock, stop, poll_interval, [this] { return is_requested_; });
+      if (stop.stop_requested())
+        return;
+      auto is_forced = std::exchange(is_requested_, false);
+      lock.unlock();
+      poll(is_forced);
+    }
   }};
 }
 
-void credentials::poll() {
-  for (auto& source : sources_) {
-    auto before = std::exchange(source.polled, fingerprint_of_files(source.files));
-    if (source.polled != before || source.polled == source.loaded)
-      continue;
-    source.loaded = source.polled;
-    if (auto problem = (this->*source.load)())
-      log_->error("{} was not reloaded, and its previous content stays in use: {}", source.option, text_of(problem));
-    else
-      log_->info("{} was reloaded: file={}", source.option, source.files.front().string());
-  }
+void credentials::request_reload() {
+  std::lock_guard guard{mutex_};
+  is_requested_ = true;
+  requested_.notify_one();
 }
 
-caf::error credentials::load_secrets() {
+/// Repeats a failed attempt even if the files are unchanged, because a certificate may have become valid.
+void credentials::poll(bool is_forced) {
+  for (auto& source : sources_) {
+    auto before = std::exchange(source.polled, fingerprint_of_files(source.files));
+    auto is_due = source.polled == before && (source.polled != source.loaded || !source.failure.empty());
+    if (!source.files.empty() && (is_forced || is_due))
+      reload(source, is_forced);
+  }
+  check_expiry();
+}
+
+void credentials::reload(source& from, bool is_forced) {
+  auto id = (this->*from.load)();
+  auto failure = id ? std::string{} : text_of(id.error());
+  auto is_new = std::exchange(from.loaded, from.polled) != from.polled || failure != from.failure || is_forced;
+  {
+    std::lock_guard guard{mutex_};
+    from.failure = failure;
+    if (id)
+      from.id = *id;
+  }
+  if (id)
+    log_->info("{} was reloaded: file={} id={}", from.option, from.files.front().string(), *id);
+  else if (is_new)
+    log_->error("{} was not reloaded, and its previous content stays in use: {}", from.option, failure);
+}
+
+caf::expected<std::string> credentials::load_secrets() {
   auto secrets = read_secrets(config_->secret_file);
   if (!secrets)
     return secrets.error();
   keys_->replace(*secrets);
-  return {};
+  std::string ids;
+  for (auto& id : keys_->ids())
+    ids += (ids.empty() ? "" : ",") + short_id(id);
+  return ids;
 }
 
-caf::error credentials::load_users() {
+caf::expected<std::string> credentials::load_users() {
   auto text = read_config_file(config_->users_file, others_may::read);
   if (!text)
     return text.error();
@@ -85,29 +150,66 @@ caf::error credentials::load_users() {
     return table.error();
   if (table->size() == 0)
     log_->warn("users-file has no users, so no client can log in: file={}", config_->users_file.string());
+  auto id = short_id(table->fingerprint());
   std::lock_guard guard{mutex_};
   users_ = std::make_shared<const user_table>(std::move(*table));
-  return {};
+  return id;
 }
 
-caf::error credentials::load_client_tls() {
+/// The id omits the certificate, because each host may have its own.
+caf::expected<std::string> credentials::load_client_tls() {
   auto& files = *config_->resp_tls;
-  for (auto* path : {&files.certificate, &files.key, &files.client_authorities}) // OpenSSL would block on a named pipe.
-    if (auto content = read_config_file(*path, path == &files.key ? others_may::nothing : others_may::read);
-        !content && !path->empty())
+  std::string id = files.requires_tls_1_3 ? "TLS1.3" : "TLS1.2+";
+  for (auto* path : {&files.certificate, &files.key, &files.authorities}) { // OpenSSL would block on a named pipe.
+    if (path->empty())
+      continue;
+    auto content = read_config_file(*path, path == &files.key ? others_may::nothing : others_may::read);
+    if (!content)
       return content.error();
-  auto context = load_certificates(tls_side::accepts, files.certificate, files.key, files.client_authorities);
+    if (path == &files.authorities)
+      id += "," + short_id(to_hex(sha256(*content)));
+  }
+  auto context = load_certificates(tls_side::accepts, files);
   if (!context)
     return context.error();
-  if (has_expired(*context)) {
-    if (client_tls())
-      return caf::make_error(caf::sec::invalid_argument, files.certificate.string() + ": the certificate has expired");
-    // The node still starts, because the majority may need its acceptor.
-    log_->error("resp-tls: the certificate has expired, and clients will refuse it; replace file={}", files.certificate.string());
-  }
+  auto chain = validity_of_chain(*context);
+  auto authorities_expire = expiry_of_authorities(*context);
+  // Invalid dates never replace valid ones. Otherwise they are accepted: the majority may need this node, or a revocation may be
+  // due.
+  if (auto problem = check_dates(files, chain, authorities_expire, {});
+      problem && client_tls_ && !check_dates(files, chain_, authorities_expire_, {}))
+    return invalid_input(*problem);
   std::lock_guard guard{mutex_};
   client_tls_ = std::move(*context);
-  return {};
+  chain_ = chain;
+  authorities_expire_ = authorities_expire;
+  return id;
+}
+
+void credentials::check_expiry() {
+  if (!client_tls_)
+    return;
+  auto invalid = check_dates(*config_->resp_tls, chain_, authorities_expire_, {});
+  auto problem = invalid ? invalid : check_dates(*config_->resp_tls, chain_, authorities_expire_, expiry_notice);
+  if (problem && *problem != expiry_)
+    log_->log(invalid ? spdlog::level::err : spdlog::level::warn, "resp-tls: {}; replace the file{}", *problem,
+              invalid ? ", because clients cannot connect" : " before that");
+  std::lock_guard guard{mutex_};
+  expiry_ = problem.value_or("");
+}
+
+void credentials::describe(schema::NodeStatus::Builder status) const {
+  std::lock_guard guard{mutex_};
+  auto list = status.initCredentials(static_cast<unsigned>(sources_.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setOption(sources_[i].option);
+    list[i].setId(sources_[i].id);
+    list[i].setReloadFailure(sources_[i].failure);
+    if (sources_[i].load == &credentials::load_client_tls && client_tls_) {
+      list[i].setExpiry(expiry_);
+      list[i].setValidUntil(chain_.until.time_since_epoch().count());
+    }
+  }
 }
 
 std::shared_ptr<const user_table> credentials::users() const {

@@ -1,13 +1,14 @@
 // The secrets, users and certificates of a process, reloaded while it runs.
 #pragma once
 
+#include "synod/actors/node/transport/certificates.hpp"
 #include "synod/actors/node/transport/cluster_keys.hpp"
-#include "synod/actors/node/transport/tls_stream.hpp"
 #include "synod/actors/role/user_table.hpp"
+#include "synod/messages/node.capnp.h"
 
 #include <chrono>
+#include <condition_variable>
 #include <filesystem>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -23,10 +24,12 @@ namespace synod {
 /// Loads the files that `secret-file`, `users-file` and `[resp-tls]` name, and reloads them when their content changes.
 ///
 /// A change is loaded once two polls in a row have read the same content, so that a half-written file has no effect. If the new
-/// content is invalid, the error is logged once and the previous content stays in use. The getters are safe from any thread.
+/// content is invalid, the previous content stays in use. The error is logged once, and `describe` reports it until it is fixed.
+/// The const functions and `request_reload` are safe from any thread.
 class credentials {
 public:
   static constexpr std::chrono::milliseconds poll_interval{500};
+  static constexpr std::chrono::days expiry_notice{14}; ///< a certificate that expires within this time is reported
 
   credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log);
 
@@ -35,35 +38,48 @@ public:
   caf::error load(bool has_gateway);
   /// Calls `poll` every `poll_interval` until this object is destroyed. Uses its own thread, because reading a file may block.
   void start_polling();
-  /// Reads the files and reloads what has changed.
-  void poll();
+  /// Reads the files, and reloads those that have changed, or all of them if `is_forced`.
+  void poll(bool is_forced = false);
+  /// Makes the polling thread reload all files now.
+  void request_reload();
 
   std::shared_ptr<const cluster_keys> keys() const { return keys_; }
   /// Returns the present users, or null if the cluster has no users file.
   std::shared_ptr<const user_table> users() const;
   /// Returns the context for the next client, or null if the cluster has no `[resp-tls]`.
   tls_context client_tls() const;
+  /// Adds the ids and problems of the credentials to a node's status.
+  void describe(schema::NodeStatus::Builder status) const;
 
 private:
   struct source {
     const char* option;
-    std::vector<std::filesystem::path> files;
-    caf::error (credentials::*load)();
-    std::string loaded{}; // fingerprint of the files at the last attempt to load them
-    std::string polled{}; // fingerprint at the last poll
+    std::vector<std::filesystem::path> files;          // empty if the option is not set
+    caf::expected<std::string> (credentials::*load)(); // returns the id of the new content
+    std::string loaded{};                              // fingerprint of the files when they were last loaded
+    std::string polled{};                              // fingerprint at the last poll
+    std::string id = "none";
+    std::string failure{}; // of the last attempt
   };
 
-  caf::error load_secrets();
-  caf::error load_users();
-  caf::error load_client_tls();
+  void reload(source& from, bool is_forced);
+  caf::expected<std::string> load_secrets();
+  caf::expected<std::string> load_users();
+  caf::expected<std::string> load_client_tls();
+  void check_expiry();
 
   std::shared_ptr<const cluster> config_;
   std::shared_ptr<spdlog::logger> log_;
-  std::vector<source> sources_;
   std::shared_ptr<cluster_keys> keys_;
-  mutable std::mutex mutex_; // for the next two
+  mutable std::mutex mutex_; // for the following members; only the polling thread changes them, except for `is_requested_`
+  std::vector<source> sources_;
   std::shared_ptr<const user_table> users_;
   tls_context client_tls_;
+  validity chain_;
+  std::optional<std::chrono::sys_seconds> authorities_expire_;
+  std::string expiry_; // the present problem with the dates of the certificates
+  bool is_requested_ = false;
+  std::condition_variable_any requested_;
   std::jthread poller_;
 };
 

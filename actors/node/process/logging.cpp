@@ -1,6 +1,8 @@
 #include "synod/actors/node/process/logging.hpp"
 
-#include <spdlog/pattern_formatter.h>
+#include "synod/actors/node/process/log_format.hpp"
+#include "synod/actors/node/process/service_manager.hpp"
+
 #include <spdlog/sinks/base_sink.h>
 
 #include <fcntl.h>
@@ -9,49 +11,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <climits>
-#include <cstdio>
 #include <mutex>
 #include <string_view>
 
 namespace synod {
 
 namespace {
-
-// Writes to a pipe are atomic up to this size.
-constexpr size_t max_bytes = PIPE_BUF;
-constexpr std::string_view truncation_marker = "...";
-
-bool begins_character(char c) {
-  return (static_cast<unsigned char>(c) & 0xC0) != 0x80; // UTF-8
-}
-
-/// Escapes the message for a JSON string, and truncates it so that the line fits into `max_bytes`.
-class json_message : public spdlog::custom_flag_formatter {
-public:
-  void format(const spdlog::details::log_msg& message, const std::tm&, spdlog::memory_buf_t& out) override {
-    constexpr size_t escaped_bytes = 6, end_bytes = 8; // one escaped character; the end of the line
-    for (char c : message.payload) {
-      if (begins_character(c) && out.size() + 2 * escaped_bytes + truncation_marker.size() + end_bytes > max_bytes) {
-        out.append(truncation_marker);
-        break;
-      }
-      auto code = static_cast<unsigned char>(c);
-      if (c == '"' || c == '\\') {
-        out.push_back('\\');
-        out.push_back(c);
-      } else if (code < 0x20) {
-        char escaped[8];
-        std::snprintf(escaped, sizeof escaped, "\\u%04x", code);
-        out.append(escaped, escaped + escaped_bytes);
-      } else {
-        out.push_back(c);
-      }
-    }
-  }
-
-  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<json_message>(); }
-};
 
 /// Writes to standard error without blocking, even if its reader has stopped reading. Setting O_NONBLOCK would affect other
 /// processes that share the descriptor, so a pipe or terminal is reopened instead.
@@ -102,7 +67,7 @@ protected:
     }
     spdlog::memory_buf_t line;
     formatter_->format(message, line);
-    dropped_ = put(with_color(message, {line.data(), line.size()})) ? 0 : 1;
+    dropped_ = out_.put(with_color(message, {line.data(), line.size()})) ? 0 : 1;
   }
   void flush_() override {}
 
@@ -112,18 +77,7 @@ private:
     spdlog::memory_buf_t line;
     line.push_back('\n'); // The previous line may be incomplete.
     formatter_->format({node, spdlog::level::warn, text}, line);
-    return put({line.data(), line.size()});
-  }
-
-  bool put(std::string line) {
-    if (line.size() > max_bytes) {
-      auto end = max_bytes - truncation_marker.size() - 1;
-      while (!begins_character(line[end]))
-        --end;
-      line.resize(end);
-      line.append(truncation_marker).append("\n");
-    }
-    return out_.put(line);
+    return out_.put({line.data(), line.size()});
   }
 
   std::string with_color(const spdlog::details::log_msg& message, std::string_view line) const {
@@ -143,11 +97,7 @@ private:
 
 std::shared_ptr<spdlog::logger> make_logger(const std::string& node, const std::string& level, bool json) {
   auto logger = std::make_shared<spdlog::logger>(node, std::make_shared<standard_error_sink>());
-  auto formatter = std::make_unique<spdlog::pattern_formatter>();
-  formatter->add_flag<json_message>('*');
-  formatter->set_pattern(json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l","node":"%n","message":"%*"})"
-                              : "%Y-%m-%dT%H:%M:%S.%e%z %^%L%$ %n: %v");
-  logger->set_formatter(std::move(formatter));
+  logger->set_formatter(make_log_formatter(json, logs_to_journal()));
   logger->set_level(spdlog::level::from_str(level));
   logger->flush_on(spdlog::level::trace);
   return logger;

@@ -9,9 +9,9 @@
 namespace synod {
 
 /// Returns a logger that writes to standard error and never waits for its reader. While standard error is not writable, lines are
-/// dropped; their number is logged afterwards. Lines are truncated to 4096 bytes.
+/// dropped; their number is logged afterwards.
 ///
-/// `level` is trace, debug, info, warn, error or off. With `json`, each line is an object with time, level, node and message.
+/// `level` is trace, debug, info, warn, error or off. log_format.hpp describes the lines.
 std::shared_ptr<spdlog::logger> make_logger(const std::string& node, const std::string& level, bool json);
 
 } // namespace synod

@@ -34,13 +34,14 @@ uint64_t max_open_files() {
 
 /// Returns the address at which the node listens for other nodes.
 endpoint peer_address_of(const node_description& node) {
-  return {plain_host(node.address.host), node.address.port};
+  return {plain_host(node.node_port().host), node.node_port().port};
 }
 
 caf::error cannot_listen_for_nodes(const node_description& node, const caf::error& cause) {
   return runtime_failure(
-    fmt::format("node {}: cannot listen at {} for other nodes: {}; check that the port is free and the address is local",
-                node.name, to_string(node.address), text_of(cause)));
+    fmt::format("node {}: cannot listen at {} for other nodes: {}; check that the port is free and the address is local, "
+                "or set the node's key 'listen'",
+                node.name, to_string(node.node_port()), text_of(cause)));
 }
 
 /// Returns an error if the node cannot listen at its ports. Skips port 0, which selects any free port.
@@ -48,10 +49,20 @@ caf::error check_ports(const node_description& node) {
   if (node.address.port != 0)
     if (auto problem = try_bind(peer_address_of(node)))
       return cannot_listen_for_nodes(node, problem);
-  if (node.has("gateway") && node.resp->port != 0)
-    if (auto problem = try_bind(*node.resp))
-      return with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(*node.resp)), problem);
+  if (node.has("gateway") && node.client_port().port != 0)
+    if (auto problem = try_bind(node.client_port()))
+      return with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(node.client_port())),
+                          problem);
   return caf::none;
+}
+
+/// Logs a bound address. Debian maps a host's own name to 127.0.1.1, so a name may be unreachable for other hosts.
+void log_listening(spdlog::logger& log, const char* callers, const endpoint& wanted, const endpoint& bound, const char* key) {
+  log.info("listening for {}: address={}", callers, to_string(bound));
+  if (is_loopback(bound.host) && !is_loopback(wanted.host))
+    log.warn("the name {0} resolves to the loopback address {1} on this host (see /etc/hosts), so {2} on other hosts cannot "
+             "connect; add {3} = \"0.0.0.0\" to this node in the cluster file; host={0} address={4}",
+             wanted.host, bound.host, callers, key, to_string(bound));
 }
 
 /// Returns the resident memory of this process, or 0 if it is unknown.
@@ -67,7 +78,7 @@ uint64_t resident_bytes() {
 class process::local_environment : public environment {
 public:
   local_environment(process& in, const node_description& self)
-    : process_{in}, log_{make_logger(self.name, in.options_.log_level, in.options_.log_json)} {}
+    : process_{in}, self_{self}, log_{make_logger(self.name, in.options_.log_level, in.options_.log_json)} {}
 
   caf::error open(const std::filesystem::path& path, const node_description& self, const membership& members) {
     data_directory::owner whose{process_.config_->name, self.name, self.id, shared_settings_of(*process_.config_),
@@ -119,7 +130,14 @@ public:
     auto clients = socket_server::make(process_.system_, log_, [&from = *process_.credentials_] { return from.client_tls(); });
     if (auto problem = clients->listen(where.host, where.port))
       return with_context("gateway", problem);
-    clients_at = {where.host, clients->port()};
+    log_listening(*log_, "clients", where, clients->bound(), "resp-listen");
+    if (auto& config = *process_.config_; !is_loopback(clients->bound().host) && config.users_file.empty()
+                                          && (!config.resp_tls || config.resp_tls->authorities.empty()))
+      log_->warn("clients need no password, so everybody who reaches this port can read and change all data; set users-file, or "
+                 "restrict access with a firewall; address={}",
+                 to_string(clients->bound()));
+    auto announced = self_.resp && to_string(self_.client_port()) == to_string(where) ? *self_.resp : where;
+    clients_at = {announced.host, announced.port != 0 ? announced.port : clients->port()};
     return std::shared_ptr<sockets>{std::move(clients)};
   }
 
@@ -150,6 +168,7 @@ public:
 
 private:
   process& process_;
+  const node_description& self_;
   std::shared_ptr<spdlog::logger> log_;
   directory_lock lock_;
   synod::data_directory directory_;
@@ -224,7 +243,11 @@ caf::error process::start(const node_description& self, const std::filesystem::p
   options.refused = started.refused = std::make_shared<refused_peers>(config_);
   options.seed = random();
   options.log = started.environment->shared_log();
-  options.resident_bytes = resident_bytes;
+  options.report_alive = options_.report_alive;
+  options.describe_process = [this](schema::NodeStatus::Builder status) {
+    status.setResidentBytes(resident_bytes());
+    credentials_->describe(status);
+  };
   options.fatal = [environment = started.environment.get()](const std::string& why) { environment->fatal(why); };
   options.refuse_directory = [environment = started.environment.get()](const std::string& why) {
     environment->exit_now(why, exit_status::bad_arguments);
@@ -275,6 +298,7 @@ caf::error process::publish() {
       std::move(on_accepted), peer_listener::max_pending_for(max_open_files() / nodes_.size())});
     if (auto problem = node.peer_listener->open(peer_address_of(*node.self)))
       return cannot_listen_for_nodes(*node.self, problem);
+    log_listening(node.environment->log(), "nodes", node.self->node_port(), node.peer_listener->bound(), "listen");
   }
   return caf::none;
 }
@@ -314,6 +338,11 @@ std::optional<endpoint> process::clients_at(const node_description& node) const 
     if (hosted.self == &node)
       return hosted.environment->clients_at;
   return std::nullopt;
+}
+
+void process::reload_credentials() {
+  nodes_.front().environment->log().info("reloading credentials: SIGHUP was received; a changed cluster file needs a restart");
+  credentials_->request_reload();
 }
 
 /// Gateways stop first and gracefully, because they need the other roles to finish their clients' commands.

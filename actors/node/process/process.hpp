@@ -28,7 +28,8 @@ public:
     bool log_json = false;
     std::function<void()> before_exit{}; ///< called before a fatal exit, possibly from several threads at once
     std::function<void(const std::string& text)> report_status{}; ///< for the service manager
-    std::function<void()> leave{}; ///< called when a removed node may leave; should shut the process down
+    std::function<void()> leave{};        ///< called when a removed node may leave; should shut the process down
+    std::function<void()> report_alive{}; ///< called from the loop every second, unless all nodes are in this process
   };
 
   process(const registry& known, std::shared_ptr<const cluster> config, options opts);
@@ -44,6 +45,8 @@ public:
   caf::error introduce();
   /// Returns the address of the node's gateway with the port actually bound, or `nullopt` if the node has no gateway.
   std::optional<endpoint> clients_at(const node_description& node) const;
+  /// Reloads the secret, the users and the certificates in the background. Requires a started node.
+  void reload_credentials();
   /// Stops all roles, gateways first, and waits for them and their disk jobs.
   void stop();
 

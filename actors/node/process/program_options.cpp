@@ -17,13 +17,17 @@ void add_common(CLI::App& app, common_program_options& options) {
     ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
     ->capture_default_str();
   app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
+  app.add_flag("--core-dumps", options.allows_core_dumps,
+               "Allow core dumps, which contain the secret, private keys and the data");
   app.set_version_flag("--version", release_version);
 }
 
 } // namespace
 
 caf::error parse_options(node_program_options& options, const std::string& footer, int argc, char** argv) {
-  CLI::App app{"Runs one node of a Synod cluster until SIGTERM, SIGINT or SIGHUP.", "synod-node"};
+  CLI::App app{"Runs one node of a Synod cluster until SIGTERM or SIGINT. SIGHUP reloads the secret, the users and the "
+               "certificates.",
+               "synod-node"};
   app.add_option("--config-file", options.config_file, "The cluster file")->required();
   app.add_option("--node", options.node, "This node's name in the cluster file")->required();
   app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
@@ -31,7 +35,7 @@ caf::error parse_options(node_program_options& options, const std::string& foote
                  "Overrides secret-file of the cluster file, unless the given file has no content");
   app.add_flag("--join", options.joins,
                "Join a running cluster as a new node. The cluster file must list at least one running member. The node "
-               "becomes a member after synod-ctl add-node or replace-node");
+               "becomes a member after synod-ctl add-node or replace-node. Ignored if the data directory is already in use");
   add_common(app, options);
   app.footer(footer);
   return parse_command_line(app, argc, argv);

@@ -14,6 +14,7 @@ struct common_program_options {
   std::string data_directory;
   std::string log_level = "info";
   bool log_json = false;
+  bool allows_core_dumps = false;
 };
 
 struct node_program_options : common_program_options {

@@ -4,6 +4,8 @@
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/node/process/process.hpp"
 #include "synod/actors/node/process/program_options.hpp"
 #include "synod/actors/node/process/service_manager.hpp"
@@ -28,6 +30,7 @@
 #include <exception>
 #include <filesystem>
 #include <iostream>
+#include <map>
 #include <mutex>
 #include <thread>
 
@@ -38,9 +41,10 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr std::chrono::seconds max_shutdown_time{5};
+constexpr std::chrono::seconds join_warning_interval{10};
 constexpr int removal_tries = 5;
 
-// Set before the second thread starts.
+// Set before other threads use them.
 std::string error_prefix;        // "node NAME: "
 std::string temporary_directory; // synod-dev's temporary data directory, or empty
 
@@ -75,7 +79,7 @@ void remove_temporary_directory() try {
   for (int i = 0; i < removal_tries; ++i)
     if (fs::remove_all(temporary_directory, problem); !problem)
       return;
-  std::cerr << "warning: cannot delete " << temporary_directory << ": " << problem.message() << std::endl;
+  print_warning("cannot delete " + temporary_directory + ": " + problem.message());
 } catch (...) { // Out of memory. The process is already exiting and reports its original reason.
 }
 
@@ -104,20 +108,35 @@ void remove_temporary_directory() try {
 void report_uncaught_exceptions() {
   std::set_terminate([] {
     auto thrown = std::current_exception();
-    std::cerr << "error: " << error_prefix << (thrown ? text_of(thrown) : "a thread was still running at exit") << std::endl;
-    exit_now(exit_status::failed);
+    exit_now(failure(error_prefix + (thrown ? text_of(thrown) : "a thread was still running at exit")));
   });
 }
 
-/// Blocks the stop signals, so that only `stop_signal` receives them. Call it before starting any thread.
-sigset_t block_signals() {
+/// Makes errors at the start appear as log lines, if a program reads them. Does not need valid options.
+void choose_error_format(int argc, char** argv) {
+  std::string node = fs::path{argv[0]}.filename();
+  auto json = false;
+  for (int i = 1; i < argc; ++i) {
+    std::string_view word{argv[i]};
+    json |= word == "--log-json";
+    if (word.starts_with("--node=") || std::string_view{argv[i - 1]} == "--node")
+      node = word.substr(word.find('=') + 1);
+  }
+  if (json || logs_to_journal())
+    print_errors_with(make_logger(node, "warn", json));
+}
+
+enum class on_hangup { reload, stop };
+
+/// Blocks the signals, so that only `signal_waiter` receives them. Call it before starting any thread.
+sigset_t block_signals(on_hangup hangup) {
   sigset_t waited_for;
   sigemptyset(&waited_for);
   sigaddset(&waited_for, SIGTERM);
   sigaddset(&waited_for, SIGINT);
-  struct sigaction hangup {};
-  ::sigaction(SIGHUP, nullptr, &hangup);
-  if (hangup.sa_handler != SIG_IGN) // Stop when the terminal closes, except under nohup.
+  struct sigaction inherited {};
+  ::sigaction(SIGHUP, nullptr, &inherited);
+  if (hangup == on_hangup::reload || inherited.sa_handler != SIG_IGN) // nohup must prevent a stop.
     sigaddset(&waited_for, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &waited_for, nullptr);
   ::signal(SIGPIPE, SIG_IGN);
@@ -137,11 +156,9 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   constexpr rlim_t min_clients = 2;
   auto own = 24 + 8 * nodes + 2 * config.nodes.size();
   auto min_open_files = own + nodes * peer_listener::max_pending_for(0) + gateways * min_clients;
-  if (limit.rlim_cur < min_open_files) {
-    std::cerr << "error: " << error_prefix << "the limit on open files is too low: found " << limit.rlim_cur
-              << " (ulimit -n), expected at least " << min_open_files << std::endl;
-    flush_and_exit(exit_status::failed);
-  }
+  if (limit.rlim_cur < min_open_files)
+    flush_and_exit(failure(fmt::format("{}the limit on open files is too low: found {} (ulimit -n), expected at least {}",
+                                       error_prefix, limit.rlim_cur, min_open_files)));
   auto found = config.role_options.find("gateway");
   if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
     return;
@@ -151,25 +168,25 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   auto wanted = found->second.number("max-clients");
   if (for_clients >= static_cast<rlim_t>(wanted))
     return;
-  std::cerr << "warning: this process is limited to " << limit.rlim_cur << " open files (ulimit -n): max-clients is "
-            << for_clients << ", not " << wanted << std::endl;
+  print_warning(fmt::format("this process is limited to {} open files (ulimit -n): max-clients is {}, not {}", limit.rlim_cur,
+                            for_clients, wanted));
   found->second.set("max-clients", static_cast<int64_t>(for_clients));
 }
 
 /// Waits for SIGTERM, SIGINT or SIGHUP on its own thread, for the life of the process.
 ///
-/// Starting can take long, so a signal during the start exits at once; data directories tolerate a crash at any time. After the
-/// start, a signal wakes `wait`, and the shutdown must finish within `max_shutdown_time`.
-class stop_signal {
+/// Starting can take long, so a stop signal during the start exits at once; data directories tolerate a crash at any time.
+/// After the start, a stop signal wakes `wait`, and the shutdown must finish within `max_shutdown_time`.
+class signal_waiter {
 public:
-  explicit stop_signal(const sigset_t& waited_for) : waited_for_{waited_for} {
+  signal_waiter(const sigset_t& waited_for, on_hangup hangup) : waited_for_{waited_for}, hangup_{hangup} {
     std::thread{[this] { run(); }}.detach();
   }
 
-  /// Call it after all nodes have started.
-  void mark_started() {
+  /// Call it after all nodes have started. An earlier SIGHUP needs no reload, because changed files are also found by polling.
+  void mark_started(process& running) {
     std::lock_guard guard{mutex_};
-    has_started_ = true;
+    running_ = &running;
   }
 
   void wait() {
@@ -179,11 +196,12 @@ public:
 
 private:
   [[noreturn]] void run() {
-    int received = 0;
-    sigwait(&waited_for_, &received);
+    for (int received = 0; sigwait(&waited_for_, &received) == 0 && received == SIGHUP && hangup_ == on_hangup::reload;)
+      if (std::lock_guard guard{mutex_}; running_)
+        running_->reload_credentials();
     {
       std::lock_guard guard{mutex_};
-      if (!has_started_)
+      if (!running_)
         abandon_start();
       was_received_ = true;
       changed_.notify_one();
@@ -193,9 +211,10 @@ private:
   }
 
   sigset_t waited_for_;
+  on_hangup hangup_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  bool has_started_ = false;
+  process* running_ = nullptr; // null during the start
   bool was_received_ = false;
 };
 
@@ -239,31 +258,52 @@ std::optional<std::string> find_origin(cluster& config, const fs::path& all) {
   return std::nullopt;
 }
 
-/// Returns the configurations with which the node starts: the stored ones, else a member's (--join), else the cluster file's.
-/// Also sets `file.origin`.
-caf::expected<membership> known_members(cluster& file, const std::string& name, const fs::path& directory, bool joins) {
+/// Waits until a member answers. Meanwhile the service counts as started, because the boot would otherwise wait too.
+caf::expected<join_info> wait_to_join(const cluster& file, const std::string& name) {
+  std::map<std::string, std::chrono::steady_clock::time_point> next_warnings; // by member
+  return fetch_join_info(file, name, [&](const node_description& member, const std::string& why) {
+    auto text = fmt::format("waiting for node {} at {}: {}", member.name, to_string(member.address), why);
+    notify_service_manager("READY=1\nSTATUS=waiting to join: " + text);
+    feed_watchdog();
+    if (auto now = std::chrono::steady_clock::now(); now >= next_warnings[member.name]) {
+      next_warnings[member.name] = now + join_warning_interval;
+      print_warning(text + "; peer=" + member.name);
+    }
+  });
+}
+
+/// Reports that a removed node cannot start. Returns the exit status. A service that stays enabled must not fail at each boot.
+int report_removed(const std::string& name, const fs::path& directory) {
+  auto text =
+    fmt::format("{}: node '{}' was removed from the cluster and has left. To add this host again, start a node with a new "
+                "name, another data directory and --join",
+                directory.string(), name);
+  if (!has_service_manager())
+    return bad_arguments(text);
+  print_warning(text + ". This service can be disabled");
+  notify_service_manager("READY=1\nSTATUS=this node was removed from the cluster");
+  return exit_status::clean;
+}
+
+/// Returns the configurations with which the node starts: the stored `members`, else a member's (--join), else the cluster
+/// file's. Also sets `file.origin`.
+caf::expected<membership> known_members(cluster& file, const node_program_options& options, membership members) {
   local_disk files;
-  file.origin = data_directory::origin_of(files, directory);
-  membership members;
-  if (auto problem = members.read(files, directory))
-    return problem;
-  if (members.has_left())
-    return caf::make_error(caf::sec::invalid_argument, directory.string() + ": node '" + name
-                                                         + "' was removed from the cluster and has left. To add this host again, "
-                                                           "start it with a new node name, an empty data directory and --join");
+  auto& name = options.node;
+  file.origin = data_directory::origin_of(files, options.data_directory);
   if (auto differs = members.role_mismatch(file, file.find(name)->id))
     return caf::make_error(caf::sec::invalid_argument, *differs);
   if (!members.empty())
     return members;
-  if (!joins) {
+  auto is_initial_member = has_run(options.data_directory) || !file.origin.empty();
+  if (options.joins && is_initial_member)
+    print_warning("--join is ignored, because the data directory belongs to an initial member of a cluster; data-dir="
+                  + options.data_directory);
+  if (!options.joins || is_initial_member) {
     members.begin(file);
     return members;
   }
-  if (has_run(directory))
-    return caf::make_error(caf::sec::invalid_argument,
-                           directory.string()
-                             + ": belongs to an initial member of a cluster: --join needs an empty data directory");
-  auto reported = fetch_join_info(file, name);
+  auto reported = wait_to_join(file, name);
   if (!reported)
     return reported.error();
   file.origin = reported->origin;
@@ -275,12 +315,21 @@ caf::expected<membership> known_members(cluster& file, const std::string& name, 
 
 int run_node(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
+  choose_error_format(argc, argv);
   report_uncaught_exceptions();
   node_program_options options;
   if (auto problem = parse_options(options, describe_options(known), argc, argv))
     return report_error(problem);
   auto& name = options.node;
+  auto& signal = *new signal_waiter{block_signals(on_hangup::reload), on_hangup::reload}; // Never freed, like `running` below.
+  if (!options.allows_core_dumps)
+    forbid_core_dumps();
 
+  membership stored;
+  if (local_disk files; auto problem = stored.read(files, options.data_directory))
+    return bad_arguments(text_of(problem));
+  if (stored.has_left()) // The cluster file may no longer name this node.
+    return report_removed(name, options.data_directory);
   auto config = read_cluster(options.config_file, known, options.secret_file);
   if (!config)
     return bad_arguments(text_of(config.error()));
@@ -291,9 +340,8 @@ int run_node(const registry& known, int argc, char** argv) {
     return bad_arguments("unknown node '" + name + "': " + options.config_file + " has " + names);
   }
   error_prefix = "node " + name + ": ";
-  auto& signal = *new stop_signal{block_signals()}; // Never freed, like `running` below.
   raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"));
-  auto members = known_members(*config, name, options.data_directory, options.joins);
+  auto members = known_members(*config, options, std::move(stored));
   if (!members)
     return bad_arguments(text_of(members.error()));
   auto file = std::make_shared<const cluster>(std::move(*config));
@@ -304,13 +352,14 @@ int run_node(const registry& known, int argc, char** argv) {
                                 options.log_json,
                                 {},
                                 [](const std::string& text) { notify_service_manager("STATUS=" + text); },
-                                [] { ::kill(::getpid(), SIGTERM); }}};
-  auto failure = running.start(*shared->find(name), options.data_directory, true, *members, file);
-  if (!failure)
-    failure = running.publish();
-  if (failure)
-    flush_and_exit(report_error(failure)); // Skip the shutdown: a role that failed to start may have left actors that never stop.
-  signal.mark_started();
+                                [] { ::kill(::getpid(), SIGTERM); },
+                                feed_watchdog}};
+  auto problem = running.start(*shared->find(name), options.data_directory, true, *members, file);
+  if (!problem)
+    problem = running.publish();
+  if (problem)
+    flush_and_exit(report_error(problem)); // Skip the shutdown: a role that failed to start may have left actors that never stop.
+  signal.mark_started(running);
   auto& self = *shared->find(name);
   std::cout << "ready node=" << self.name;
   if (auto clients = running.clients_at(self))
@@ -325,41 +374,42 @@ int run_node(const registry& known, int argc, char** argv) {
 
 int run_dev(const registry& known, int argc, char** argv) {
   hold_standard_descriptors();
+  choose_error_format(argc, argv);
   report_uncaught_exceptions();
   dev_program_options options;
   if (auto problem = parse_options(options, argc, argv))
     return report_error(problem);
+  if (!options.allows_core_dumps && !options.config_file.empty()) // The default cluster has no secrets.
+    forbid_core_dumps();
 
   auto config = options.config_file.empty() ? local_cluster(options.nodes, options.first_port, known)
                                             : read_cluster(options.config_file, known);
   if (!config)
     return bad_arguments(text_of(config.error()));
-  auto waited_for = block_signals();
+  auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
   raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size());
   if (options.data_directory.empty()) {
     std::error_code missing;
     std::string pattern = (fs::temp_directory_path(missing) / "synod-dev-XXXXXX").string();
-    if (missing || !::mkdtemp(pattern.data())) {
-      std::cerr << "error: cannot create a temporary directory " << pattern << std::endl;
-      return exit_status::failed;
-    }
+    if (missing || !::mkdtemp(pattern.data()))
+      return failure("cannot create a temporary directory " + pattern);
     options.data_directory = temporary_directory = pattern;
   }
-  auto& signal = *new stop_signal{waited_for}; // Never freed, like `running` below.
+  auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, like `running` below.
   if (auto wrong = find_origin(*config, options.data_directory))
     return bad_arguments(*wrong);
   auto shared = std::make_shared<const cluster>(std::move(*config));
   auto& running = *new process{known, shared, {options.log_level, options.log_json, remove_temporary_directory}};
-  caf::error failure;
-  for (uint32_t i = 0; i < shared->nodes.size() && !failure; ++i)
-    failure = running.start(shared->nodes[i], fs::path{options.data_directory} / shared->nodes[i].name, false);
-  if (!failure)
-    failure = running.introduce();
-  if (!failure)
-    failure = running.publish();
-  if (failure)
-    flush_and_exit(report_error(failure)); // Skip the shutdown, as in `run_node`.
-  signal.mark_started();
+  caf::error problem;
+  for (uint32_t i = 0; i < shared->nodes.size() && !problem; ++i)
+    problem = running.start(shared->nodes[i], fs::path{options.data_directory} / shared->nodes[i].name, false);
+  if (!problem)
+    problem = running.introduce();
+  if (!problem)
+    problem = running.publish();
+  if (problem)
+    flush_and_exit(report_error(problem)); // Skip the shutdown, as in `run_node`.
+  signal.mark_started(running);
   print_dev_banner(running, *shared, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"));
   signal.wait();
   running.stop();

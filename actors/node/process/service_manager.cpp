@@ -1,6 +1,7 @@
 #include "synod/actors/node/process/service_manager.hpp"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -29,6 +30,22 @@ void notify_service_manager(const std::string& state) {
                              reinterpret_cast<sockaddr*>(&address),
                              static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size())));
   ::close(socket);
+}
+
+bool has_service_manager() {
+  return std::getenv("NOTIFY_SOCKET") != nullptr;
+}
+
+void feed_watchdog() {
+  if (std::getenv("WATCHDOG_USEC"))
+    notify_service_manager("WATCHDOG=1");
+}
+
+/// The variable is inherited, so it may describe the standard error of another process.
+bool logs_to_journal() {
+  auto* stream = std::getenv("JOURNAL_STREAM");
+  struct stat own {};
+  return stream && ::fstat(STDERR_FILENO, &own) == 0 && stream == std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
 }
 
 } // namespace synod

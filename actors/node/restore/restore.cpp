@@ -27,7 +27,9 @@ caf::error check_empty(disk& files, const fs::path& directory) {
     return names.error();
   auto other = std::find_if(names->begin(), names->end(), [](auto& name) { return name != "lost+found"; });
   if (other != names->end())
-    return cannot_restore(directory, "is not empty (found '" + *other + "'): restore needs an empty directory");
+    return cannot_restore(directory,
+                          "is not empty (found '" + *other
+                            + "'): restore never overwrites data; choose another directory, or rename this one and keep it");
   return caf::none;
 }
 

@@ -2,6 +2,7 @@ synod_sources(synod
   actor_directory.cpp
   basp_codec.cpp
   basp_link.cpp
+  certificates.cpp
   cluster_keys.cpp
   connector.cpp
   link_broker.cpp

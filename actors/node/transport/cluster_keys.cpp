@@ -19,6 +19,14 @@ std::optional<cluster_keys::key> cluster_keys::find(std::string_view id) const {
   return match == keys_.end() ? std::nullopt : std::optional{*match};
 }
 
+std::vector<std::string> cluster_keys::ids() const {
+  std::lock_guard guard{mutex_};
+  std::vector<std::string> all;
+  for (auto& known : keys_)
+    all.push_back(known.id);
+  return all;
+}
+
 void cluster_keys::replace(const std::vector<std::string>& secrets) {
   constexpr size_t id_digits = 16;
   std::vector<key> derived;

@@ -30,6 +30,8 @@ public:
   key first() const;
   /// Returns the key with this id, or `nullopt` if it is not accepted.
   std::optional<key> find(std::string_view id) const;
+  /// Returns the ids of all keys, in the order of the file.
+  std::vector<std::string> ids() const;
   /// Replaces all keys. `secrets` must not be empty.
   void replace(const std::vector<std::string>& secrets);
 

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <csignal>
 #include <stdexcept>
+#include <tuple>
 #include <utility>
 
 namespace synod {
@@ -37,7 +38,7 @@ int probe_loop_descriptors() {
 /// Resets the counter of an eventfd or a timerfd.
 void drain_counter(int descriptor) {
   uint64_t times = 0;
-  static_cast<void>(::read(descriptor, &times, sizeof times));
+  std::ignore = ::read(descriptor, &times, sizeof times);
 }
 
 } // namespace
@@ -221,7 +222,7 @@ void loop_scheduler::queue_and_wake(Add add) {
       return;
   }
   uint64_t once = 1;
-  static_cast<void>(::write(arrival_fd_, &once, sizeof once));
+  std::ignore = ::write(arrival_fd_, &once, sizeof once);
 }
 
 void loop_scheduler::take_arrived() {

@@ -35,7 +35,7 @@ caf::error peer_listener::open(const endpoint& where) {
   if (!listening)
     return listening.error();
   listener_ = listening->socket;
-  port_ = listening->port;
+  bound_ = listening->bound;
   wake_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   if (wake_ < 0)
     return runtime_failure(std::string{"cannot create an eventfd: "} + std::strerror(errno));

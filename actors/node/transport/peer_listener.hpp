@@ -50,7 +50,8 @@ public:
   /// Starts to accept connections.
   caf::error open(const endpoint& where);
   /// Returns the bound port.
-  uint16_t port() const { return port_; }
+  uint16_t port() const { return bound_.port; }
+  const endpoint& bound() const { return bound_; }
   /// Stops listening, and closes incomplete handshakes.
   void close();
 
@@ -79,7 +80,7 @@ private:
   options options_;
   int listener_ = -1;
   int wake_ = -1;
-  uint16_t port_ = 0;
+  endpoint bound_;
   std::thread thread_;
   pending_list pending_;
   bool accepts_ = true; // false during a pause after running out of descriptors

@@ -105,7 +105,7 @@ caf::error socket_server::listen(const std::string& host, uint16_t port) {
   if (!found)
     return with_context("cannot listen at " + to_string(endpoint{host, port}), found.error());
   listener_fd_ = found->socket;
-  port_ = found->port;
+  bound_ = found->bound;
   return caf::none;
 }
 

@@ -3,6 +3,7 @@
 
 #include "synod/actors/node/transport/loop_scheduler.hpp"
 #include "synod/actors/node/transport/tls_stream.hpp"
+#include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/sockets.hpp"
 
@@ -50,7 +51,8 @@ public:
 
   /// Binds and listens. Call it once, before `start`.
   caf::error listen(const std::string& host, uint16_t port);
-  uint16_t port() const override { return port_; }
+  uint16_t port() const override { return bound_.port; }
+  const endpoint& bound() const { return bound_; }
   void events(socket_events* events) override { events_ = events; }
   void start() override;
   void stop() override;
@@ -109,7 +111,7 @@ private:
   log_throttle accept_failures_;
   bool stopping_ = false;
   bool turn_ends_soon_ = false;
-  uint16_t port_ = 0;
+  endpoint bound_;
   socket_events* events_ = nullptr;
   std::unordered_map<uint64_t, accepted_socket*> accepted_;
   uint64_t next_id_ = 1;

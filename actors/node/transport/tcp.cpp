@@ -67,7 +67,7 @@ caf::expected<listening_socket> bind_to(const endpoint& where) {
       sockaddr_storage own{};
       socklen_t size = sizeof own;
       ::getsockname(socket, reinterpret_cast<sockaddr*>(&own), &size);
-      return listening_socket{socket, endpoint_of(own).port};
+      return listening_socket{socket, endpoint_of(own)};
     }
     failure = errno;
     if (socket >= 0)

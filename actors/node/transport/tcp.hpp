@@ -24,7 +24,7 @@ bool is_any_address(const std::string& host);
 
 struct listening_socket {
   int socket;
-  uint16_t port; ///< the bound port
+  endpoint bound; ///< with a numeric address, and a port other than 0
 };
 
 caf::expected<listening_socket> listen_at(const endpoint& where, int backlog);

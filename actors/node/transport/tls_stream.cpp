@@ -10,6 +10,7 @@
 
 #include <cstring>
 #include <new>
+#include <stdexcept>
 #include <utility>
 
 // OpenSSL's error queue belongs to the thread. Each function clears it first, or it would see the error of another connection.
@@ -20,53 +21,29 @@ namespace {
 
 constexpr size_t max_idle_tls_input_bytes = 16u << 10;
 
+} // namespace
+
 std::string openssl_reason() {
   auto code = ::ERR_peek_error();
   auto* text = ERR_SYSTEM_ERROR(code) ? std::strerror(ERR_GET_REASON(code)) : ::ERR_reason_error_string(code);
   return text ? text : "unknown error";
 }
 
-caf::error not_loaded(const std::filesystem::path& file, const std::string& expected) {
-  return caf::make_error(caf::sec::invalid_argument, file.string() + ": expected " + expected + " (" + openssl_reason() + ")");
-}
-
-} // namespace
-
 tls_context make_tls_context() {
   tls_context context{::SSL_CTX_new(::TLS_method()), &::SSL_CTX_free};
   if (!context)
     throw std::bad_alloc{};
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  // The other side chooses the group before it has proved anything, and one exchange with ffdhe8192 takes 150 ms.
+  auto has_groups = SSL_CTX_set1_groups_list(context.get(), "X25519MLKEM768:X25519:P-256:P-384") == 1 // OpenSSL 3.5 and later
+                    || SSL_CTX_set1_groups_list(context.get(), "X25519:P-256:P-384") == 1;
+  if (!has_groups || ::SSL_CTX_set_cipher_list(context.get(), "ECDHE+AESGCM:ECDHE+CHACHA20") != 1)
+    throw std::runtime_error{"libssl lacks the required groups or ciphers: " + openssl_reason()};
   ::SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   ::SSL_CTX_set_num_tickets(context.get(), 0);
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
   return context;
-}
-
-caf::expected<tls_context> load_certificates(tls_side side, const std::filesystem::path& certificate,
-                                             const std::filesystem::path& key, const std::filesystem::path& authorities) {
-  ::ERR_clear_error();
-  auto context = make_tls_context();
-  auto* settings = context.get();
-  ::SSL_CTX_set_default_passwd_cb(settings, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
-  if (side == tls_side::accepts || !certificate.empty()) {
-    if (::SSL_CTX_use_certificate_chain_file(settings, certificate.c_str()) != 1)
-      return not_loaded(certificate, "a certificate in PEM format");
-    if (::SSL_CTX_use_PrivateKey_file(settings, key.c_str(), SSL_FILETYPE_PEM) != 1 || ::SSL_CTX_check_private_key(settings) != 1)
-      return not_loaded(key, "the key of " + certificate.string() + " in PEM format, without a passphrase");
-  }
-  if (!authorities.empty() && ::SSL_CTX_load_verify_file(settings, authorities.c_str()) != 1)
-    return not_loaded(authorities, "certificates in PEM format");
-  if (authorities.empty() && side == tls_side::connects)
-    ::SSL_CTX_set_default_verify_paths(settings);
-  if (!authorities.empty() || side == tls_side::connects)
-    ::SSL_CTX_set_verify(settings, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  return context;
-}
-
-bool has_expired(const tls_context& context) {
-  return ::X509_cmp_current_time(::X509_get0_notAfter(::SSL_CTX_get0_certificate(context.get()))) < 0;
 }
 
 /// Lets OpenSSL use `input_` and `output_`. Its own memory buffers would need another copy, and never shrink.

@@ -1,10 +1,7 @@
 // TLS for one connection, without a socket.
 #pragma once
 
-#include <caf/expected.hpp>
-
 #include <cstddef>
-#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,17 +18,11 @@ enum class tls_side { connects, accepts };
 /// OpenSSL's settings for many connections. Each connection keeps the context that it was created with.
 using tls_context = std::shared_ptr<ssl_ctx_st>;
 
-/// Returns a context for TLS 1.2 and later, without renegotiation and session tickets.
+/// Returns a context for TLS 1.2 and later with ECDHE and AEAD ciphers only, without renegotiation and session tickets.
 tls_context make_tls_context();
 
-/// Loads PEM files. Returns a context for TLS with certificates, or an error that names the file.
-/// The accepting side requires a certificate from its clients if `authorities` is not empty. The connecting side always verifies
-/// the server, by default with the system's authorities; its own `certificate` and `key` may be empty.
-caf::expected<tls_context> load_certificates(tls_side side, const std::filesystem::path& certificate,
-                                             const std::filesystem::path& key, const std::filesystem::path& authorities);
-
-/// Returns whether the certificate of `context` has expired, by this host's clock.
-bool has_expired(const tls_context& context);
+/// Returns the reason for the last failure of OpenSSL in this thread.
+std::string openssl_reason();
 
 /// Encrypts and decrypts the bytes of one connection. The owner moves them between this object and its socket, and limits them.
 class tls_stream {

@@ -38,7 +38,7 @@ struct fixture {
     options.members.begin(*config);
     options.self = config->find("c")->id;
     options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};
-    options.resident_bytes = [] { return 12345; };
+    options.describe_process = [](schema::NodeStatus::Builder status) { status.setResidentBytes(12345); };
     options.token = 9;
     options.keys = std::make_shared<cluster_keys>(*config);
     options.known = tokens;

@@ -14,6 +14,7 @@
 
 #include <array>
 #include <fstream>
+#include <tuple>
 
 namespace synod::run_test {
 
@@ -30,7 +31,7 @@ struct fixture {
     auto free = listen_at({"127.0.0.1", 0}, 1).value();
     ::close(free.socket);
     std::ofstream{scratch.path() / "cluster.conf"} << "cluster = \"test\"\n[[node]]\nname = \"a\"\n"
-                                                   << "address = \"127.0.0.1:" << free.port << "\"\n"
+                                                   << "address = \"127.0.0.1:" << free.bound.port << "\"\n"
                                                    << "roles = [\"replica\", \"leader\", \"acceptor\", \"odd\"]\n";
   }
   ~fixture() {
@@ -57,7 +58,7 @@ struct fixture {
       pointers.push_back(argument.data());
     ::_exit(program(known, static_cast<int>(pointers.size()), pointers.data()));
   }
-  void notify_parent() const { static_cast<void>(::write(ready_pipe[1], "x", 1)); }
+  void notify_parent() const { std::ignore = ::write(ready_pipe[1], "x", 1); }
   void wait_for_child() const {
     char got;
     REQUIRE(::read(ready_pipe[0], &got, 1) == 1);

@@ -146,7 +146,9 @@ TEST_CASE_FIXTURE(fixture, "nodes with different origins have different shared s
 TEST_CASE_FIXTURE(fixture, "restore refuses a non-empty directory and a backup of another state machine") {
   REQUIRE(!files->make_directory("/data"));
   REQUIRE(files->create("/data/something"));
-  CHECK(restore() == "/data: is not empty (found 'something'): restore needs an empty directory");
+  CHECK(restore()
+        == "/data: is not empty (found 'something'): restore never overwrites data; choose another directory, or rename this one "
+           "and keep it");
   REQUIRE(!files->remove("/data/something"));
   config.state_machine = "other";
   CHECK(restore() == "/backups/one: was written by state machine 'key-value', but the cluster file says 'other'");

@@ -1,0 +1,120 @@
+#include "synod/actors/node/transport/certificates.hpp"
+
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+#include <ctime>
+#include <memory>
+#include <new>
+
+namespace synod {
+
+namespace {
+
+caf::error not_loaded(const std::filesystem::path& file, const std::string& expected) {
+  return invalid_input(file.string() + ": expected " + expected + " (" + openssl_reason() + ")");
+}
+
+std::chrono::sys_seconds seconds_of(const ASN1_TIME* time) {
+  std::tm parts{};
+  return std::chrono::sys_seconds{std::chrono::seconds{::ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0}};
+}
+
+void narrow(validity& period, const X509* certificate) {
+  period.from = std::max(period.from, seconds_of(::X509_get0_notBefore(certificate)));
+  period.until = std::min(period.until, seconds_of(::X509_get0_notAfter(certificate)));
+}
+
+validity validity_of(const STACK_OF(X509) * chain) {
+  validity period;
+  for (int i = 0; i < sk_X509_num(chain); ++i)
+    narrow(period, sk_X509_value(chain, i));
+  return period;
+}
+
+/// Called for each certificate of a chain. OpenSSL's own check uses only one list for each authority. It also refuses everybody
+/// if that list is missing or outdated.
+int refuse_revoked(int is_valid, X509_STORE_CTX* verification) {
+  auto* certificate = ::X509_STORE_CTX_get_current_cert(verification);
+  if (is_valid != 1 || !certificate)
+    return is_valid;
+  auto* lists = ::X509_STORE_CTX_get1_crls(verification, ::X509_get_issuer_name(certificate));
+  auto is_revoked = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists); ++i)
+    is_revoked |= ::X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), nullptr, certificate) == 1;
+  sk_X509_CRL_pop_free(lists, ::X509_CRL_free);
+  if (is_revoked)
+    ::X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REVOKED);
+  return is_revoked ? 0 : 1;
+}
+
+} // namespace
+
+caf::expected<tls_context> load_certificates(tls_side side, const tls_files& files) {
+  auto context = make_tls_context();
+  auto* settings = context.get();
+  ::ERR_clear_error();
+  if (files.requires_tls_1_3)
+    SSL_CTX_set_min_proto_version(settings, TLS1_3_VERSION);
+  ::SSL_CTX_set_default_passwd_cb(settings, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
+  if (side == tls_side::accepts || !files.certificate.empty()) {
+    if (::SSL_CTX_use_certificate_chain_file(settings, files.certificate.c_str()) != 1)
+      return not_loaded(files.certificate, "a certificate in PEM format");
+    if (::SSL_CTX_use_PrivateKey_file(settings, files.key.c_str(), SSL_FILETYPE_PEM) != 1
+        || ::SSL_CTX_check_private_key(settings) != 1)
+      return not_loaded(files.key, "the key of " + files.certificate.string() + " in PEM format, without a passphrase");
+  }
+  if (!files.authorities.empty()) {
+    if (::SSL_CTX_load_verify_file(settings, files.authorities.c_str()) != 1)
+      return not_loaded(files.authorities, "certificates in PEM format");
+    if (!expiry_of_authorities(context))
+      return invalid_input(files.authorities.string() + ": expected certificates, found only revocation lists");
+  } else if (side == tls_side::connects) {
+    ::SSL_CTX_set_default_verify_paths(settings);
+  }
+  if (!files.authorities.empty() || side == tls_side::connects)
+    ::SSL_CTX_set_verify(settings, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, &refuse_revoked);
+  return context;
+}
+
+validity validity_of_chain(const tls_context& context) {
+  STACK_OF(X509)* intermediates = nullptr;
+  SSL_CTX_get0_chain_certs(context.get(), &intermediates);
+  auto period = validity_of(intermediates);
+  narrow(period, ::SSL_CTX_get0_certificate(context.get()));
+  return period;
+}
+
+std::optional<std::chrono::sys_seconds> expiry_of_authorities(const tls_context& context) {
+  auto* authorities = ::X509_STORE_get1_all_certs(::SSL_CTX_get_cert_store(context.get()));
+  std::optional<std::chrono::sys_seconds> latest;
+  for (int i = 0; i < sk_X509_num(authorities); ++i)
+    latest = std::max(latest, std::optional{seconds_of(::X509_get0_notAfter(sk_X509_value(authorities, i)))});
+  sk_X509_pop_free(authorities, ::X509_free);
+  return latest;
+}
+
+std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection) {
+  auto* chain = ::SSL_get0_verified_chain(connection.native());
+  return sk_X509_num(chain) > 0 ? std::optional{validity_of(chain).until} : std::nullopt;
+}
+
+std::optional<std::string> verify_client(tls_stream& connection, const tls_context& context) {
+  std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> verification{::X509_STORE_CTX_new(), &::X509_STORE_CTX_free};
+  if (!verification
+      || ::X509_STORE_CTX_init(verification.get(), ::SSL_CTX_get_cert_store(context.get()),
+                               ::SSL_get0_peer_certificate(connection.native()), ::SSL_get_peer_cert_chain(connection.native()))
+           != 1)
+    throw std::bad_alloc{};
+  ::X509_STORE_CTX_set_default(verification.get(), "ssl_client");
+  ::X509_STORE_CTX_set_verify_cb(verification.get(), &refuse_revoked);
+  if (::X509_verify_cert(verification.get()) == 1)
+    return std::nullopt;
+  return ::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(verification.get()));
+}
+
+} // namespace synod

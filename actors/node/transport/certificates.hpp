@@ -1,0 +1,38 @@
+// Certificates for TLS between clients and gateways.
+#pragma once
+
+#include "synod/actors/node/transport/tls_stream.hpp"
+#include "synod/actors/role/cluster.hpp"
+
+#include <caf/expected.hpp>
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace synod {
+
+/// Loads PEM files. Returns a context for TLS with certificates, or an error that names the file.
+///
+/// The accepting side requires a certificate from its clients if it has authorities. The connecting side always verifies the
+/// server, by default with the system's authorities; its own certificate and key may be empty. A revocation list in the file of
+/// the authorities applies regardless of its dates and its signature, because the operator has put it there.
+caf::expected<tls_context> load_certificates(tls_side side, const tls_files& files);
+
+/// The time in which a certificate or a chain is valid.
+struct validity {
+  std::chrono::sys_seconds from = std::chrono::sys_seconds::min();
+  std::chrono::sys_seconds until = std::chrono::sys_seconds::max();
+};
+
+/// Returns the time in which the certificate of `context` and all its intermediate certificates are valid.
+validity validity_of_chain(const tls_context& context);
+/// Returns when the last authority of `context` expires, or `nullopt` if there is none.
+std::optional<std::chrono::sys_seconds> expiry_of_authorities(const tls_context& context);
+
+/// Returns when the chain that the other side has presented expires, or `nullopt` if it has presented none.
+std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection);
+/// Verifies a client's certificate again, with the authorities of `context`. Returns why it is not trusted now, or `nullopt`.
+std::optional<std::string> verify_client(tls_stream& connection, const tls_context& context);
+
+} // namespace synod
