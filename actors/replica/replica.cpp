@@ -33,10 +33,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
-  execution_->on_failed = [this](const std::string& text) {
-    if (auto line = failure_log_.line(text, clock().now()))
-      environment_->log().error("replica: {}", *line);
-  };
+  execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };
   set_down_handler([this](const caf::down_msg& down) { on_down(down); });
   delayed_send(this, tick_interval, tick_atom_v);
   if (auto& members = execution_->members(); !members.empty()) {

@@ -21,6 +21,8 @@
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/peers.hpp"
 
+#include <spdlog/logger.h>
+
 #include <functional>
 #include <map>
 #include <string>
@@ -282,7 +284,7 @@ private:
   backoff repeat_performed_{report_interval, report_interval};
   node_actor node_;
   performed_history history_;
-  log_throttle failure_log_;
+  log_throttle failure_log_{[this](const std::string& line) { environment_->log().error("replica: {}", line); }};
   time_point wakes_at_{}; // when the next wake_atom arrives
 };
 

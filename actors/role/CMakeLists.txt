@@ -7,6 +7,7 @@ synod_sources(synod
   error_handlers.cpp
   events.cpp
   operation_buffer.cpp
+  log_throttle.cpp
   options.cpp
   progress.cpp
   state_machine.cpp

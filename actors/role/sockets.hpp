@@ -46,6 +46,9 @@ public:
   /// Resumes or pauses reading from this client.
   virtual void read(uint64_t id, bool on) = 0;
   virtual void close(uint64_t id) = 0;
+  /// Marks a client as a stranger from `on_connect` until it has logged in. Strangers may send only a few KiB, and they share a
+  /// budget of memory and processor time (socket_server.hpp).
+  virtual void set_stranger(uint64_t /*id*/, bool /*is_stranger*/) {}
   /// Requests a call of `on_turn_end` after the other ready actors have run, so that replies can be sent together.
   virtual void end_turn_soon() = 0;
 };

@@ -15,6 +15,7 @@ import time
 BIN = os.environ.get("SYNOD_BIN", os.path.join(os.path.dirname(__file__), "../../build/release/bin"))
 CONFIG = os.path.join(os.path.dirname(__file__), "../../config")
 LOG_LEVEL = os.environ.get("SYNOD_LOG_LEVEL")
+NO_HOST_POLICY = {"OPENSSL_CONF": "/dev/null"}  # The host's openssl.cnf could hide weak settings.
 EVERY_ROLE = ["replica", "leader", "acceptor", "gateway"]
 
 
@@ -44,12 +45,17 @@ def ctl(*args):
     return subprocess.run([os.path.join(BIN, "synod-ctl"), *args], stdout=subprocess.PIPE, text=True, timeout=60, check=True).stdout
 
 
-def make_certificate(stem, expired=False):
-    """Writes STEM.key and a self-signed STEM.crt for 127.0.0.1. Returns the certificate."""
-    past = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0], "FAKETIME": "-5d"} if expired else {}
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-days", "2",
-                    "-subj", "/CN=" + os.path.basename(stem), "-addext", "subjectAltName=IP:127.0.0.1",
-                    "-keyout", stem + ".key", "-out", stem + ".crt"], capture_output=True, check=True, env={**os.environ, **past})
+def openssl(*args, days_ago=0):
+    past = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0], "FAKETIME": "%+fd" % -days_ago} if days_ago else {}
+    subprocess.run(["openssl", *args], capture_output=True, check=True, env={**os.environ, **past})
+
+
+def make_certificate(stem, days=30, days_ago=0, issuer=None, rsa_bits=None):
+    """Writes STEM.key and STEM.crt for 127.0.0.1, which can also sign others. `issuer` is a stem too. Returns the certificate."""
+    key = ["rsa:%d" % rsa_bits] if rsa_bits else ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
+    signer = ["-CA", issuer + ".crt", "-CAkey", issuer + ".key"] if issuer else []
+    openssl("req", "-x509", "-newkey", *key, "-noenc", "-days", str(days), "-subj", "/CN=" + os.path.basename(stem), *signer,
+            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", stem + ".key", "-out", stem + ".crt", days_ago=days_ago)
     with open(stem + ".crt") as f:
         return f.read()
 
@@ -268,7 +274,7 @@ class Cluster:
             args.append("--log-level=" + LOG_LEVEL)
         with open(self.log(name), "a") as log:
             self.processes[name] = subprocess.Popen([*args, *options], stdout=subprocess.PIPE, stderr=self.stderr.get(name, log),
-                                                    text=True, env={**os.environ, **self.environment.get(name, {})})
+                                                    text=True, env={**os.environ, **NO_HOST_POLICY, **self.environment.get(name, {})})
 
     def signal(self, name, number):
         self.processes[name].send_signal(number)
@@ -307,6 +313,10 @@ class Cluster:
         if not ended.stdout:
             raise Failure("synod-ctl status printed nothing and exited with status %d" % ended.returncode)
         return {x["node"]: x for x in json.loads(ended.stdout)}
+
+    def problems(self):
+        """Returns the texts of the problems that `status` reports, by their code."""
+        return {problem["code"]: problem["text"] for node in self.status().values() for problem in node["problems"]}
 
     def refusal(self, at, of):
         """Returns why node `at` refuses node `of` according to its status, or an empty string."""

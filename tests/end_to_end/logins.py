@@ -1,62 +1,15 @@
 #!/usr/bin/python3
-"""Clients with TLS and passwords; certificates and users that change while the node runs."""
+"""Clients with TLS and passwords; users that change while the node runs; limits for clients without a login."""
 
 import hashlib
-import json
 import os
+import resource
 import socket
-import ssl
-import subprocess
 
 import redis
 
-from cluster import BIN, EVERY_ROLE, Client, Cluster, Failure, check, ctl, make_certificate, wait_until, write_private
-
-PASSWORD = json.loads(ctl("--json", "hash-password"))
-RIGHTS = {"default": "read,write", "reader": "read", "writer": "write", "operator": "admin"}
-
-
-class SecureCluster(Cluster):
-    def __init__(self, extra=""):
-        super().__init__({"a": EVERY_ROLE}, top='users-file = "users"\n',
-                         extra='[resp-tls]\ncertificate = "server.crt"\nkey = "server.key"\n' + extra)
-        self.port = self.resp["a"]
-        self.certificate = make_certificate(self.path("server"))
-        self.set_users(RIGHTS)
-
-    def path(self, name):
-        return os.path.join(self.dir, name)
-
-    def set_users(self, rights):
-        write_private(self.path("users"), "".join("%s %s %s\n" % (*each, PASSWORD["hash"]) for each in rights.items()))
-
-    def connect(self, user="default", trusted=None, own=None):
-        context = ssl.create_default_context(cadata=trusted or self.certificate)
-        if own:
-            context.load_cert_chain(self.path(own + ".crt"), self.path(own + ".key"))
-        client = Client(self.port, 60, context)
-        if user:
-            check(client("AUTH", user, PASSWORD["password"]) == "OK", "AUTH")
-        return client
-
-    def client(self, name, timeout=None):
-        return self.connect()
-
-
-def reply_to(client, *command):
-    return str(client.pipeline([command])[0])
-
-
-def failure_of(action):
-    try:
-        action()
-    except (OSError, redis.RedisError) as problem:
-        return repr(problem)
-    raise Failure("an action succeeds that must fail")
-
-
-def run(*command, text="", **variables):
-    return subprocess.run(command, input=text, capture_output=True, text=True, timeout=120, env={**os.environ, **variables})
+from cluster import BIN, check, wait_until, write_private
+from secure_cluster import PASSWORD, RIGHTS, SecureCluster, failure_of, is_disconnected, reply_to, run
 
 
 def passwords(_):
@@ -105,62 +58,65 @@ def large_values_and_hostile_bytes(cluster):
     for data in (b"PING\r\n", os.urandom(5000), b"\x16\x03\x01\x00\x50" + os.urandom(80)):
         with socket.create_connection(("127.0.0.1", cluster.port)) as stranger:
             stranger.sendall(data)
-    wait_until(lambda: cluster.logged("a", "TLS with a client has failed"), "logged")
+    wait_until(lambda: cluster.logged("a", "is refused: TLS has failed"), "logged")
     check(client.pipeline([("SET", "large", value)] + [("GET", "large")] * 8) == ["OK"] + [value] * 8, "large values")
 
 
 def crowded_port(cluster):
     client = cluster.connect()
-    strangers = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)]
+    strangers = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)] + [cluster.connect(None) for _ in range(40)]
     check(cluster.connect()("PING") == client("PING") == "PONG", "strangers lock out a user")
+    users = [reply_to(each, "AUTH", PASSWORD["password"]) for each in strangers[40:]]
+    check(users.count("OK") < 30 and users[-1] == "ERR max number of clients reached", "logins exceed max-clients: %s" % users)
     for each in strangers:
         each.close()
+    wait_until(lambda: b"connected_clients:1\r" in client("INFO", "clients"), "closed connections are released")
+
+
+def wrong_passwords(cluster):
+    client = cluster.connect()
+    count = lambda: int(client("INFO", "stats").decode().split("acl_access_denied_auth:")[1].split()[0])
+    before, guesser = count(), cluster.connect(None)
+    guesser.send(*[("AUTH", "operator", "guess")] * 100)
+    check(all("WRONGPASS" in str(guesser.read()) for _ in range(5)) and is_disconnected(guesser), "the sixth guess is answered")
+    check(count() == before + 5, "INFO does not count the failures")
+    check(b"acl_access_denied_cmd:0" not in client("INFO", "stats"), "INFO does not count denied commands")
+    is_counted = lambda: any("wrong password; user=operator" in line and "suppressed: count=3" in line for line in open(cluster.log("a")))
+    wait_until(is_counted, "the suppressed failures are logged")
 
 
 def changed_users(cluster):
     reader, writer = cluster.connect("reader"), cluster.connect("writer")
     cluster.set_users({"default": "read,write", "reader": "read,write", "new": "read"})
     wait_until(lambda: reply_to(reader, "SET", "k", "v") == "OK", "gave an open connection its new right")
-    check("TimeoutError" not in failure_of(writer.read), "the connection of a deleted user stays open")
+    check(is_disconnected(writer), "the connection of a deleted user stays open")
     check(cluster.connect("new")("GET", "k") == b"v", "a new user")
     os.chmod(cluster.path("users"), 0o666)
     wait_until(lambda: cluster.logged("a", "everybody on this host can change it"), "refused a file that all can write")
     os.chmod(cluster.path("users"), 0o644)
 
 
-def changed_certificates(cluster):
-    client, first = cluster.connect(), cluster.certificate
-    cluster.certificate = make_certificate(cluster.path("server"))
-    wait_until(lambda: cluster.logged("a", "resp-tls was reloaded"), "reloaded")
-    check("CERTIFICATE_VERIFY_FAILED" in failure_of(lambda: cluster.connect(trusted=first)), "the old certificate is in use")
-    write_private(cluster.path("server.crt"), first)
-    wait_until(lambda: cluster.logged("a", "server.key: expected the key of"), "refused a certificate with another key")
-    expired = make_certificate(cluster.path("server"), expired=True)
-    wait_until(lambda: cluster.logged("a", "the certificate has expired"), "refused an expired certificate")
-    check(client("PING") == cluster.connect()("PING") == "PONG", "old and new connections")
-    cluster.kill("a")
-    cluster.start("a")
-    check(cluster.logged("a", "clients will refuse it"), "a start with an expired certificate is not logged")
-    check("expired" in failure_of(lambda: cluster.connect(trusted=expired)), "a client accepts an expired certificate")
-    cluster.kill("a")
-    os.remove(cluster.path("server.key"))
-    cluster.launch("a")
-    check(cluster.processes["a"].wait(60) == 2 and cluster.logged("a", "server.key: cannot be read"), "a start without the key")
-
-
-def client_certificates():
-    cluster = SecureCluster('client-authorities = "authorities"\n')
-    write_private(cluster.path("authorities"), make_certificate(cluster.path("known")) + make_certificate(cluster.path("old"), expired=True))
-    make_certificate(cluster.path("unknown"))
-    with cluster:
-        check(cluster.connect(own="known")("PING") == "PONG", "a client with a certificate")
-        for own in (None, "unknown", "old"):
-            failure_of(lambda: cluster.connect(own=own))
+def memory_of_strangers():
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    with SecureCluster(has_tls=False) as cluster:
+        cluster.wait_for_service()
+        before, strangers = cluster.resident_bytes("a"), []
+        for i in range(3000):
+            strangers.append(socket.create_connection(("127.0.0.1", cluster.port), 60))
+            strangers[-1].sendall(b"a " * 8000 + b"\nx" if i % 3 == 0 else b"*3\r\n" + (b"$15000\r\n" + bytes(15000) + b"\r\n") * 2)
+        wait_until(lambda: cluster.logged("a", "the oldest of too many clients without a login"), "strangers are evicted", 60)
+        check(cluster.connect()("PING") == "PONG", "strangers lock out a user")
+        grown = cluster.resident_bytes("a") - before
+        check(grown < 64 << 20, "strangers hold %d MiB" % (grown >> 20))
+        endless = cluster.connect(None)
+        endless.sock.sendall(b"\r\n" * 20000)
+        endless.sock.settimeout(20)  # The time to log in is longer.
+        check(is_disconnected(endless), "a stranger may send without end")
 
 
 with SecureCluster("[gateway]\nmax-clients = 30\n") as running:
     running.wait_for_service()
-    for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, crowded_port, changed_users, changed_certificates):
+    for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, crowded_port, wrong_passwords, changed_users):
         test(running)
         print("logins: " + test.__name__, flush=True)
-client_certificates()
+memory_of_strangers()

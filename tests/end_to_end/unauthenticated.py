@@ -7,6 +7,7 @@ import hashlib
 import hmac
 import os
 import random
+import resource
 import select
 import socket
 import ssl
@@ -135,11 +136,13 @@ def random_bytes(cluster):
 
 
 def silent_connections(cluster):
-    """A thousand connections that send nothing use a bounded number of descriptors."""
-    held = [connect(cluster.address["a"]) for _ in range(1000)]
-    check(is_closed(held[0]), "the oldest connection must be closed")
+    """Connections that send nothing use a bounded number of descriptors."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    held = [connect(cluster.address["a"]) for _ in range(3000)]
+    status_of(cluster, "a")  # This connection is accepted after all the others.
     used = len(os.listdir("/proc/%d/fd" % cluster.processes["a"].pid))
-    check(used < 300, "%d descriptors are in use" % used)
+    check(used < 1024 + 100, "%d descriptors are in use" % used)
+    check(is_closed(held[0]), "the oldest connection must be closed")
     for s in held:
         s.close()
 
@@ -232,6 +235,15 @@ def impostors():
                        "a reflected handshake is not refused", 60)
 
 
+def blamed_member():
+    """A stranger that claims a member's name does not appear in status."""
+    with Cluster(secret=SECRET) as cluster:
+        cluster.kill("b")
+        talk(cluster.address["a"], name="b", key="00" * 32)
+        wait_until(lambda: cluster.logged("a", "that claims to be node b"), "the refusal is not logged")
+        check("node-refused" not in cluster.problems(), "status blames the member: %s" % cluster.problems())
+
+
 def wrong_secret():
     """A node or synod-ctl with a different secret is refused, and both sides report the reason."""
     cluster = Cluster()
@@ -267,6 +279,6 @@ def wrong_secret():
         wait_until(lambda: not status_of(cluster, "a").get("problems") and not status_of(cluster, "c").get("problems"), "status still reports a problem")
 
 
-for test in (strangers, flooded_port, impostors, wrong_secret):
+for test in (strangers, flooded_port, impostors, blamed_member, wrong_secret):
     test()
     print("%s: %s" % (test.__name__, (test.__doc__ or __doc__).splitlines()[0]), flush=True)

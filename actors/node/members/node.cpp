@@ -537,12 +537,6 @@ node::status_promise node::ask_roles(const std::function<bool(const local_role&)
   return promise;
 }
 
-/// Returns why the peer's hello or handshake was refused, or `nullopt` if no refusal is known.
-std::optional<std::string> node::problem_of(node_id other) const {
-  auto& link = links_.at(other);
-  return !link.problem && options_.refused ? options_.refused->why(name_of(other), clock().now()) : link.problem;
-}
-
 message<schema::NodeStatus> node::write_status(const std::vector<message<schema::RoleStatus>>& roles) const {
   builder<schema::NodeStatus> built{8192};
   built->setNode(self().name);
@@ -558,8 +552,8 @@ message<schema::NodeStatus> node::write_status(const std::vector<message<schema:
   unsigned i = 0;
   for (auto& [other, link] : links_) {
     connections[i].setNode(name_of(other));
-    if (auto problem = link.other ? std::nullopt : problem_of(other))
-      connections[i].setProblem(*problem);
+    if (!link.other && link.problem)
+      connections[i].setProblem(*link.problem);
     connections[i++].setUp(link.other != nullptr);
   }
   return built.finish();

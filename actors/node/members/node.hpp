@@ -5,7 +5,6 @@
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/transport/connector.hpp"
-#include "synod/actors/node/transport/refused_peers.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/events.hpp"
@@ -59,9 +58,8 @@ public:
     uint64_t token = 0;   ///< identifies this node's data directory
     std::shared_ptr<const cluster_keys> keys;
     std::shared_ptr<peer_identities> known;
-    environment* host = nullptr;            ///< receives the events; required, must outlive the node
-    disk* files = nullptr;                  ///< stores `known` and `members`; must outlive the node
-    std::shared_ptr<refused_peers> refused; ///< handshakes that this node's listener refused; may be null
+    environment* host = nullptr; ///< receives the events; required, must outlive the node
+    disk* files = nullptr;       ///< stores `known` and `members`; must outlive the node
     std::shared_ptr<spdlog::logger> log;
     std::function<void(const std::string& why)> fatal;            ///< exits the process, e.g. after a role or the disk failed
     std::function<void(const std::string& why)> refuse_directory; ///< exits the process because its directory is an older copy
@@ -114,7 +112,6 @@ private:
   void refuse(node_id other, const std::string& why);
   void connect(node_id other);
   const endpoint& next_address(node_id other);
-  std::optional<std::string> problem_of(node_id other) const;
   void connect_instead(node_id other);
   void connect_later(node_id other);
   void abandon_attempt(node_id other);

@@ -6,6 +6,7 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/transport/actor_directory.hpp"
+#include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/node/transport/socket_server.hpp"
 #include "synod/actors/node/transport/tcp.hpp"
@@ -127,7 +128,8 @@ public:
   const std::filesystem::path& data_directory() const override { return directory_.path(); }
 
   caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override {
-    auto clients = socket_server::make(process_.system_, log_, [&from = *process_.credentials_] { return from.client_tls(); });
+    auto clients = socket_server::make(
+      process_.system_, log_, [&from = *process_.credentials_] { return from.client_tls(); }, open_files);
     if (auto problem = clients->listen(where.host, where.port))
       return with_context("gateway", problem);
     log_listening(*log_, "clients", where, clients->bound(), "resp-listen");
@@ -165,6 +167,7 @@ public:
 
   const std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
   std::optional<endpoint> clients_at;
+  uint64_t open_files = 0; // this node's share of the limit
 
 private:
   process& process_;
@@ -194,6 +197,7 @@ caf::error process::start(const node_description& self, const std::filesystem::p
   auto& started = nodes_.emplace_back();
   started.self = &self;
   started.environment = std::make_shared<local_environment>(*this, self);
+  started.environment->open_files = max_open_files() / (connects ? 1 : config_->nodes.size());
   auto& loop = loop_scheduler::of(system_);
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
     loop.on_warning([log](const std::string& what) { log->warn("{}", what); });
@@ -240,7 +244,6 @@ caf::error process::start(const node_description& self, const std::filesystem::p
   options.known = started.environment->known;
   options.host = started.environment.get();
   options.files = &started.environment->files();
-  options.refused = started.refused = std::make_shared<refused_peers>(config_);
   options.seed = random();
   options.log = started.environment->shared_log();
   options.report_alive = options_.report_alive;
@@ -290,12 +293,19 @@ caf::error process::publish() {
     auto& where = node.self->address;
     if (where.port == 0) // synod-dev without a cluster file has no peer ports.
       continue;
-    auto on_accepted = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(node.actor)](peer_connection with) {
+    link_handshake::options own{credentials_->keys(), node.self->name, to_string(system_.node())};
+    auto on_accepted = [this, &node, actor = caf::actor_cast<caf::strong_actor_ptr>(node.actor)](peer_connection with,
+                                                                                                 auto cost) {
+      node.peer_listener->budget().refund(cost, std::chrono::steady_clock::now());
       remote_link::accept(system_, std::move(with), actor);
     };
-    node.peer_listener = std::make_unique<peer_listener>(peer_listener::options{
-      credentials_->keys(), node.self->name, to_string(system_.node()), node.refused, node.environment->shared_log(),
-      std::move(on_accepted), peer_listener::max_pending_for(max_open_files() / nodes_.size())});
+    node.peer_listener = std::make_unique<listener>(
+      listener::options{.port_name = "node",
+                        .make_handshake = [own] { return std::make_unique<link_handshake>(tls_side::accepts, own); },
+                        .on_accepted = std::move(on_accepted),
+                        .log = node.environment->shared_log(),
+                        .max_pending = listener::max_pending_for(node.environment->open_files),
+                        .config = config_});
     if (auto problem = node.peer_listener->open(peer_address_of(*node.self)))
       return cannot_listen_for_nodes(*node.self, problem);
     log_listening(node.environment->log(), "nodes", node.self->node_port(), node.peer_listener->bound(), "listen");
@@ -365,7 +375,8 @@ void process::stop() {
       node.environment->log().info("shutting down");
   stop_gateways();
   for (auto& node : nodes_)
-    node.peer_listener = nullptr;
+    if (node.peer_listener)
+      node.peer_listener->close();
   for (auto& node : nodes_)
     caf::anon_send_exit(node.actor, caf::exit_reason::user_shutdown);
   for (auto& node : nodes_)

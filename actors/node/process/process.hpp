@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/members/node.hpp"
 #include "synod/actors/node/process/credentials.hpp"
-#include "synod/actors/node/transport/peer_listener.hpp"
+#include "synod/actors/node/transport/listener.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/registry.hpp"
 
@@ -58,9 +58,8 @@ private:
     std::shared_ptr<local_environment> environment;
     std::vector<node::local_role> roles;
     caf::actor actor;
-    uint64_t record = 0; // last durable record of the acceptor's log at the start
-    std::shared_ptr<refused_peers> refused;
-    std::unique_ptr<synod::peer_listener> peer_listener{}; // null if the node has no peer port
+    uint64_t record = 0;                       // last durable record of the acceptor's log at the start
+    std::unique_ptr<listener> peer_listener{}; // null if the node has no peer port
   };
 
   caf::error start_role(hosted_node& of, const std::string& name, const identity& own_identity, const remote_actors& actors);

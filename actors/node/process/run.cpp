@@ -11,7 +11,7 @@
 #include "synod/actors/node/process/service_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/node/transport/peer_listener.hpp"
+#include "synod/actors/node/transport/socket_server.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -44,7 +44,7 @@ constexpr std::chrono::seconds max_shutdown_time{5};
 constexpr std::chrono::seconds join_warning_interval{10};
 constexpr int removal_tries = 5;
 
-// Set before other threads use them.
+// Set before the second thread starts.
 std::string error_prefix;        // "node NAME: "
 std::string temporary_directory; // synod-dev's temporary data directory, or empty
 
@@ -152,18 +152,22 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
     return;
   if (auto raised = rlimit{limit.rlim_max, limit.rlim_max}; ::setrlimit(RLIMIT_NOFILE, &raised) == 0)
     limit = raised;
-  // Reserve descriptors for logs, segments, snapshots, links and incoming handshakes.
   constexpr rlim_t min_clients = 2;
-  auto own = 24 + 8 * nodes + 2 * config.nodes.size();
-  auto min_open_files = own + nodes * peer_listener::max_pending_for(0) + gateways * min_clients;
+  // Reserve descriptors for logs, segments, snapshots, links, handshakes and clients without a login.
+  auto reserved_of = [&](rlim_t open_files) {
+    auto share = open_files / nodes;
+    auto strangers = config.users_file.empty() ? 0 : socket_server::max_strangers_for(share);
+    return 24 + 2 * config.nodes.size() + nodes * (11 + listener::max_pending_for(share))
+           + gateways * (socket_server::max_arriving_for(share) + strangers);
+  };
+  auto min_open_files = reserved_of(0) + gateways * min_clients;
   if (limit.rlim_cur < min_open_files)
     flush_and_exit(failure(fmt::format("{}the limit on open files is too low: found {} (ulimit -n), expected at least {}",
                                        error_prefix, limit.rlim_cur, min_open_files)));
   auto found = config.role_options.find("gateway");
   if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
     return;
-  auto reserved = std::max<rlim_t>(own + nodes * peer_listener::max_pending_for(limit.rlim_cur / nodes),
-                                   std::min<rlim_t>(256, limit.rlim_cur / 4));
+  auto reserved = std::max<rlim_t>(reserved_of(limit.rlim_cur), std::min<rlim_t>(256, limit.rlim_cur / 4));
   auto for_clients = std::max(min_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / gateways);
   auto wanted = found->second.number("max-clients");
   if (for_clients >= static_cast<rlim_t>(wanted))
@@ -262,8 +266,8 @@ std::optional<std::string> find_origin(cluster& config, const fs::path& all) {
 caf::expected<join_info> wait_to_join(const cluster& file, const std::string& name) {
   std::map<std::string, std::chrono::steady_clock::time_point> next_warnings; // by member
   return fetch_join_info(file, name, [&](const node_description& member, const std::string& why) {
-    auto text = fmt::format("waiting for node {} at {}: {}", member.name, to_string(member.address), why);
-    notify_service_manager("READY=1\nSTATUS=waiting to join: " + text);
+    auto text = fmt::format("waiting to join: cannot reach node {} at {}: {}", member.name, to_string(member.address), why);
+    notify_service_manager("READY=1\nSTATUS=" + text);
     feed_watchdog();
     if (auto now = std::chrono::steady_clock::now(); now >= next_warnings[member.name]) {
       next_warnings[member.name] = now + join_warning_interval;
@@ -321,6 +325,7 @@ int run_node(const registry& known, int argc, char** argv) {
   if (auto problem = parse_options(options, describe_options(known), argc, argv))
     return report_error(problem);
   auto& name = options.node;
+  error_prefix = "node " + name + ": ";
   auto& signal = *new signal_waiter{block_signals(on_hangup::reload), on_hangup::reload}; // Never freed, like `running` below.
   if (!options.allows_core_dumps)
     forbid_core_dumps();
@@ -339,7 +344,6 @@ int run_node(const registry& known, int argc, char** argv) {
       names += (names.empty() ? "" : ", ") + node.name;
     return bad_arguments("unknown node '" + name + "': " + options.config_file + " has " + names);
   }
-  error_prefix = "node " + name + ": ";
   raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"));
   auto members = known_members(*config, options, std::move(stored));
   if (!members)

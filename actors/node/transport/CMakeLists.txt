@@ -5,15 +5,16 @@ synod_sources(synod
   certificates.cpp
   cluster_keys.cpp
   connector.cpp
+  handshake_queue.cpp
   link_broker.cpp
   link_handshake.cpp
   link_middleman.cpp
   link_socket.cpp
+  listener.cpp
   loop_clock.cpp
   loop_scheduler.cpp
-  peer_listener.cpp
-  refused_peers.cpp
   socket_server.cpp
+  socket_server_trust.cpp
   system_config.cpp
   tls_stream.cpp
 )

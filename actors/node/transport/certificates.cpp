@@ -15,6 +15,8 @@ namespace synod {
 
 namespace {
 
+constexpr long max_presented_chain_bytes = 32 << 10;
+
 caf::error not_loaded(const std::filesystem::path& file, const std::string& expected) {
   return invalid_input(file.string() + ": expected " + expected + " (" + openssl_reason() + ")");
 }
@@ -60,6 +62,7 @@ caf::expected<tls_context> load_certificates(tls_side side, const tls_files& fil
   ::ERR_clear_error();
   if (files.requires_tls_1_3)
     SSL_CTX_set_min_proto_version(settings, TLS1_3_VERSION);
+  SSL_CTX_set_max_cert_list(settings, max_presented_chain_bytes);
   ::SSL_CTX_set_default_passwd_cb(settings, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
   if (side == tls_side::accepts || !files.certificate.empty()) {
     if (::SSL_CTX_use_certificate_chain_file(settings, files.certificate.c_str()) != 1)
@@ -103,7 +106,7 @@ std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection) {
   return sk_X509_num(chain) > 0 ? std::optional{validity_of(chain).until} : std::nullopt;
 }
 
-std::optional<std::string> verify_client(tls_stream& connection, const tls_context& context) {
+caf::expected<std::chrono::sys_seconds> verify_client(tls_stream& connection, const tls_context& context) {
   std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> verification{::X509_STORE_CTX_new(), &::X509_STORE_CTX_free};
   if (!verification
       || ::X509_STORE_CTX_init(verification.get(), ::SSL_CTX_get_cert_store(context.get()),
@@ -113,8 +116,8 @@ std::optional<std::string> verify_client(tls_stream& connection, const tls_conte
   ::X509_STORE_CTX_set_default(verification.get(), "ssl_client");
   ::X509_STORE_CTX_set_verify_cb(verification.get(), &refuse_revoked);
   if (::X509_verify_cert(verification.get()) == 1)
-    return std::nullopt;
-  return ::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(verification.get()));
+    return validity_of(::X509_STORE_CTX_get0_chain(verification.get())).until;
+  return invalid_input(::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(verification.get())));
 }
 
 } // namespace synod

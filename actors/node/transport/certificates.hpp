@@ -32,7 +32,8 @@ std::optional<std::chrono::sys_seconds> expiry_of_authorities(const tls_context&
 
 /// Returns when the chain that the other side has presented expires, or `nullopt` if it has presented none.
 std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection);
-/// Verifies a client's certificate again, with the authorities of `context`. Returns why it is not trusted now, or `nullopt`.
-std::optional<std::string> verify_client(tls_stream& connection, const tls_context& context);
+/// Verifies a client's certificate again, with the authorities of `context`. Returns when its chain expires, or why it
+/// is not trusted now.
+caf::expected<std::chrono::sys_seconds> verify_client(tls_stream& connection, const tls_context& context);
 
 } // namespace synod

@@ -18,8 +18,6 @@ using caf::io::basp::message_type;
 
 namespace {
 
-constexpr size_t max_logged_reasons = 16;
-
 caf::error unreachable(const std::string& why) {
   caf::error plain{caf::exit_reason::remote_link_unreachable};
   return why.empty() ? plain : caf::error{plain.code(), plain.category(), caf::make_message(why)};
@@ -253,11 +251,8 @@ void link_broker::send(proxy& to, caf::mailbox_element& element) {
     refuse(element.sender, element.mid, problem);
 }
 
-/// Reasons beyond `max_logged_reasons` share one rate limit.
 void link_broker::log_lost(const std::string& why) {
-  auto& limit = lost_[lost_.size() < max_logged_reasons || lost_.contains(why) ? why : std::string{}];
-  if (auto line = limit.line(why, clock().now()))
-    loop_.warn(*line);
+  lost_.log(why, why, clock().now());
 }
 
 // -- receiving ------------------------------------------------------------------------

@@ -82,10 +82,10 @@ private:
   loop_scheduler& loop_;
   int64_t last_handle_ = 0;
   absl::flat_hash_map<int64_t, link_ptr> links_;
-  link* reading_ = nullptr;                  // the connection whose frame is being read
-  caf::error unreachable_;                   // the exit reason for the proxies of the closing link
-  std::map<std::string, log_throttle> lost_; // limits the log, for each reason
-  buffer_type no_buffer_;                    // for connections that have ended
+  link* reading_ = nullptr; // the connection whose frame is being read
+  caf::error unreachable_;  // the exit reason for the proxies of the closing link
+  log_throttle lost_{[this](const std::string& line) { loop_.warn(line); }};
+  buffer_type no_buffer_; // for connections that have ended
 };
 
 } // namespace synod

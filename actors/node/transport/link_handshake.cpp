@@ -213,8 +213,7 @@ void link_handshake::refuse(std::string why) {
 }
 
 std::string link_handshake::take_output() {
-  auto bytes = tls_ ? std::exchange(tls_->output(), {}) : std::vector<char>{};
-  return {bytes.begin(), bytes.end()};
+  return tls_ ? tls_->take_output() : std::string{};
 }
 
 peer_connection link_handshake::finish(int socket) {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/transport/cluster_keys.hpp"
-#include "synod/actors/node/transport/peer_connection.hpp"
+#include "synod/actors/node/transport/handshake.hpp"
 #include "synod/actors/node/transport/tls_stream.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -24,9 +24,7 @@ namespace synod {
 ///
 /// A cluster with a secret stays encrypted, also on loopback. A cluster without one has only loopback addresses and a key that
 /// anybody can derive, so it continues in plain text.
-///
-/// This class has no socket: the owner moves the bytes.
-class link_handshake {
+class link_handshake : public handshake {
 public:
   static constexpr size_t max_bytes = 16u << 10; ///< the other side is refused if it sends more
 
@@ -42,18 +40,12 @@ public:
   link_handshake(const link_handshake&) = delete;
   link_handshake& operator=(const link_handshake&) = delete;
 
-  /// Continues with bytes from the socket.
-  void receive(std::string_view bytes);
-  /// Removes and returns the bytes for the socket. They must also be sent after a refusal.
-  std::string take_output();
-
-  bool is_complete() const { return complete_; }
-  /// Returns why the handshake has failed, as a sentence about the other side, or `nullopt` if it has not failed.
-  const std::optional<std::string>& refusal() const { return refusal_; }
-  /// Returns the name of the other node, or an empty string for a tool. It is only a claim until the handshake is complete.
-  const std::string& other_node() const { return other_node_; }
-  /// Hands over the connection after a complete handshake. This object must not be used afterwards.
-  peer_connection finish(int socket);
+  void receive(std::string_view bytes) override;
+  std::string take_output() override;
+  bool is_complete() const override { return complete_; }
+  const std::optional<std::string>& refusal() const override { return refusal_; }
+  std::string other_node() const override { return other_node_; }
+  peer_connection finish(int socket) override;
 
 private:
   struct callbacks;

@@ -9,7 +9,7 @@
 
 namespace synod {
 
-/// A connection with another process of the cluster. The function that receives it must close the socket.
+/// A connection with a client or with another process of the cluster. The function that receives it must close the socket.
 struct peer_connection {
   int socket;
   std::unique_ptr<tls_stream> tls{};  ///< null: plain text

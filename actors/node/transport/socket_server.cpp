@@ -1,5 +1,7 @@
 #include "synod/actors/node/transport/socket_server.hpp"
 
+#include "synod/actors/node/transport/certificates.hpp"
+#include "synod/actors/node/transport/client_handshake.hpp"
 #include "synod/actors/node/transport/tcp.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
@@ -9,17 +11,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
-#include <system_error>
 #include <utility>
 
 namespace synod {
 
 namespace {
 
-constexpr int client_backlog = 511;
-constexpr std::chrono::milliseconds accept_pause{100};
 constexpr unsigned keepalive_seconds = 300;            // idle time before the first TCP keepalive probe
 constexpr size_t kept_client_buffer_bytes = 64u << 10; // a larger reply buffer is released after sending
 
@@ -52,12 +50,33 @@ void write_before_close(uv_tcp_t& socket, char* bytes, size_t size) {
   uv_try_write(reinterpret_cast<uv_stream_t*>(&socket), &buffer, 1);
 }
 
+/// Closes the socket if the loop stops before it has received the connection.
+struct connection_in_transit {
+  ~connection_in_transit() {
+    if (content.socket >= 0)
+      ::close(content.socket);
+  }
+  peer_connection content{-1};
+};
+
 } // namespace
 
-socket_server::~socket_server() {
-  if (listener_fd_ >= 0)
-    ::close(listener_fd_);
-}
+socket_server::socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls, uint64_t open_files)
+  : system_{system},
+    log_{std::move(log)},
+    tls_{tls ? std::move(tls) : [] { return tls_context{}; }},
+    warnings_{[this](const std::string& line) { log_->warn("{}", line); }},
+    buffer_(read_bytes),
+    max_strangers_{max_strangers_for(open_files)},
+    max_in_transit_{max_in_transit_for(open_files)},
+    in_transit_{max_in_transit_},
+    listener_{{.port_name = "client",
+               .make_handshake = [this] { return std::make_unique<client_handshake>(tls_()); },
+               .on_accepted = [this](peer_connection arrived, auto cost) { pass_to_loop(std::move(arrived), cost); },
+               .log = log_,
+               .max_pending = listener::max_pending_for(open_files),
+               .timeout = handshake_timeout,
+               .is_paused = [this] { return in_transit_ >= max_in_transit_; }}} {}
 
 void socket_server::start() {
   loop_scheduler::of(system_).post(loop_task{[self = shared_from_this()] { self->begin(); }});
@@ -68,18 +87,15 @@ void socket_server::begin() {
     return;
   loop_ = &loop_scheduler::of(system_);
   loop_->add_handler(shared_from_this());
-  if (auto failure = uv_poll_init(&loop_->loop(), &listener_, listener_fd_); failure != 0)
-    throw std::system_error{-failure, std::generic_category(), "cannot poll the listening socket for clients"};
+  uv_timer_init(&loop_->loop(), &timer_);
   ++open_handles_;
-  uv_timer_init(&loop_->loop(), &pause_);
-  ++open_handles_;
-  listener_.data = pause_.data = this;
-  accept_all();
+  timer_.data = this;
+  check_later({});
+  in_transit_ = 0;
 }
 
 void socket_server::on_polled() {
-  while (!handshake_deadlines_.empty() && handshake_deadlines_.begin()->second < std::chrono::steady_clock::now())
-    close(handshake_deadlines_.begin()->first);
+  strangers_time_ = {};
   ++turn_;
   read_budget_bytes_ = turn_bytes;
   serves_only_deferred_ = std::exchange(has_deferred_, false);
@@ -98,32 +114,26 @@ void socket_server::end_turn() {
     events_->on_turn_end();
 }
 
-// -- the listening socket -------------------------------------------------------
+// -- opening and closing ----------------------------------------------------------
 
 caf::error socket_server::listen(const std::string& host, uint16_t port) {
-  auto found = listen_at({host, port}, client_backlog);
-  if (!found)
-    return with_context("cannot listen at " + to_string(endpoint{host, port}), found.error());
-  listener_fd_ = found->socket;
-  bound_ = found->bound;
-  return caf::none;
+  auto problem = listener_.open({host, port});
+  return problem ? with_context("cannot listen at " + to_string(endpoint{host, port}), problem) : problem;
 }
 
 void socket_server::stop() {
   if (std::exchange(stopping_, true))
     return;
+  listener_.close();
   events_ = nullptr;
   std::vector<uint64_t> ids;
   for (auto& [id, connection] : accepted_)
     ids.push_back(id);
   for (auto id : ids)
     close(id);
-  if (!loop_)
-    return;
-  auto closed = [](uv_handle_t* handle) { static_cast<socket_server*>(handle->data)->on_closed(); };
-  uv_close(reinterpret_cast<uv_handle_t*>(&listener_), closed);
-  uv_close(reinterpret_cast<uv_handle_t*>(&pause_), closed);
-  ::close(std::exchange(listener_fd_, -1));
+  if (loop_)
+    uv_close(reinterpret_cast<uv_handle_t*>(&timer_),
+             [](uv_handle_t* handle) { static_cast<socket_server*>(handle->data)->on_closed(); });
 }
 
 /// The loop releases this server after its last handle has closed.
@@ -132,57 +142,50 @@ void socket_server::on_closed() {
     loop_->remove_handler(*this);
 }
 
-/// Calls accept4 directly, because libuv would retry a persistent error forever and block all roles. After an error such as
-/// EMFILE, accepting pauses until a client disconnects or `accept_pause` has passed.
-void socket_server::accept_all() {
-  accepts_ = true;
-  uv_poll_start(&listener_, UV_READABLE, [](uv_poll_t* poll, int, int) {
-    auto* self = static_cast<socket_server*>(poll->data);
-    for (int i = 0; i < turn_clients && self->accepts_; ++i) {
-      auto descriptor = ::accept4(self->listener_fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-      if (descriptor >= 0)
-        self->accept(descriptor);
-      else if (errno == EAGAIN || errno == EWOULDBLOCK)
-        return;
-      else if (errno != EINTR && errno != ECONNABORTED)
-        self->accept_later(errno);
-    }
-  });
+/// Runs in the listener's thread.
+void socket_server::pass_to_loop(peer_connection arrived, std::chrono::nanoseconds cost) {
+  ++in_transit_;
+  auto held = std::make_unique<connection_in_transit>();
+  held->content = std::move(arrived);
+  loop_->post(loop_task{[self = shared_from_this(), held = std::move(held), cost] {
+    --self->in_transit_;
+    if (self->events_)
+      self->adopt(std::exchange(held->content, {-1}), cost);
+  }});
 }
 
-void socket_server::accept_later(int why) {
-  auto text = std::string{"cannot accept clients, retrying: "} + uv_strerror(uv_translate_sys_error(why));
-  if (auto line = accept_failures_.line(std::move(text), std::chrono::steady_clock::now()))
-    log_->warn("{}", *line);
-  accepts_ = false;
-  uv_poll_stop(&listener_);
-  uv_timer_start(
-    &pause_, [](uv_timer_t* timer) { static_cast<socket_server*>(timer->data)->accept_all(); }, accept_pause.count(), 0);
-}
-
-void socket_server::accept(int descriptor) {
-  auto* connection = new accepted_socket{{}, this, next_id_++};
-  uv_tcp_init(&loop_->loop(), &connection->socket);
+void socket_server::adopt(peer_connection arrived, std::chrono::nanoseconds cost) {
+  auto& connection = *new accepted_socket{{}, this, next_id_++, std::move(arrived.tls), cost};
+  uv_tcp_init(&loop_->loop(), &connection.socket);
   ++open_handles_;
-  connection->socket.data = connection;
-  if (uv_tcp_open(&connection->socket, descriptor) != 0) {
-    ::close(descriptor);
-    return discard(*connection);
+  connection.socket.data = &connection;
+  if (uv_tcp_open(&connection.socket, arrived.socket) != 0) {
+    ::close(arrived.socket);
+    return discard(connection);
   }
-  uv_tcp_nodelay(&connection->socket, 1);
-  uv_tcp_keepalive(&connection->socket, 1, keepalive_seconds);
-  auto remote = socket_address(connection->socket, uv_tcp_getpeername),
-       local = socket_address(connection->socket, uv_tcp_getsockname);
+  accepted_.emplace(connection.id, &connection);
+  connection.is_stranger = true; // A refused connection is charged too.
+  stranger_timer timer{connection};
+  uv_tcp_keepalive(&connection.socket, 1, keepalive_seconds);
+  if (auto expiry = connection.tls ? expiry_of_peer(*connection.tls) : std::nullopt) {
+    connection.verified_with = connection.tls->context();
+    connection.verified_until = *expiry;
+  }
   std::string refusal;
-  if (!events_ || !events_->on_connect(connection->id, std::move(remote), std::move(local), refusal)) {
-    if (!uses_tls_)
-      write_before_close(connection->socket, refusal.data(), refusal.size());
-    return discard(*connection);
+  if (!events_->on_connect(connection.id, socket_address(connection.socket, uv_tcp_getpeername),
+                           socket_address(connection.socket, uv_tcp_getsockname), refusal)) {
+    auto* events = std::exchange(events_, nullptr); // The gateway does not know this client.
+    send(connection.id, refusal);
+    close(connection.id);
+    events_ = events;
+    return;
   }
-  accepted_.emplace(connection->id, connection);
-  if (uses_tls_)
-    handshake_deadlines_[connection->id] = std::chrono::steady_clock::now() + handshake_timeout;
-  start_reading(*connection);
+  if (!strangers_.contains(connection.id))
+    set_stranger(connection.id, false);
+  start_reading(connection);
+  if (connection.tls) // The first command may have arrived with the handshake.
+    decrypt(connection, {});
+  evict_strangers();
 }
 
 void socket_server::discard(accepted_socket& connection) {
@@ -209,6 +212,10 @@ void socket_server::start_reading(accepted_socket& connection) {
 /// Returns the buffer for a read, or an empty buffer to defer it. The kernel reports ready sockets in a stable order, so the turn
 /// after a deferral serves only deferred clients. Otherwise the last clients would starve.
 uv_buf_t socket_server::read_buffer(accepted_socket& connection) {
+  if (connection.is_stranger) { // Strangers cannot starve each other, because each can send only a little.
+    auto size = strangers_time_ < stranger_time_per_turn ? stranger_bytes - connection.counted_bytes : 0;
+    return uv_buf_init(buffer_.data(), static_cast<unsigned>(size));
+  }
   if (read_budget_bytes_ == 0 || (serves_only_deferred_ && !connection.is_deferred) || connection.last_read_turn == turn_) {
     has_deferred_ |= connection.is_deferred = connection.last_read_turn != turn_;
     return uv_buf_init(nullptr, 0);
@@ -219,46 +226,38 @@ uv_buf_t socket_server::read_buffer(accepted_socket& connection) {
 }
 
 void socket_server::on_read(accepted_socket& connection, ssize_t size, const uv_buf_t& buffer) {
+  if (size == 0 || size == UV_ENOBUFS) // UV_ENOBUFS means that the read was deferred.
+    return;
+  stranger_timer timer{connection};
   if (size > 0) {
-    read_budget_bytes_ -= static_cast<size_t>(size);
-    if (uses_tls_)
+    read_budget_bytes_ -= std::min(read_budget_bytes_, static_cast<size_t>(size));
+    if (connection.tls)
       decrypt(connection, {buffer.base, static_cast<size_t>(size)});
     else if (events_)
       events_->on_bytes(connection.id, {buffer.base, static_cast<size_t>(size)});
+    if (connection.is_stranger && !connection.closing)
+      count_stranger_input(connection, static_cast<size_t>(size));
   } else if (size == UV_EOF) {
     end(connection);
-  } else if (size < 0 && size != UV_ENOBUFS) { // UV_ENOBUFS means that the read was deferred.
+  } else {
     close(connection.id);
   }
 }
 
 void socket_server::decrypt(accepted_socket& connection, std::string_view bytes) {
-  if (!connection.tls)
-    connection.tls = std::make_unique<tls_stream>(tls_(), tls_side::accepts);
-  if (!connection.tls->is_established())
-    read_budget_bytes_ -= std::min(read_budget_bytes_, handshake_cost_bytes);
   connection.tls->receive(bytes);
   std::optional<size_t> size;
   while (!connection.closing && (size = connection.tls->read(buffer_.data(), buffer_.size())) > 0u)
     events_->on_bytes(connection.id, {buffer_.data(), *size});
   if (connection.closing)
     return;
-  if (connection.tls->failure()) {
-    auto text = fmt::format("gateway: TLS with a client has failed: {}; client={}", *connection.tls->failure(),
-                            socket_address(connection.socket, uv_tcp_getpeername));
-    if (auto line = tls_failures_.line(std::move(text), std::chrono::steady_clock::now()))
-      log_->warn("{}", *line);
-    return close(connection.id);
-  }
-  if (connection.tls->is_established() && handshake_deadlines_.erase(connection.id) > 0) {
-    uv_os_fd_t descriptor = -1;
-    uv_fileno(reinterpret_cast<uv_handle_t*>(&connection.socket), &descriptor);
-    acknowledge_now(descriptor); // Otherwise a client without TCP_NODELAY holds back its first command for 40 ms.
-  }
+  if (connection.tls->failure())
+    return close_with_warning(connection, "TLS has failed: " + *connection.tls->failure());
   // The gateway limits only its own replies. A client could make TLS produce alerts without end, and never read them.
-  if (connection.unsent > 0 && connection.tls->is_established() && !connection.tls->output().empty())
+  if (connection.unsent > 0 && !connection.tls->output().empty())
     return close(connection.id);
-  write_encrypted(connection);
+  if (auto alerts = connection.tls->take_output(); !alerts.empty())
+    write(connection, alerts);
   if (!size && !connection.closing)
     end(connection);
 }
@@ -288,16 +287,13 @@ void socket_server::send(uint64_t id, std::string& bytes) {
   if (found == accepted_.end() || bytes.empty())
     return bytes.clear();
   auto& connection = *found->second;
-  if (!uses_tls_)
+  stranger_timer timer{connection};
+  if (!connection.tls)
     return write(connection, bytes);
-  auto plain = std::exchange(bytes, {});
-  connection.tls&& connection.tls->write(plain) ? write_encrypted(connection) : close(id);
-}
-
-void socket_server::write_encrypted(accepted_socket& connection) {
-  auto encrypted = std::exchange(connection.tls->output(), {});
-  if (std::string bytes{encrypted.begin(), encrypted.end()}; !bytes.empty())
-    write(connection, bytes);
+  if (!connection.tls->write(std::exchange(bytes, {})))
+    return close(id);
+  auto encrypted = connection.tls->take_output();
+  write(connection, encrypted);
 }
 
 void socket_server::write(accepted_socket& connection, std::string& bytes) {
@@ -348,17 +344,23 @@ void socket_server::close(uint64_t id) {
     return;
   auto* connection = found->second;
   accepted_.erase(found);
-  handshake_deadlines_.erase(id);
+  stranger_timer timer{*connection};
+  forget_stranger(*connection);
   connection->closing = true;
   if (connection->tls) {
     connection->tls->close();
     write_before_close(connection->socket, connection->tls->output().data(), connection->tls->output().size());
   }
   discard(*connection);
-  if (!accepts_ && loop_ && !stopping_)
-    accept_all();
   if (events_)
     events_->on_close(id);
+}
+
+void socket_server::close_with_warning(accepted_socket& connection, const std::string& why) {
+  warnings_.log(why,
+                fmt::format("disconnected a client: {}; address={}", why, socket_address(connection.socket, uv_tcp_getpeername)),
+                std::chrono::steady_clock::now());
+  close(connection.id);
 }
 
 } // namespace synod

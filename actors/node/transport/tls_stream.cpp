@@ -53,10 +53,16 @@ struct tls_stream::buffers {
   static int read(BIO* bio, char* to, size_t size, size_t* done) {
     auto& self = of(bio);
     BIO_clear_retry_flags(bio);
+    if (self.reads_left_ == 0) {
+      self.failure_ = "it sends too many records";
+      return 0;
+    }
     *done = self.input_.copy(to, size, self.input_used_);
     self.input_used_ += *done;
-    if (*done > 0)
+    if (*done > 0) {
+      --self.reads_left_;
       return 1;
+    }
     self.input_.clear();
     self.input_used_ = 0;
     if (self.input_.capacity() > max_idle_tls_input_bytes)
@@ -87,7 +93,7 @@ struct tls_stream::buffers {
 };
 
 tls_stream::tls_stream(const tls_context& context, tls_side side)
-  : tls_{::SSL_new(context.get())}, awaits_hello_{side == tls_side::accepts} {
+  : context_{context}, tls_{::SSL_new(context.get())}, awaits_hello_{side == tls_side::accepts} {
   auto* bytes = tls_ ? ::BIO_new(buffers::method()) : nullptr;
   if (!bytes) {
     ::SSL_free(tls_);
@@ -114,8 +120,15 @@ std::string tls_stream::take_input() {
   return std::exchange(input_, {}).substr(std::exchange(input_used_, 0));
 }
 
+std::string tls_stream::take_output() {
+  auto bytes = std::exchange(output_, {});
+  return {bytes.begin(), bytes.end()};
+}
+
 /// Examines a call that did not succeed. Returns true if it only waits for input; otherwise records the failure.
 bool tls_stream::needs_input(int result) {
+  if (failure_)
+    return false;
   auto why = ::SSL_get_error(tls_, result);
   if (why == SSL_ERROR_WANT_READ)
     return true;

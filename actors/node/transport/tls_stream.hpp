@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,6 +46,11 @@ public:
   std::string take_input();
   /// Bytes for the socket. The owner removes what it has sent.
   std::vector<char>& output() { return output_; }
+  /// Removes and returns all of `output`.
+  std::string take_output();
+  /// Fails the connection after about `count` further records, because even an empty record costs time.
+  void limit_records(size_t count) { reads_left_ = 2 * count; }
+  void unlimit_records() { reads_left_ = SIZE_MAX; }
 
   /// Continues the handshake. Returns true if it is complete.
   bool shake_hands();
@@ -61,6 +67,7 @@ public:
   const std::optional<std::string>& failure() const { return failure_; }
   /// Returns the number of the alert with which the other side has reported the failure, or 0.
   int alert() const { return alert_; }
+  const tls_context& context() const { return context_; }
   ssl_st* native() { return tls_; }
 
 private:
@@ -69,9 +76,11 @@ private:
   bool check_hello_size();
   bool needs_input(int result);
 
+  tls_context context_;
   ssl_st* tls_;
   std::string input_;
   size_t input_used_ = 0;
+  size_t reads_left_ = SIZE_MAX; // OpenSSL reads the header and the body of a record separately
   std::vector<char> output_;
   size_t records_ = 0; // sent with the present key
   bool awaits_hello_;

@@ -29,6 +29,9 @@ struct client_state {
   std::string library_version{};
   std::optional<synod::login> login{}; ///< `nullopt`: the client has not logged in, or the cluster has no users
   time_point without_login_since = created;
+  size_t failed_logins = 0; ///< a later success does not reset it
+
+  static constexpr size_t max_failed_logins = 5; ///< the connection then closes
 
   /// The user of `AUTH PASSWORD`, and of every client in a cluster without users.
   static constexpr std::string_view default_user = "default";

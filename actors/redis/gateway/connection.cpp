@@ -65,6 +65,8 @@ bool connection::process() {
       blocked_ = have_command_;
     }
     progress |= !blocked_;
+    commands_without_login_ = awaits_login() ? commands_without_login_ + !blocked_ : 0;
+    closing_ |= commands_without_login_ >= max_commands_before_login;
   }
   processing_ = false;
   return progress;
@@ -124,8 +126,9 @@ bool connection::dispatch(arguments args) {
   if (transaction_.waits())
     return false;
   auto found = services_.commands().look_up(args);
-  if (!found.error && services_.users())
-    found.error = denial_of(*found.command);
+  if (!found.error && services_.users() && (found.error = denial_of(*found.command)))
+    services_.report_denied(client_.login ? denial::no_permission : denial::no_login, client_.login ? client_.user() : "",
+                            client_.remote_address);
   auto done = true;
   if (!found.error)
     done = perform(*found.command, args);
@@ -177,6 +180,12 @@ void connection::refuse_without_majority() {
   reply_error(no_majority);
 }
 
+void connection::refuse_large_read(size_t bytes) {
+  report_refused("a user without the right to write would put too much into the log");
+  reply_error("ERR this read takes " + std::to_string(bytes) + " bytes in the log, and the limit is "
+              + std::to_string(logged_read_limit_bytes) + " bytes for a user without the right to write");
+}
+
 bool connection::perform(const gateway_command& command, arguments args) {
   client_.last_command = command.spec.name;
   switch (command.how) {
@@ -210,6 +219,14 @@ bool connection::perform(const gateway_command& command, arguments args) {
 
 bool connection::submit(arguments args, const gateway_command& command) {
   auto as_read = command.spec.access == command_spec::read && logged_in_flight_ == 0;
+  if (!as_read && command.spec.access != command_spec::write && counted_bytes(args) > logged_read_limit_bytes) {
+    if (command.spec.access == command_spec::read)
+      return false; // The read bypasses the log when the earlier commands are answered.
+    if (!may_write()) {
+      refuse_large_read(counted_bytes(args));
+      return true;
+    }
+  }
   if (!as_read && reads_in_flight_ > 0)
     return false; // Earlier reads must not see the effect of this command.
   if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
@@ -253,7 +270,7 @@ bool connection::watch(arguments keys) {
                 + " bytes (command-limit)");
     return true;
   }
-  if (reads_in_flight_ > 0)
+  if (reads_in_flight_ > 0 || (logged_in_flight_ > 0 && counted_bytes(keys) > logged_read_limit_bytes))
     return false;
   if (!services_.submit_versions(next_ticket(), keys, logged_in_flight_ > 0))
     return wait_for_session();
@@ -275,6 +292,11 @@ bool connection::exec() {
   if (transaction_.failed()) {
     transaction_.discard();
     reply_error("EXECABORT Transaction discarded because of previous errors.");
+    return true;
+  }
+  if (auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes(); !may_write() && bytes > logged_read_limit_bytes) {
+    transaction_.discard();
+    refuse_large_read(bytes);
     return true;
   }
   if (reads_in_flight_ > 0)

@@ -21,6 +21,9 @@ namespace synod {
 /// Bounds: `resp::parser` and `transaction` limit the input. A new connection may have `initial_pending` commands in flight. That
 /// number then adapts, up to `max_pending`, so that replies of the recent size add up to `pending_limit_bytes`. Replies are never
 /// dropped. No further command starts while `waiting_limit_bytes` of replies wait here, or while the connection is paused.
+///
+/// A client without the right to write can put at most `logged_read_limit_bytes` into a slot with one command or transaction. The
+/// connection closes after `max_commands_before_login` commands without a login.
 class connection {
 public:
   using time_point = client_state::time_point;
@@ -29,6 +32,8 @@ public:
   static constexpr size_t max_pending = 1024;
   static constexpr size_t pending_limit_bytes = 4u << 20;
   static constexpr size_t waiting_limit_bytes = 1u << 20;
+  static constexpr size_t logged_read_limit_bytes = 256u << 10;
+  static constexpr size_t max_commands_before_login = 32;
 
   struct address {
     std::string remote;
@@ -114,6 +119,8 @@ private:
   std::optional<std::string> denial_of(const gateway_command& command) const;
   void refuse(const gateway_command* command, std::string_view error);
   void refuse_without_majority();
+  bool may_write() const { return !client_.login || client_.login->rights.write; }
+  void refuse_large_read(size_t bytes);
   void report_refused(const char* reason) { services_.report_refused(client_.id, reason); }
   void queue(arguments args, const gateway_command& command);
   void answer_locally(const gateway_command& command, arguments args);
@@ -145,6 +152,7 @@ private:
   size_t pending_limit_ = initial_pending;
   size_t reply_bytes_ = pending_limit_bytes / initial_pending; // moving average of the reply size
   uint64_t next_ticket_ = 1;
+  size_t commands_without_login_ = 0; // since the last login
   size_t reads_in_flight_ = 0;
   size_t logged_in_flight_ = 0; // includes EXEC and every WATCH
 

@@ -51,7 +51,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
               .lifetime = options_.session_lifetime,
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
               .seed = environment_->random()},
-             events_} {
+             events_},
+    warnings_{[this](const std::string& line) { environment_->log().warn("gateway {}", line); }} {
   sockets_->events(this);
 }
 
@@ -106,6 +107,7 @@ void gateway::on_exit() {
   for (auto id : dirty_) // Send the last replies before the sockets close.
     if (auto found = clients_.find(id); found != clients_.end())
       send_output(id, found->second.state);
+  warnings_.flush(clock().now() + log_throttle::interval);
   sockets_->stop();
   clients_.clear();
   replicas_.clear();
@@ -118,29 +120,38 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
     events_.refused("connection", "the gateway is shutting down", {{"address", remote}});
     return false;
   }
-  evict_clients_without_login();
-  if (clients_.size() >= options_.max_clients) {
+  if (!has_space_for(remote)) {
     refusal = "-ERR max number of clients reached\r\n";
-    events_.refused("connection", "max-clients is reached", {{"address", remote}, {"clients", clients_.size()}});
-    ++refused_;
     return false;
   }
   ++connections_;
-  if (users_)
-    newcomers_.insert(id);
   clients_.emplace(id, client_entry{connection{
                          id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this}});
-  return true;
+  if (users_)
+    sockets_->set_stranger(id, true);
+  return users_ || admit(id);
 }
 
-void gateway::evict_clients_without_login() {
-  while (!newcomers_.empty() && options_.max_clients <= clients_.size()) {
-    auto id = newcomers_.extract(newcomers_.begin()).value();
-    if (auto& oldest = clients_.at(id).state; oldest.awaits_login()) {
-      warn("disconnected the oldest client without a login because max-clients is reached", oldest.remote());
-      sockets_->close(id);
-    }
-  }
+/// Returns whether another client is allowed. Counts and logs the refusal otherwise.
+bool gateway::has_space_for(const std::string& client) {
+  if (admitted_ < options_.max_clients)
+    return true;
+  events_.refused("connection", "max-clients is reached", {{"address", client}, {"clients", admitted_}});
+  warn("refused a client because max-clients is reached", client);
+  ++refused_;
+  return false;
+}
+
+bool gateway::admit(uint64_t client_id) {
+  auto& client = clients_.at(client_id);
+  if (client.is_admitted)
+    return true;
+  if (!has_space_for(client.state.remote()))
+    return false;
+  client.is_admitted = true;
+  ++admitted_;
+  sockets_->set_stranger(client_id, false);
+  return true;
 }
 
 void gateway::on_bytes(uint64_t id, std::string_view bytes) {
@@ -172,7 +183,7 @@ void gateway::on_close(uint64_t id) {
   if (found == clients_.end())
     return;
   unread_bytes_ -= found->second.unread_bytes;
-  newcomers_.erase(id);
+  admitted_ -= found->second.is_admitted;
   clients_.erase(found);
 }
 
@@ -250,8 +261,18 @@ bool gateway::send_output(uint64_t id, connection& state) {
 }
 
 void gateway::warn(std::string_view warning, const std::string& client) {
-  if (auto line = warning_throttles_[warning].line(std::string{warning} + "; address=" + client, clock().now()))
-    environment_->log().warn("gateway {}", *line);
+  warnings_.log(warning, fmt::format("{}; address={}", warning, client), clock().now());
+}
+
+void gateway::report_denied(denial why, std::string_view user, const std::string& client) {
+  ++denials_[static_cast<size_t>(why)];
+  if (why == denial::no_login) // Many client libraries send a command before they log in.
+    return;
+  auto* cause = why == denial::no_permission ? "refused a command that the user has no right to use"
+                : user.empty()               ? "refused a login with an unknown user name"
+                                             : "refused a login with a wrong password";
+  auto kind = fmt::format("{};{}{}", cause, user.empty() ? "" : " user=", user);
+  warnings_.log(kind, kind + " address=" + client, clock().now());
 }
 
 void gateway::report_refused(uint64_t client_id, const char* reason) {
@@ -365,6 +386,7 @@ void gateway::on_tick() {
   give_up_waiting(now);
   close_inactive(now);
   renew_users();
+  warnings_.flush(now);
   replicas_.send_acks(*this);
   flush();
   exit_if_drained();

@@ -10,10 +10,9 @@
 #include "synod/actors/role/replica_selector.hpp"
 #include "synod/messages/status.hpp"
 
-#include <map>
+#include <array>
 #include <memory>
 #include <optional>
-#include <set>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -39,7 +38,7 @@ namespace synod {
 ///   a quarter each. A paused client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client
 ///   with the most unread bytes is disconnected.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
-///   At `max_clients`, a new client replaces the oldest client without a login, so that strangers cannot lock others out.
+///   It counts against `max_clients` only after its login, so that strangers cannot lock others out. The sockets limit strangers.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
 public:
   /// gateway_role.cpp describes the limits and timeouts, and has their defaults.
@@ -82,6 +81,7 @@ private:
   struct client_entry {
     explicit client_entry(connection accepted) : state{std::move(accepted)} {}
     connection state;
+    bool is_admitted = false;                // counted in admitted_
     bool dirty = false;                      // is in dirty_
     bool ended = false;                      // to be closed at the end of the turn
     size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
@@ -105,6 +105,8 @@ private:
   bool has_majority() const override;
   bool can_watch() const override { return options_.machine->version({}) != state_machine::no_versions; }
   const user_table* users() const override { return users_.get(); }
+  bool admit(uint64_t client_id) override;
+  void report_denied(denial why, std::string_view user, const std::string& client) override;
   const gateway_commands& commands() const override { return commands_; }
   time_point now() const override { return clock().now(); }
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
@@ -150,7 +152,7 @@ private:
   void close_inactive(time_point now);
   void limit_unread();
   void renew_users();
-  void evict_clients_without_login();
+  bool has_space_for(const std::string& client);
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
@@ -161,9 +163,9 @@ private:
   std::shared_ptr<const user_table> users_ = environment_->users();
 
   std::unordered_map<uint64_t, client_entry> clients_;
-  std::set<uint64_t> newcomers_; // clients that may not have logged in; the oldest has the lowest id
-  std::vector<uint64_t> dirty_;  // clients to serve at the end of the turn
-  size_t unread_bytes_ = 0;      // sum over all clients
+  size_t admitted_ = 0;         // clients that count against max_clients
+  std::vector<uint64_t> dirty_; // clients to serve at the end of the turn
+  size_t unread_bytes_ = 0;     // sum over all clients
 
   replica_selector replicas_;
   time_point chosen_{};
@@ -178,12 +180,13 @@ private:
   backoff lagging_backoff_; // limits how often the gateway leaves a lagging replica
   client_session session_;
 
-  std::map<std::string_view, log_throttle> warning_throttles_; // by the text of the warning
+  log_throttle warnings_;
 
   time_point started_{};
   std::optional<time_point> shutdown_deadline_; // set during an orderly shutdown
   uint64_t connections_ = 0;
   uint64_t refused_ = 0;
+  std::array<uint64_t, 3> denials_{}; // by `denial`
 };
 
 } // namespace synod

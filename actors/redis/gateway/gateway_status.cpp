@@ -39,6 +39,9 @@ std::string gateway::info(arguments sections) const {
     line("rejected_connections", std::to_string(refused_));
     line("total_commands_processed", std::to_string(session_.submitted()));
     line("commands_timed_out", std::to_string(session_.timed_out()));
+    line("acl_access_denied_auth", std::to_string(denials_[static_cast<size_t>(denial::wrong_password)]));
+    line("acl_access_denied_cmd", std::to_string(denials_[static_cast<size_t>(denial::no_permission)]));
+    line("synod_denied_without_login", std::to_string(denials_[static_cast<size_t>(denial::no_login)]));
   }
   if (begin("replication", "Replication")) {
     line("role", "master");

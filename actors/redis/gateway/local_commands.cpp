@@ -29,17 +29,26 @@ void echo(local_context&, arguments args, resp::writer out) {
 
 constexpr const char* wrong_password = "WRONGPASS invalid username-password pair or user is disabled.";
 
-/// Returns false if the password is wrong. As in Redis, an earlier login of the connection then stays valid.
-bool log_in(local_context& caller, std::string_view user, std::string_view password) {
+/// Returns the error, or `nullopt` on success. As in Redis, an earlier login of the connection stays valid after an error.
+std::optional<std::string> log_in(local_context& caller, std::string_view user, std::string_view password) {
+  auto& client = caller.client;
   auto* users = caller.services.users();
   if (!users)
-    return user == client_state::default_user;
-  auto accepted = users->authenticate(user, user_table::hash(password));
-  if (accepted)
-    caller.client.login = accepted;
-  else
-    caller.services.warn("refused a login with a wrong user name or password", caller.client.remote_address);
-  return accepted.has_value();
+    return user == client_state::default_user ? std::nullopt : std::optional{wrong_password};
+  // A transaction may contain further attempts after the last allowed one.
+  auto may_try = client.failed_logins < client_state::max_failed_logins;
+  auto accepted = may_try ? users->authenticate(user, user_table::hash(password)) : std::nullopt;
+  if (!accepted) {
+    caller.services.report_denied(denial::wrong_password, users->find(user).value_or(""), client.remote_address);
+    caller.closes = ++client.failed_logins >= client_state::max_failed_logins;
+    return wrong_password;
+  }
+  if (!caller.services.admit(client.id)) {
+    caller.closes = true;
+    return "ERR max number of clients reached";
+  }
+  client.login = accepted;
+  return std::nullopt;
 }
 
 /// Applies HELLO's options in order. Returns false after writing an error; as in Redis, the earlier options stay in effect.
@@ -51,8 +60,8 @@ bool apply_hello_options(local_context& caller, arguments options, resp::writer 
   for (size_t i = 0; i < options.size();) {
     auto words_left = options.size() - i - 1;
     if (equals_ignoring_case(options[i], "auth") && words_left >= 2) {
-      if (!log_in(caller, options[i + 1], options[i + 2]))
-        return refuse(wrong_password);
+      if (auto problem = log_in(caller, options[i + 1], options[i + 2]))
+        return refuse(*problem);
       i += 3;
     } else if (equals_ignoring_case(options[i], "setname") && words_left >= 1) {
       if (auto problem = check_client_text("Client names", options[i + 1]))
@@ -108,8 +117,8 @@ void auth(local_context& caller, arguments args, resp::writer out) {
   else if (args.size() == 2 && !caller.services.users())
     out.error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration "
               "is correct?");
-  else if (!log_in(caller, args.size() == 2 ? client_state::default_user : args[1], args.back()))
-    out.error(wrong_password);
+  else if (auto problem = log_in(caller, args.size() == 2 ? client_state::default_user : args[1], args.back()))
+    out.error(*problem);
   else
     out.status("OK");
 }

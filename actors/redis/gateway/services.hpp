@@ -17,6 +17,9 @@ struct setting {
   std::string value;
 };
 
+/// The reason why a client was denied access.
+enum class denial : uint8_t { wrong_password, no_login, no_permission };
+
 /// Implemented by `gateway`, and by tests that run a `connection` without actors.
 class gateway_services {
 public:
@@ -38,6 +41,10 @@ public:
   virtual bool can_watch() const = 0;
   /// Returns the users that may log in, or null if clients need no password.
   virtual const user_table* users() const = 0;
+  /// Counts a client with the right password against max-clients. Returns false if that limit is reached.
+  virtual bool admit(uint64_t client_id) = 0;
+  /// Counts and logs a denial. `user` is empty or a name from the users file, never text from the client.
+  virtual void report_denied(denial why, std::string_view user, const std::string& client) = 0;
   virtual const gateway_commands& commands() const = 0;
   virtual client_state::time_point now() const = 0;
   virtual int64_t wall_clock_us() const = 0;

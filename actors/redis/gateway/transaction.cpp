@@ -8,16 +8,12 @@ namespace synod {
 
 using resp::clear_and_free;
 
-namespace {
-
 size_t counted_bytes(arguments list) {
   size_t bytes = 0;
   for (auto word : list)
     bytes += word.size() + 32;
   return bytes;
 }
-
-} // namespace
 
 bool transaction::begin() {
   return !std::exchange(open_, true);

@@ -11,6 +11,9 @@
 
 namespace synod {
 
+/// Returns the size of the arguments, plus 32 bytes for each.
+size_t counted_bytes(arguments list);
+
 /// Stores the commands between MULTI and EXEC, and the versions of watched keys. Builds the reply to EXEC from the replies of the
 /// state machine and of the gateway's local commands.
 ///
@@ -71,6 +74,7 @@ public:
 
   size_t limit_bytes() const { return limit_bytes_; }
   size_t queued_bytes() const { return queued_bytes_; }
+  size_t watched_bytes() const { return watched_bytes_; }
 
 private:
   void watch(std::string_view key, uint64_t version);

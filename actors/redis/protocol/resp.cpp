@@ -28,6 +28,8 @@ bool ends_word(char c) {
 constexpr size_t kept_bytes = 32u << 10;
 constexpr size_t kept_arguments = 1024;
 
+constexpr size_t argument_overhead_bytes = 16; // added to the size of each argument for `limits::command_bytes`
+
 } // namespace
 
 void parser::feed(std::string_view bytes) {
@@ -47,7 +49,6 @@ void parser::drop_parsed() {
   if (remaining_ > 0 || std::max(spans_.capacity(), arguments_.capacity()) <= kept_arguments)
     return;
   clear_and_free(arguments_);
-  clear_and_free(unquoted_);
   clear_and_free(spans_);
 }
 
@@ -57,13 +58,21 @@ parser::outcome parser::fail(std::string text) {
   return outcome::broken;
 }
 
+parser::outcome parser::refuse_too_large() {
+  error_ = "ERR command of " + std::to_string(command_bytes_) + " bytes is larger than the limit of "
+           + std::to_string(limits_.command_bytes) + " bytes (command-limit)";
+  return outcome::too_large;
+}
+
 /// Reads an inline command without its line end. Returns false if the line is incomplete, and sets `broken_` if it is too long.
 bool parser::read_line(std::string_view& line) {
   auto end = buffer_.find('\n', std::max(searched_, position_));
+  if (std::min(end, buffer_.size()) - position_ > (awaits_login_ ? max_bulk_bytes_before_login : line_bytes)) {
+    fail("Protocol error: too big inline request");
+    return false;
+  }
   if (end == std::string::npos) {
     searched_ = buffer_.size();
-    if (buffer_.size() - position_ > line_bytes)
-      fail("Protocol error: too big inline request");
     return false;
   }
   line = std::string_view{buffer_}.substr(position_, end - position_);
@@ -92,6 +101,11 @@ parser::outcome parser::next() {
   if (broken_)
     return outcome::broken;
   arguments_.clear();
+  unquoted_.clear();
+  if (unquoted_.capacity() > kept_arguments) { // Many short words take much more memory than their line.
+    clear_and_free(unquoted_);
+    clear_and_free(arguments_);
+  }
   while (remaining_ == 0) {
     spans_.clear();
     if (position_ == buffer_.size()) {
@@ -124,6 +138,13 @@ parser::outcome parser::next() {
 parser::outcome parser::next_inline(std::string_view line) {
   if (!split_inline(line))
     return fail("Protocol error: unbalanced quotes in request");
+  if (has_too_many_words())
+    return fail("Protocol error: unauthenticated multibulk length");
+  command_bytes_ = 0;
+  for (auto& word : unquoted_)
+    command_bytes_ += word.size() + argument_overhead_bytes;
+  if (command_bytes_ > limits_.command_bytes)
+    return refuse_too_large();
   for (auto& word : unquoted_)
     arguments_.push_back(word);
   return arguments_.empty() ? outcome::incomplete : outcome::command;
@@ -137,7 +158,7 @@ bool parser::split_inline(std::string_view line) {
   while (true) {
     while (i < line.size() && blank(line[i]))
       ++i;
-    if (i == line.size() || line[i] == '\0') // As with Redis, zero ends the line.
+    if (i == line.size() || line[i] == '\0' || has_too_many_words()) // As with Redis, zero ends the line.
       return true;
     auto& word = unquoted_.emplace_back();
     while (i < line.size() && !ends_word(line[i])) {
@@ -197,7 +218,7 @@ parser::outcome parser::read_bulk() {
         return fail("Protocol error: invalid bulk length");
       if (awaits_login_ && *size > max_bulk_bytes_before_login)
         return fail("Protocol error: unauthenticated bulk length");
-      command_bytes_ += static_cast<uint64_t>(*size) + 16;
+      command_bytes_ += static_cast<uint64_t>(*size) + argument_overhead_bytes;
       if (command_bytes_ > limits_.command_bytes && !too_large_) {
         too_large_ = true;
         spans_.clear(); // Lets `feed` drop the earlier arguments.
@@ -218,12 +239,8 @@ parser::outcome parser::read_bulk() {
     bulk_bytes_ = -1;
     --remaining_;
   }
-  if (too_large_) {
-    too_large_ = false;
-    error_ = "ERR command of " + std::to_string(command_bytes_) + " bytes is larger than the limit of "
-             + std::to_string(limits_.command_bytes) + " bytes (command-limit)";
-    return outcome::too_large;
-  }
+  if (std::exchange(too_large_, false))
+    return refuse_too_large();
   for (auto [offset, length] : spans_)
     arguments_.push_back(std::string_view{buffer_}.substr(offset, length));
   spans_.clear();

@@ -19,7 +19,7 @@ constexpr int64_t max_arguments = INT32_MAX;              ///< a higher count is
 constexpr int64_t max_bulk_bytes = 512ll << 20;           ///< a higher length is a protocol error, as in Redis
 constexpr size_t line_bytes = 64u << 10;                  ///< an inline command or a length line
 constexpr int64_t max_arguments_before_login = 10;        ///< as with Redis
-constexpr int64_t max_bulk_bytes_before_login = 16 << 10; ///< as with Redis
+constexpr int64_t max_bulk_bytes_before_login = 16 << 10; ///< as with Redis; also for an inline command
 
 /// Splits a byte stream into commands: arrays of bulk strings, or inline lines.
 /// Bound: keeps the unparsed input, and about as many parsed bytes. Frees large buffers after a large command.
@@ -49,7 +49,7 @@ public:
   /// Returns the capacity of the buffers, for tests of the bound.
   size_t held_bytes() const {
     return buffer_.capacity() + spans_.capacity() * sizeof(decltype(spans_)::value_type)
-           + arguments_.capacity() * sizeof(decltype(arguments_)::value_type);
+           + arguments_.capacity() * sizeof(decltype(arguments_)::value_type) + unquoted_.capacity() * sizeof(std::string);
   }
 
 private:
@@ -59,6 +59,8 @@ private:
   bool read_line(std::string_view& line);
   outcome read_length(char first, std::optional<int64_t>& number, const char* too_long);
   outcome fail(std::string text);
+  outcome refuse_too_large();
+  bool has_too_many_words() const { return awaits_login_ && unquoted_.size() > max_arguments_before_login; }
   bool split_inline(std::string_view line);
   static bool read_quoted(std::string_view line, size_t& position, std::string& word);
 

@@ -6,6 +6,7 @@ synod_sources(unit-tests
   error_handlers_test.cpp
   events_test.cpp
   flow_control_test.cpp
+  log_throttle_test.cpp
   operation_buffer_test.cpp
   peers_test.cpp
   progress_test.cpp

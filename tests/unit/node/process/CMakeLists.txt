@@ -1,6 +1,7 @@
 synod_sources(unit-tests
   cluster_file_test.cpp
   credentials_test.cpp
+  log_format_test.cpp
   process_test.cpp
   run_test.cpp
 )

@@ -227,6 +227,22 @@ TEST_CASE("nodes on different hosts may have the same loopback address for clien
   CHECK_ERROR(replaced(apart, "192.0.2.2", "192.0.2.1"), "key 'resp': node 'b' has the resp of node 'a'");
 }
 
+TEST_CASE("a node may listen at another address than it announces") {
+  auto with = [](const std::string& line) { return replaced(valid, "resp = ", line + "\nresp = "); };
+  for (auto [given, bound] : {std::pair{"::1", "[::1]:7301"}, {"[::1]", "[::1]:7301"}, {"localhost:9", "127.0.0.1:9"}}) {
+    auto found = parse_cluster(with(std::string{"listen = \""} + given + "\""), "file.conf", built_in());
+    REQUIRE(found);
+    CHECK(to_string(found->nodes[0].node_port()) == bound);
+    CHECK(to_string(found->nodes[0].address) == "127.0.0.1:7301");
+  }
+  CHECK_ERROR(with("listen = \"7301\""), "key 'listen': expected \"HOST\" or \"HOST:PORT\", found '7301'");
+  CHECK_ERROR(valid + "resp-listen = \"::1\"", "expected also the key 'resp'");
+  CHECK_ERROR(with("listen = \"0.0.0.0\""),
+              "key 'listen': node 'a': others can reach 0.0.0.0:7301, and the cluster has no secret");
+  CHECK_ERROR(with("resp-listen = \"::\""),
+              "key 'resp-listen': node 'a': others can reach [::]:7201, and clients need no password");
+}
+
 TEST_CASE("the client address may be a host name") {
   auto named = replaced(valid, "\"7201\"", "\"host-a.example.org:7201\"");
   CHECK_ERROR(named, "others can reach host-a.example.org:7201");

@@ -3,12 +3,13 @@ synod_sources(unit-tests
   basp_codec_test.cpp
   bulk_queue_test.cpp
   connector_test.cpp
+  handshake_queue_test.cpp
   link_broker_test.cpp
   link_handshake_test.cpp
+  listener_test.cpp
   loop_scheduler_test.cpp
-  peer_listener_test.cpp
-  refused_peers_test.cpp
   remote_link_test.cpp
   socket_server_test.cpp
   tcp_test.cpp
+  time_budget_test.cpp
 )

@@ -1,6 +1,7 @@
 #include "synod/actors/node/transport/connector.hpp"
 
-#include "synod/actors/node/transport/peer_listener.hpp"
+#include "synod/actors/node/transport/link_handshake.hpp"
+#include "synod/actors/node/transport/listener.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
@@ -47,13 +48,16 @@ struct host : local_process {
 
   caf::actor published;
   std::atomic<int> accepted{0};
-  std::shared_ptr<const cluster> config = std::make_shared<const cluster>(named("test"));
-  peer_listener listener{{keys_of("test"), "b", to_string(system.node()), std::make_shared<refused_peers>(config),
-                          std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>()),
-                          [this](peer_connection with) {
-                            ++accepted;
-                            remote_link::accept(system, std::move(with), caf::actor_cast<caf::strong_actor_ptr>(published));
-                          }}};
+  synod::listener listener{{"node",
+                            [this] {
+                              return std::make_unique<link_handshake>(
+                                tls_side::accepts, link_handshake::options{keys_of("test"), "b", to_string(system.node())});
+                            },
+                            [this](peer_connection with, auto) {
+                              ++accepted;
+                              remote_link::accept(system, std::move(with), caf::actor_cast<caf::strong_actor_ptr>(published));
+                            },
+                            std::make_shared<spdlog::logger>("b", std::make_shared<spdlog::sinks::null_sink_mt>())}};
 };
 
 struct fixture : local_process {
@@ -80,15 +84,15 @@ struct fixture : local_process {
 
 TEST_CASE_FIXTURE(fixture, "a connector reuses an open link and reconnects after the link closes") {
   host other{7};
-  auto first = connect(other.listener.port());
+  auto first = connect(other.listener.bound().port);
   REQUIRE(first);
   CHECK(number_of(*first) == 7);
-  CHECK(connect(other.listener.port()) == first);
+  CHECK(connect(other.listener.bound().port) == first);
   CHECK(other.accepted == 1);
   self->monitor(caf::actor_cast<caf::actor>(*first));
   remote_link::close_of(*first);
   self->receive([](const caf::down_msg&) {});
-  auto second = connect(other.listener.port());
+  auto second = connect(other.listener.bound().port);
   REQUIRE(second);
   CHECK(*second != *first);
   CHECK(number_of(*second) == 7);
@@ -97,10 +101,10 @@ TEST_CASE_FIXTURE(fixture, "a connector reuses an open link and reconnects after
 
 TEST_CASE_FIXTURE(fixture, "a connector closes its link when it is given another address") {
   host one{1}, other{2};
-  auto first = connect(one.listener.port());
+  auto first = connect(one.listener.bound().port);
   REQUIRE(first);
   self->monitor(caf::actor_cast<caf::actor>(*first));
-  auto second = connect(other.listener.port());
+  auto second = connect(other.listener.bound().port);
   REQUIRE(second);
   CHECK(number_of(*second) == 2);
   auto down = false;
@@ -112,7 +116,7 @@ TEST_CASE_FIXTURE(fixture, "connecting to a closed port fails with cannot_connec
   uint16_t port;
   {
     host gone{1};
-    port = gone.listener.port();
+    port = gone.listener.bound().port;
   }
   auto none = connect(port);
   REQUIRE(!none);

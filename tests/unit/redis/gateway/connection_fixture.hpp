@@ -49,6 +49,8 @@ struct test_services : gateway_services {
     std::string_view one = text;
     return take("transaction", origin, {&one, 1});
   }
+  bool admit(uint64_t) override { return has_space; }
+  void report_denied(denial why, std::string_view user, const std::string&) override { denials.emplace_back(why, user); }
   const gateway_commands& commands() const override { return table; }
   int64_t wall_clock_us() const override { return 1'234'567; }
   void warn(std::string_view what, const std::string&) override { warned += what; }
@@ -72,6 +74,8 @@ struct test_services : gateway_services {
   std::vector<uint64_t> ended;
   std::vector<submitted> all;
   bool full = false;
+  bool has_space = true; // for another client
+  std::vector<std::pair<denial, std::string>> denials;
   std::string warned;
   std::string information = "# Server\r\n";
 };

@@ -25,9 +25,71 @@ TEST_CASE_FIXTURE(fixture, "before a login, every command except AUTH, HELLO, RE
       continue;
     for (int i = 1; i < std::abs(each.spec.arity); ++i)
       line += " help";
-    CHECK_MESSAGE(say(line).ends_with("NOAUTH Authentication required.\r\n"), line);
+    fixture fresh;
+    CHECK_MESSAGE(fresh.say(line).ends_with("NOAUTH Authentication required.\r\n"), line);
+    CHECK(fresh.services_.all.empty());
   }
+}
+
+TEST_CASE_FIXTURE(fixture, "a connection closes after too many commands without a login") {
+  for (size_t i = 1; i < connection::max_commands_before_login; ++i)
+    say(i % 2 ? "PING" : "nonsense");
+  CHECK(!subject.closing());
+  CHECK(say("RESET\r\nAUTH app right") == "+RESET\r\n");
+  CHECK(subject.finished());
+}
+
+TEST_CASE_FIXTURE(fixture, "a connection closes after five wrong passwords, even with successful logins between them") {
+  for (auto* attempt : {"AUTH app wrong", "HELLO 2 AUTH app wrong", "AUTH my-password app", "AUTH wrong"})
+    CHECK(say(attempt + std::string{"\r\nAUTH app right"}).ends_with("disabled.\r\n+OK\r\n"));
+  CHECK(services_.denials[1] == std::pair{denial::wrong_password, std::string{"app"}});
+  CHECK(services_.denials[2] == std::pair{denial::wrong_password, std::string{}});
+  SUBCASE("in a pipeline") {
+    CHECK(say("AUTH app wrong\r\nAUTH app right").ends_with("disabled.\r\n"));
+  }
+  SUBCASE("in a transaction") {
+    say("MULTI\r\nAUTH app wrong\r\nAUTH app right\r\nEXEC");
+    report_list(0, {});
+    CHECK(out().ends_with("disabled.\r\n"));
+  }
+  CHECK(subject.finished());
+}
+
+TEST_CASE_FIXTURE(fixture, "a login above max-clients is refused") {
+  services_.has_space = false;
+  CHECK(say("AUTH app right\r\nGET a") == "-ERR max number of clients reached\r\n");
+  CHECK(subject.finished());
+}
+
+TEST_CASE_FIXTURE(fixture, "a user without the right to write cannot put much into the log") {
+  connection large{9, {}, {8u << 20}, {}, services_};
+  auto send = [&](const std::string& bytes) {
+    large.receive(bytes, {});
+    return std::exchange(large.output(), {});
+  };
+  auto with_large_key = [](const std::string& name) {
+    return "*2\r\n$" + std::to_string(name.size()) + "\r\n" + name + "\r\n$300000\r\n" + std::string(300'000, 'k') + "\r\n";
+  };
+  set_user("read");
+  send("AUTH app right\r\n");
+  CHECK(send(with_large_key("TTL")).starts_with("-ERR this read takes 300067 bytes in the log"));
+  CHECK(send("MULTI\r\n" + with_large_key("GET") + "EXEC\r\n").starts_with("+OK\r\n+QUEUED\r\n-ERR this read takes"));
   CHECK(services_.all.empty());
+  auto answer_last = [&] {
+    large.deliver_error(services_.all.back().origin.number, "ERR");
+    large.resume();
+  };
+  for (std::string name : {"GET", "WATCH"}) { // These wait until they can bypass the log.
+    send("TTL k\r\n" + with_large_key(name));
+    CHECK(services_.all.back().what == "decide TTL k");
+    answer_last();
+    CHECK(services_.all.back().what.starts_with(name == "GET" ? "read GET k" : "versions k"));
+    answer_last();
+  }
+  set_user("read,write");
+  large.renew_login(*services_.known_users);
+  send(with_large_key("TTL"));
+  CHECK(services_.all.back().what.starts_with("decide TTL kk"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a transaction fails if its user has lost a right since the commands were queued") {

@@ -222,11 +222,9 @@ TEST_CASE_FIXTURE(fixture, "repeated warnings about clients are throttled and co
   }
   CHECK(clients->closed.size() == 4);
   CHECK(count("sent an HTTP request") == 1);
-  in.pass(std::chrono::seconds{5});
-  clients->connect(9);
-  receive(9, "Host: here\r\n");
+  in.pass(std::chrono::seconds{6});
   CHECK(count("sent an HTTP request") == 2);
-  CHECK(count("127.0.0.1:1 (3 similar messages were suppressed)") == 1);
+  CHECK(count("127.0.0.1:1; similar messages were suppressed: count=2") == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "ack offsets return to their replica at the next tick, or immediately after many bytes") {

@@ -185,4 +185,31 @@ TEST_CASE("a parser frees its buffers after a large command") {
     }
 }
 
+TEST_CASE("an inline command has the limits of other commands") {
+  auto outcome_of = [](const std::string& bytes, bool awaits_login) {
+    resp::parser subject{{20'000}};
+    subject.awaits_login(awaits_login);
+    subject.feed(bytes);
+    return subject.next();
+  };
+  using outcome = resp::parser::outcome;
+  CHECK(outcome_of("a b c d e f g h i j\n", true) == outcome::command);
+  CHECK(outcome_of("a b c d e f g h i j k\n", true) == outcome::broken);
+  CHECK(outcome_of(std::string(17'000, 'a'), true) == outcome::broken);
+  CHECK(outcome_of(std::string(17'000, 'a') + "\n", true) == outcome::broken);
+  CHECK(outcome_of(std::string(17'000, 'a') + "\n", false) == outcome::command);
+  CHECK(outcome_of(std::string(20'000, 'a') + "\n", false) == outcome::too_large);
+}
+
+TEST_CASE("the words of an inline command are freed while the next command is incomplete") {
+  resp::parser subject{{}};
+  std::string line;
+  for (int i = 0; i < 32'000; ++i)
+    line += "a ";
+  subject.feed(line + "\nx");
+  CHECK(subject.next() == resp::parser::outcome::command);
+  CHECK(subject.next() == resp::parser::outcome::incomplete);
+  CHECK(subject.held_bytes() < 2 * line.size());
+}
+
 } // namespace synod::resp_test

@@ -1,9 +1,10 @@
-#include "synod/actors/node/transport/peer_listener.hpp"
+#include "synod/actors/node/transport/listener.hpp"
 
+#include "synod/actors/node/transport/link_handshake.hpp"
 #include "synod/actors/node/transport/tcp.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
-#include <spdlog/sinks/null_sink.h>
+#include <spdlog/sinks/ostream_sink.h>
 #include <spdlog/spdlog.h>
 
 #include <doctest/doctest.h>
@@ -14,8 +15,9 @@
 
 #include <condition_variable>
 #include <mutex>
+#include <sstream>
 
-namespace synod::peer_listener_test {
+namespace synod::listener_test {
 
 namespace {
 
@@ -47,8 +49,8 @@ public:
     return all;
   }
   bool is_disconnected() { return read(1).empty(); }
-  bool is_accepted(std::shared_ptr<const cluster_keys> keys) {
-    link_handshake handshake{tls_side::connects, {std::move(keys), "b", "test"}};
+  bool is_accepted(std::shared_ptr<const cluster_keys> keys, const char* name = "b") {
+    link_handshake handshake{tls_side::connects, {std::move(keys), name, "test"}};
     while (!handshake.is_complete() && !handshake.refusal()) {
       if (auto bytes = handshake.take_output(); !bytes.empty())
         write(bytes);
@@ -64,25 +66,23 @@ private:
 };
 
 struct fixture {
-  fixture() {
-    peer_listener::options options;
-    options.keys = keys;
-    options.name = "a";
-    options.process = "listener";
-    options.refused = refused;
-    options.log = log;
-    options.on_accepted = [this](peer_connection with) {
-      std::lock_guard guard{mutex};
-      accepted.push_back(with.socket);
-      changed.notify_all();
-    };
-    subject = std::make_unique<peer_listener>(std::move(options));
-    REQUIRE_FALSE(subject->open({"127.0.0.1", 0}));
-  }
+  fixture() { REQUIRE_FALSE(subject->open({"127.0.0.1", 0})); }
   ~fixture() {
     subject = nullptr;
     for (auto entry : accepted)
       ::close(entry);
+  }
+
+  listener::options options(std::chrono::milliseconds timeout = std::chrono::seconds{60}) {
+    auto accept = [this](peer_connection with, auto) {
+      std::lock_guard guard{mutex};
+      accepted.push_back(with.socket);
+      changed.notify_all();
+    };
+    auto make = [this] {
+      return std::make_unique<link_handshake>(tls_side::accepts, link_handshake::options{keys, "a", "listener"});
+    };
+    return {"node", make, accept, log, max_pending, timeout, std::make_shared<const cluster>(config)};
   }
 
   int next_accepted() {
@@ -93,33 +93,36 @@ struct fixture {
     return socket;
   }
 
+  static constexpr size_t max_pending = 16;
   cluster config = [] {
     cluster x;
     x.name = "test";
     x.secrets = {"a secret of theirs"};
+    x.nodes.push_back({"b", 1, {}, {}, {}});
     return x;
   }();
   std::shared_ptr<const cluster_keys> keys = std::make_shared<cluster_keys>(config);
-  std::shared_ptr<refused_peers> refused = std::make_shared<refused_peers>(std::make_shared<const cluster>(config));
-  std::shared_ptr<spdlog::logger> log = std::make_shared<spdlog::logger>("a", std::make_shared<spdlog::sinks::null_sink_mt>());
+  std::ostringstream logged; // read it only after `close`
+  std::shared_ptr<spdlog::logger> log =
+    std::make_shared<spdlog::logger>("a", std::make_shared<spdlog::sinks::ostream_sink_mt>(logged));
   std::mutex mutex;
   std::condition_variable changed;
   std::vector<int> accepted;
-  std::unique_ptr<peer_listener> subject;
+  std::unique_ptr<listener> subject = std::make_unique<listener>(options());
 };
 
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "a peer with the cluster's key is accepted") {
-  test_peer one{subject->port()};
+  test_peer one{subject->bound().port};
   CHECK(one.is_accepted(keys));
   ::close(next_accepted());
 }
 
 TEST_CASE_FIXTURE(fixture, "peers without the key are disconnected and do not block other peers") {
-  test_peer slow{subject->port()};
+  test_peer slow{subject->bound().port};
   slow.write("\x16\3");
-  test_peer stranger{subject->port()}, wrong{subject->port()}, right{subject->port()};
+  test_peer stranger{subject->bound().port}, wrong{subject->bound().port}, right{subject->bound().port};
   stranger.write('\1' + std::string(200, '\0'));
   CHECK(stranger.is_disconnected());
   config.secrets = {"another secret"};
@@ -131,32 +134,40 @@ TEST_CASE_FIXTURE(fixture, "peers without the key are disconnected and do not bl
 
 TEST_CASE_FIXTURE(fixture, "a connection beyond the limit evicts the oldest pending handshake") {
   std::vector<std::unique_ptr<test_peer>> waiting;
-  for (size_t i = 0; i < peer_listener::max_pending_for(1 << 20); ++i)
-    waiting.push_back(std::make_unique<test_peer>(subject->port()));
-  test_peer right{subject->port()};
+  for (size_t i = 0; i < max_pending; ++i)
+    waiting.push_back(std::make_unique<test_peer>(subject->bound().port));
+  test_peer right{subject->bound().port};
   CHECK(right.is_accepted(keys));
   CHECK(waiting.front()->is_disconnected());
   ::close(next_accepted());
 }
 
+TEST_CASE_FIXTURE(fixture, "a refusal is logged with the claimed name only if that is a node's name") {
+  config.secrets = {"another secret"};
+  for (auto* name : {"b", "your bank"})
+    CHECK(!test_peer{subject->bound().port}.is_accepted(std::make_shared<cluster_keys>(config), name));
+  subject->close();
+  CHECK(logged.str().find("that claims to be node b is refused: it uses another secret") != std::string::npos);
+  CHECK(logged.str().find("your bank") == std::string::npos);
+}
+
 TEST_CASE_FIXTURE(fixture, "a silent peer is disconnected after the handshake timeout") {
-  peer_listener impatient{
-    {keys, "b", "listener", refused, log, nullptr, peer_listener::max_pending_for(0), std::chrono::milliseconds{20}}};
+  listener impatient{options(std::chrono::milliseconds{20})};
   REQUIRE_FALSE(impatient.open({"127.0.0.1", 0}));
-  test_peer silent{impatient.port()};
+  test_peer silent{impatient.bound().port};
   CHECK(silent.is_disconnected());
 }
 
 TEST_CASE_FIXTURE(fixture, "closing the listener closes pending handshakes") {
-  test_peer waiting{subject->port()};
+  test_peer waiting{subject->bound().port};
   waiting.write("\x16\3");
   subject->close();
   CHECK(waiting.is_disconnected());
 }
 
 TEST_CASE_FIXTURE(fixture, "opening a port that is in use returns an error") {
-  peer_listener second{{keys, "b", "listener", refused, log, nullptr}};
-  CHECK(text_of(second.open({"127.0.0.1", subject->port()})) == "Address already in use");
+  listener second{options()};
+  CHECK(text_of(second.open({"127.0.0.1", subject->bound().port})) == "Address already in use");
 }
 
-} // namespace synod::peer_listener_test
+} // namespace synod::listener_test

@@ -1,0 +1,108 @@
+// Accepts connections and runs their handshakes, outside the loop.
+#pragma once
+
+#include "synod/actors/node/transport/handshake.hpp"
+#include "synod/actors/node/transport/handshake_queue.hpp"
+#include "synod/actors/node/transport/time_budget.hpp"
+#include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/log_throttle.hpp"
+
+#include <caf/error.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <thread>
+
+namespace spdlog {
+class logger;
+}
+
+namespace synod {
+
+/// Serves one port, for nodes or for clients, until a connection's handshake is complete. Uses its own thread, so that strangers
+/// cannot delay the roles. Refusals are only logged, because a stranger can claim any name.
+///
+/// Bounds: the thread pauses when `budget` is used up. At most `max_pending` handshakes are incomplete, each for `timeout`.
+/// Further connections wait in the kernel's backlog. During a flood they evict a handshake instead (handshake_queue.hpp), so that
+/// the backlog stays short for other hosts. A flood is assumed when the budget is used up, or a connection is silent at the
+/// limit.
+class listener {
+public:
+  /// Returns how many handshakes may be incomplete at one port if the node may have this many open files.
+  static size_t max_pending_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 16, 4, 1024); }
+
+  struct options {
+    const char* port_name; ///< "node" or "client", for the log
+    std::function<std::unique_ptr<handshake>()> make_handshake;
+    /// Receives a connection after its handshake, and the time to refund to `budget` when the connection has proved who it is.
+    std::function<void(peer_connection, std::chrono::nanoseconds cost)> on_accepted;
+    std::shared_ptr<spdlog::logger> log;
+    size_t max_pending = max_pending_for(UINT64_MAX);
+    std::chrono::milliseconds timeout{3000};
+    std::shared_ptr<const cluster> config{}; ///< only the names of these nodes are logged; may be null
+    std::function<bool()> is_paused{};       ///< returns true while `on_accepted` must not be called; may be empty
+  };
+
+  /// The functions in `opts` are called in the listener's thread.
+  explicit listener(options opts);
+  ~listener();
+  listener(const listener&) = delete;
+  listener& operator=(const listener&) = delete;
+
+  /// Starts to accept connections.
+  caf::error open(const endpoint& where);
+  /// Returns the bound address, after `open`.
+  const endpoint& bound() const { return bound_; }
+  time_budget& budget() { return budget_; }
+  /// Stops listening, and closes incomplete handshakes.
+  void close();
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  struct pending_handshake {
+    int socket;
+    std::string from;
+    clock::time_point deadline;
+    std::unique_ptr<handshake> steps;
+    std::chrono::nanoseconds cost;
+    bool has_input = false;   // the other side has sent something
+    bool is_answered = false; // this side has sent something
+  };
+
+  void run();
+  bool sleep(clock::duration time);
+  bool poll_sockets(bool& has_callers);
+  bool watch(int operation, int socket, uint64_t id, uint32_t events);
+  bool accept_some();
+  bool may_accept();
+  void on_out_of_descriptors();
+  void evict();
+  bool serve_some();
+  void serve(uint64_t id);
+  std::optional<std::string> exchange_bytes(uint64_t id, pending_handshake& with);
+  void refuse(uint64_t id, const std::string& why);
+  void drop(uint64_t id);
+
+  options options_;
+  int socket_ = -1;
+  int wake_ = -1;
+  int epoll_ = -1;
+  endpoint bound_;
+  time_budget budget_;
+  std::thread thread_;
+
+  // used only by the thread
+  std::map<uint64_t, pending_handshake> pending_; // by id, so the earliest deadline is first
+  uint64_t next_id_ = 2;                          // 0 and 1 stand for `wake_` and `socket_`
+  handshake_queue queue_;
+  clock::time_point flooded_until_{};
+  log_throttle warnings_;
+};
+
+} // namespace synod
