@@ -63,11 +63,10 @@ if(SYNOD_APPS)
   set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
   set(CPACK_DEBIAN_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-  set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd
+  set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd, useradd
   # Packages for building programs with the library, and a command-line client.
   set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libcaf-dev, libcapnp-dev, libspdlog-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
-  file(WRITE ${PROJECT_BINARY_DIR}/conffiles "/etc/synod/cluster.conf\n")
-  set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${PROJECT_BINARY_DIR}/conffiles
+  set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${PROJECT_SOURCE_DIR}/config/debian/postinst ${PROJECT_SOURCE_DIR}/config/debian/prerm ${PROJECT_SOURCE_DIR}/config/debian/postrm)
   set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
   include(CPack)
