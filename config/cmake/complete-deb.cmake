@@ -7,9 +7,9 @@ else()
 endif()
 set(readable OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 set(debian ${CPACK_SYNOD_SOURCE}/config/debian)
-file(COPY ${debian}/synod-node@.service
+file(COPY ${debian}/synod-node@.service ${debian}/synod-backup.service ${debian}/synod-backup.timer
   DESTINATION ${usr}/lib/systemd/system FILE_PERMISSIONS ${readable})
-file(COPY ${debian}/prepare-data-directory
+file(COPY ${debian}/prepare-data-directory ${debian}/rotate-backups
   DESTINATION ${usr}/libexec/synod FILE_PERMISSIONS ${readable} OWNER_EXECUTE GROUP_EXECUTE WORLD_EXECUTE)
 # Every cluster needs its own cluster file, so the package has only an example.
 file(MAKE_DIRECTORY ${root}/etc/synod)
