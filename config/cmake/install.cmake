@@ -55,7 +55,12 @@ if(SYNOD_APPS)
   # The package targets the Debian release on which it is built.
   set(CPACK_GENERATOR DEB)
   set(CPACK_PACKAGE_NAME synod)
-  set(CPACK_PACKAGE_CONTACT "Synod's maintainers <synod@localhost>")
+  set(CPACK_PACKAGE_CONTACT "Synod's maintainers <maintainers@synod.invalid>")
+  set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "replicated store for Redis clients, and Paxos library for C++")
+  set(CPACK_DEBIAN_PACKAGE_DESCRIPTION "Synod is a replicated state machine that implements the paper Paxos Made
+Moderately Complex. Its nodes serve Redis clients with linearizable reads
+and writes. The package contains the programs, the systemd services, and the
+library for other state machines.")
   set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
   set(CPACK_STRIP_FILES ON)
   set(CPACK_SYNOD_SOURCE ${PROJECT_SOURCE_DIR})
