@@ -21,7 +21,10 @@ PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "ap
 # The sections whose commands are tested. blocks() adds those that run here; other tests run the ones listed below.
 covered = {
     ("README.md", "Two commands"),  # tests/package/check-source and .ci/run
-    ("README.md", "Three hosts"),  # tests/package/check
+    ("README.md", "Three hosts"),  # tests/package/check-service
+    (BACKUP, "Daily backups"),  # tests/package/check-service
+    (BACKUP, "Restoring with the package"),  # tests/package/check-service
+    (MEMBERS, "With the package"),  # tests/package/check-service
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "Copy, build and run"),  # tests/package/check and tests/end_to_end/installed
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
