@@ -22,6 +22,7 @@ from cluster import BIN, NO_HOST_POLICY, Load, check, wait_until
 from secure_cluster import PASSWORD, SecureCluster
 
 SECRET = "the right one, long enough"
+PROCESSORS = sorted(os.sched_getaffinity(0))
 
 
 @functools.cache
@@ -57,6 +58,7 @@ FLOODS = {
 
 def attack(flood, data, ports):
     os.nice(10)  # A real attacker has processors of its own.
+    os.sched_setaffinity(0, PROCESSORS[-1:])
     poll, sockets, end = select.epoll(), {}, time.monotonic() + 300
 
     def connect(port):
@@ -140,7 +142,7 @@ def survives(has_tls, *names):
 
 
 def measure(name, flood):
-    """Alternates between no flood and the flood. Each measurement starts after the burst that the listeners allow."""
+    """Alternates between no flood and the flood, which comes from the address of the clients."""
     with make_cluster(flood.has_tls) as cluster:
         cluster.wait_for_service()
         bench = [os.path.join(BIN, "synod-bench"), *("--target=127.0.0.1:%d" % port for port in cluster.resp.values()), "--json",
@@ -159,6 +161,7 @@ def measure(name, flood):
 
 resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
 if sys.argv[1:2] == ["--measure"]:
+    os.sched_setaffinity(0, PROCESSORS[:-1])  # The last processor is the attacker's.
     for each in sys.argv[2:] or FLOODS:
         measure(each, FLOODS[each])
 else:

@@ -23,8 +23,8 @@ void handshake_queue::add(uint64_t id, const std::string& host, time_point now) 
 }
 
 void handshake_queue::remove(uint64_t id) {
+  set_waiting(id);
   auto removed = std::move(entries_.extract(id).mapped());
-  set_waiting(removed.host, id);
   auto& others = hosts_.at(removed.host);
   others.erase({removed.rank, id});
   if (others.empty())
@@ -32,11 +32,12 @@ void handshake_queue::remove(uint64_t id) {
 }
 
 void handshake_queue::set_ready(uint64_t id) {
-  ready_[entries_.at(id).host].insert(id);
+  ready_[entries_.at(id).host].insert(turn_of(id));
 }
 
-void handshake_queue::set_waiting(const std::string& host, uint64_t id) {
-  if (auto found = ready_.find(host); found != ready_.end() && found->second.erase(id) > 0 && found->second.empty())
+void handshake_queue::set_waiting(uint64_t id) {
+  auto found = ready_.find(entries_.at(id).host);
+  if (found != ready_.end() && found->second.erase(turn_of(id)) > 0 && found->second.empty())
     ready_.erase(found);
 }
 
@@ -45,13 +46,15 @@ void handshake_queue::protect(uint64_t id, time_point until) {
   auto& ranks = hosts_.at(changed.host);
   ranks.erase({std::exchange(changed.rank, until), id});
   ranks.insert({until, id});
+  changed.is_protected = true;
 }
 
-uint64_t handshake_queue::take_ready() {
+uint64_t handshake_queue::take_ready(order which) {
   auto next = ready_.upper_bound(last_served_);
   auto& [host, ids] = next == ready_.end() ? *ready_.begin() : *next;
-  auto id = *ids.begin();
-  set_waiting(last_served_ = host, id);
+  auto id = which == order::oldest ? ids.begin()->second : ids.rbegin()->second;
+  last_served_ = host;
+  set_waiting(id);
   return id;
 }
 
@@ -62,7 +65,7 @@ handshake_queue::victim handshake_queue::next_victim() const {
   auto& [host, ranks] = *std::max_element(hosts_.begin(), hosts_.end(), is_spared_longer);
   auto [rank, id] = *ranks.begin();
   auto ready = ready_.find(host);
-  return {id, ready != ready_.end() && ready->second.contains(id) ? std::nullopt : std::optional{rank}};
+  return {id, ready != ready_.end() && ready->second.contains(turn_of(id)) ? std::nullopt : std::optional{rank}};
 }
 
 } // namespace synod

@@ -22,12 +22,14 @@ public:
   void remove(uint64_t id);
   /// Notes that the connection has input.
   void set_ready(uint64_t id);
-  /// Evicts this connection later than those of its host that were added before `until`.
+  /// Prefers a connection in which time was invested. Among those of its host, it is served first, and evicted later than those
+  /// that were added before `until`. The connection must not be ready.
   void protect(uint64_t id, time_point until);
 
   bool has_ready() const { return !ready_.empty(); }
-  /// Returns the oldest ready connection of the next host, which then waits for input again. Requires `has_ready`.
-  uint64_t take_ready();
+  enum class order { oldest, newest };
+  /// Returns a ready connection of the next host, which then waits for input again. Requires `has_ready`.
+  uint64_t take_ready(order which = order::oldest);
 
   struct victim {
     uint64_t id;
@@ -42,13 +44,16 @@ private:
   struct entry {
     std::string host;
     time_point rank;
+    bool is_protected = false;
   };
 
-  void set_waiting(const std::string& host, uint64_t id);
+  using turn = std::pair<bool, uint64_t>; // protected connections first, then by id
+  turn turn_of(uint64_t id) const { return {!entries_.at(id).is_protected, id}; }
+  void set_waiting(uint64_t id);
 
   std::map<uint64_t, entry> entries_;
   std::map<std::string, ranking> hosts_;
-  std::map<std::string, std::set<uint64_t>> ready_; // by host; has no empty sets
+  std::map<std::string, std::set<turn>> ready_; // by host; has no empty sets
   std::string last_served_;
 };
 

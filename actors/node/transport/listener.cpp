@@ -24,6 +24,7 @@ namespace {
 constexpr int listener_backlog = 4096;
 constexpr uint64_t wake_id = 0, listening_id = 1;
 constexpr size_t accepts_per_round = 64;
+constexpr size_t max_handshake_reads = 128;
 constexpr std::chrono::milliseconds handshake_time_per_round{1};
 constexpr std::chrono::microseconds accept_cost{100}; // an upper estimate of the work that is not measured for each connection
 constexpr std::chrono::seconds flood_patience{1}; // until a silent connection indicates a flood; also a flood's minimum length
@@ -174,16 +175,18 @@ void listener::evict() {
 
 // -- handshakes -----------------------------------------------------------------
 
-/// Returns whether a connection was served.
+/// Returns whether a connection was served. During a flood the queue is long, and the client at its head may have given up. Each
+/// round then serves the newest connection too.
 bool listener::serve_some() {
-  auto has_served = false;
-  for (auto end = clock::now() + handshake_time_per_round; queue_.has_ready() && (!has_served || clock::now() < end);
-       has_served = true) {
+  auto start = clock::now();
+  size_t count = 0;
+  for (; queue_.has_ready() && (count < 2 || clock::now() - start < handshake_time_per_round); ++count) {
     if (options_.is_paused && options_.is_paused())
       break;
-    serve(queue_.take_ready());
+    serve(
+      queue_.take_ready(count == 0 && start < flooded_until_ ? handshake_queue::order::newest : handshake_queue::order::oldest));
   }
-  return has_served;
+  return count > 0;
 }
 
 void listener::serve(uint64_t id) {
@@ -191,7 +194,7 @@ void listener::serve(uint64_t id) {
   if (!served.steps->is_complete()) {
     auto before = thread_time();
     if (auto problem = exchange_bytes(id, served))
-      return served.has_input ? refuse(id, *problem) : drop(id); // A health check only opens and closes the port.
+      return served.reads > 0 ? refuse(id, *problem) : drop(id); // A health check only opens and closes the port.
     served.cost += thread_time() - before;
     if (!served.steps->is_complete()) {
       watch(EPOLL_CTL_MOD, served.socket, id, one_input);
@@ -211,7 +214,8 @@ std::optional<std::string> listener::exchange_bytes(uint64_t id, pending_handsha
   auto size = ::recv(with.socket, buffer.data(), buffer.size(), 0);
   if (size < 0 && (errno == EAGAIN || errno == EINTR))
     return std::nullopt;
-  with.has_input |= size > 0;
+  if (size > 0 && ++with.reads > max_handshake_reads)
+    return "its handshake arrives in too many parts";
   if (size <= 0 || (!with.is_answered && clock::now() < flooded_until_ && has_hung_up(with.socket))) // Saves the cryptography.
     return closed_early;
   with.steps->receive({buffer.data(), static_cast<size_t>(size)});

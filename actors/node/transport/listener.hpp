@@ -71,7 +71,7 @@ private:
     clock::time_point deadline;
     std::unique_ptr<handshake> steps;
     std::chrono::nanoseconds cost;
-    bool has_input = false;   // the other side has sent something
+    size_t reads = 0;
     bool is_answered = false; // this side has sent something
   };
 

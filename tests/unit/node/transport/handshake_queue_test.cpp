@@ -40,6 +40,15 @@ TEST_CASE_FIXTURE(fixture, "hosts are served in turn, and each host's oldest con
   CHECK(served == std::vector<uint64_t>{1, 5, 2, 4});
 }
 
+TEST_CASE_FIXTURE(fixture, "a protected connection is served before older ones, and the newest one on request") {
+  add({"10.0.0.1", "10.0.0.1", "10.0.0.1"});
+  subject.protect(2, second(9));
+  for (uint64_t id : {1, 2, 3})
+    subject.set_ready(id);
+  CHECK(subject.take_ready() == 2);
+  CHECK(subject.take_ready(handshake_queue::order::newest) == 3);
+}
+
 TEST_CASE_FIXTURE(fixture, "the host with the most connections loses its oldest one") {
   add({"10.0.0.2", "10.0.0.1", "10.0.0.1"});
   CHECK(evict() == 2);
