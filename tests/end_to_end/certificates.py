@@ -45,7 +45,7 @@ def renewal():
         make_certificate(server, days_ago=-1)
         wait_for_problem(cluster, "reload-failed", "is not valid before")
         check(client("PING") == cluster.connect()("PING") == "PONG", "old and new connections")
-        make_certificate(server, days=13, days_ago=-3 / DAY)  # It is loaded as soon as it becomes valid.
+        make_certificate(server, days=13, days_ago=-3 / DAY)  # The node loads this one when it becomes valid.
         wait_for_problem(cluster, "certificate-expires", "expires at")
         check("reload-failed" not in cluster.problems(), "a solved problem is reported")
         cluster.kill("a")

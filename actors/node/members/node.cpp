@@ -138,7 +138,7 @@ void node::connect_instead(node_id other) {
                      to_string(self().address), to_string(link.address));
   if (!options_.connects)
     return; // All nodes are in this process.
-  link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
+  link.connector = options_.make_connector(link.name);
   connect(other);
 }
 

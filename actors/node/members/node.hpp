@@ -56,7 +56,7 @@ public:
     bool connects = true; ///< false if all nodes are in this process (see `process::introduce`)
     uint64_t seed = 1;    ///< for jitter
     uint64_t token = 0;   ///< identifies this node's data directory
-    std::shared_ptr<const cluster_keys> keys;
+    std::function<connector_actor(const std::string& peer)> make_connector; ///< required if `connects`
     std::shared_ptr<peer_identities> known;
     environment* host = nullptr; ///< receives the events; required, must outlive the node
     disk* files = nullptr;       ///< stores `known` and `members`; must outlive the node

@@ -71,7 +71,7 @@ void node::update_links() {
       link.lost_at = clock().now();
     auto connects = !link.connector && !link.other && connects_to(peer_node);
     if (connects)
-      link.connector = spawn_connector(system(), options_.keys, self().name, link.name);
+      link.connector = options_.make_connector(link.name);
     if (link.other && is_remembered(*config_->find(peer_node.id)))
       store_identities({{peer_node.name, {link.token, link.start}}}, [] {});
     if (connects && is_running_)

@@ -240,7 +240,9 @@ caf::error process::start(const node_description& self, const std::filesystem::p
   options.roles = started.roles;
   options.connects = connects;
   options.token = started.environment->token();
-  options.keys = credentials_->keys();
+  options.make_connector = [this, &self](const std::string& peer) {
+    return spawn_connector(system_, credentials_->keys(), self.name, peer);
+  };
   options.known = started.environment->known;
   options.host = started.environment.get();
   options.files = &started.environment->files();

@@ -9,7 +9,8 @@
 
 namespace synod {
 
-/// One side of a handshake. It has no socket: the owner moves the bytes. Each implementation limits the bytes that it accepts.
+/// The steps of one side of a handshake, without a socket: the owner moves the bytes. Each implementation limits the bytes that
+/// it accepts.
 class handshake {
 public:
   virtual ~handshake() = default;

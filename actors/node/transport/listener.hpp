@@ -99,7 +99,7 @@ private:
 
   // used only by the thread
   std::map<uint64_t, pending_handshake> pending_; // by id, so the earliest deadline is first
-  uint64_t next_id_ = 2;                          // 0 and 1 stand for `wake_` and `socket_`
+  uint64_t next_id_ = 2;                          // 0 and 1 identify `wake_` and `socket_`
   handshake_queue queue_;
   clock::time_point flooded_until_{};
   log_throttle warnings_;

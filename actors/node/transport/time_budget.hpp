@@ -23,8 +23,9 @@ public:
   using clock = std::chrono::steady_clock;
 
   static constexpr int share = 16;
-  static constexpr std::chrono::milliseconds burst{500};     ///< of processor time
-  static constexpr std::chrono::milliseconds max_pause{500}; ///< a larger debt is forgiven, so that it locks nobody out
+  static constexpr std::chrono::milliseconds burst{500}; ///< of processor time
+  static constexpr std::chrono::milliseconds max_pause{
+    500}; ///< a larger debt is forgiven, so that new clients are not locked out
 
   void charge(std::chrono::nanoseconds used, clock::time_point now) {
     std::lock_guard guard{mutex_};

@@ -38,7 +38,7 @@ namespace synod {
 ///   a quarter each. A paused client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client
 ///   with the most unread bytes is disconnected.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
-///   It counts against `max_clients` only after its login, so that strangers cannot lock others out. The sockets limit strangers.
+///   Only clients with a login count against `max_clients`, so that strangers cannot lock others out. The sockets limit them.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
 public:
   /// gateway_role.cpp describes the limits and timeouts, and has their defaults.

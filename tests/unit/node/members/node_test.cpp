@@ -40,7 +40,14 @@ struct fixture {
     options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};
     options.describe_process = [](schema::NodeStatus::Builder status) { status.setResidentBytes(12345); };
     options.token = 9;
-    options.keys = std::make_shared<cluster_keys>(*config);
+    options.make_connector =
+      [this](const std::string&) { // The real one has a thread, which would race with the test's scheduler.
+        return in.system.spawn([]() -> connector_actor::behavior_type {
+          return {[](caf::connect_atom, const std::string&, uint16_t) -> caf::result<caf::strong_actor_ptr> {
+            return caf::sec::cannot_connect_to_node;
+          }};
+        });
+      };
     options.known = tokens;
     options.files = files.get();
     options.host = &host.emplace(in.system);
