@@ -20,6 +20,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -167,6 +168,9 @@ int run(int argc, char** argv) {
   if (hash->parsed())
     return synod::ctl::hash_password(own_password, json);
   std::error_code none;
+  if (verify->parsed() && (directory == "-" || std::filesystem::is_other(directory, none)))
+    return synod::bad_arguments(directory
+                                + ": expected a data directory or a regular file; store a piped backup in a file first");
   if (verify->parsed())
     return std::filesystem::is_regular_file(directory, none) ? synod::ctl::verify_backup(directory, json)
                                                              : show_directory(directory, json);
@@ -212,6 +216,9 @@ int run(int argc, char** argv) {
 } // namespace
 
 int main(int argc, char** argv) {
+  if (::fcntl(STDOUT_FILENO, F_GETFD) < 0) // A backup or a secret would be lost.
+    return synod::bad_arguments("standard output is closed");
+  synod::hold_standard_descriptors();
   auto status = run(argc, argv);
   if (!std::cout.flush() && status == synod::exit_status::clean)
     status = synod::exit_status::failed;

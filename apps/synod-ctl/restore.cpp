@@ -17,11 +17,7 @@
 #include <spdlog/fmt/fmt.h>
 #include <spdlog/fmt/ranges.h>
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cstring>
 #include <deque>
 #include <iostream>
 
@@ -60,20 +56,6 @@ caf::error check_target_directory(disk& files, const fs::path& directory) {
   return fs::exists(directory, unreadable) || unreadable ? check_empty(files, directory) : caf::error{};
 }
 
-/// Gives the files that root has created to the owner of their directory. That owner is the user of the service.
-caf::error inherit_owner(const fs::path& directory) {
-  struct stat top {};
-  if (::geteuid() != 0 || ::stat(directory.c_str(), &top) != 0 || top.st_uid == 0)
-    return caf::none;
-  std::error_code problem;
-  for (fs::recursive_directory_iterator entry{directory, problem}, end; !problem && entry != end; entry.increment(problem))
-    if (entry->path().filename() == "lost+found")
-      entry.disable_recursion_pending();
-    else if (::lchown(entry->path().c_str(), top.st_uid, top.st_gid) != 0)
-      return runtime_failure(entry->path().string() + ": cannot change the owner: " + std::strerror(errno));
-  return problem ? runtime_failure(directory.string() + ": cannot list: " + problem.message()) : caf::error{};
-}
-
 caf::error restore_node(disk& files, const fs::path& directory, const cluster& config, const node_description& node,
                         const initial_state& from, terminal_progress& shown) {
   if (auto problem = files.make_directory(directory))
@@ -84,7 +66,7 @@ caf::error restore_node(disk& files, const fs::path& directory, const cluster& c
   auto problem = restore_data_directory(built_in(), files, directory, config, node, from, random_number,
                                         [&](const std::string& what) { return shown.of(what); });
   shown.clear();
-  return problem ? problem : inherit_owner(directory);
+  return problem;
 }
 
 void print_created(const fs::path& directory, const node_description& node, const cluster& config) {

@@ -42,6 +42,9 @@ def renewal():
         intermediate = make_certificate(cluster.path("intermediate"), days=2, days_ago=5)
         write_private(server + ".crt", make_certificate(server, issuer=cluster.path("intermediate")) + intermediate)
         wait_for_problem(cluster, "reload-failed", "has expired at")
+        for options, text in (["ec_paramgen_curve:secp256k1"], "trial handshake"), (["ec_paramgen_curve:P-256", "-addext", "extendedKeyUsage=clientAuth"], "key usage"):
+            openssl("req", "-x509", "-newkey", "ec", "-noenc", "-subj", "/CN=x", "-keyout", server + ".key", "-out", server + ".crt", "-pkeyopt", *options)
+            wait_for_problem(cluster, "reload-failed", text)
         make_certificate(server, days_ago=-1)
         wait_for_problem(cluster, "reload-failed", "is not valid before")
         check(client("PING") == cluster.connect()("PING") == "PONG", "old and new connections")
@@ -95,6 +98,12 @@ def client_certificates():
             check(is_disconnected(clients[own]), "the connection of '%s' stays open" % own)
             failure_of(lambda: ping(own))
         check(clients["kept"]("PING") == ping("kept") == "PONG", "a trusted client is disconnected")
+        for content, text in (root + "  " + lists, "indented"), (root + "\x30\x02\x01", "DER"), (make("next", days_ago=-1), "not valid before"):
+            write_private(cluster.path("authorities"), content)
+            wait_until(lambda: "reload-failed" in cluster.problems() and text in cluster.problems()["reload-failed"], text)
+            write_private(cluster.path("authorities"), middle)  # An intermediate authority needs no root.
+            wait_until(lambda: "reload-failed" not in cluster.problems(), "a valid file is loaded")
+        check(ping("nested") == "PONG", "a client of an intermediate authority")
         write_private(cluster.path("authorities"), lists)
         wait_for_problem(cluster, "reload-failed", "found only revocation lists")
         for each in silent:

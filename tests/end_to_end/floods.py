@@ -11,6 +11,7 @@ import hmac
 import json
 import multiprocessing
 import os
+import random
 import resource
 import select
 import socket
@@ -39,7 +40,8 @@ def recorded_hello(group, for_nodes=False):
 
 
 # Each flood keeps `connections` to each port. It sends `data`, and connects again when `waits_for` has happened.
-Flood = collections.namedtuple("Flood", "has_tls to_nodes data connections waits_for")
+# With `hosts`, it comes from that many addresses. Otherwise it comes from the address of the clients and the members.
+Flood = collections.namedtuple("Flood", "has_tls to_nodes data connections waits_for hosts", defaults=[0])
 FLOODS = {
     "ffdhe8192 hellos": Flood(True, False, lambda: recorded_hello("ffdhe8192"), 16, "reply"),
     "X25519 hellos": Flood(True, False, lambda: recorded_hello("X25519"), 16, "reply"),
@@ -49,6 +51,8 @@ FLOODS = {
     "replayed member hellos": Flood(True, True, lambda: recorded_hello("X25519", True), 200, "reply"),
     "member hellos with ffdhe8192": Flood(True, True, lambda: recorded_hello("ffdhe8192", True), 16, "reply"),
     "silent connections to node ports": Flood(True, True, lambda: b"", 1500, "close"),
+    "hellos from 1500 hosts": Flood(True, False, lambda: recorded_hello("P-384"), 1500, "reply", 1500),
+    "member hellos from 1500 hosts": Flood(True, True, lambda: recorded_hello("X25519", True), 1500, "reply", 1500),
     "wrong passwords": Flood(False, False, lambda: b"AUTH guess\r\n" * 1000, 16, "close"),
     "unknown commands": Flood(False, False, lambda: b"a\n" * 30000, 16, "close"),
     "empty lines": Flood(False, False, lambda: b"\n" * 60000, 200, "close"),
@@ -65,6 +69,8 @@ def attack(flood, data, ports):
         s = socket.socket()
         s.setblocking(False)
         s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")  # No ports are lost to TIME_WAIT.
+        if flood.hosts:
+            s.bind(("127.1.%d.%d" % divmod(random.randrange(flood.hosts), 250), 0))
         s.connect_ex(("127.0.0.1", port))
         sockets[s.fileno()] = s, port
         poll.register(s, select.EPOLLOUT)
@@ -132,7 +138,8 @@ def survives(has_tls, *names):
             cluster.kill(restarted)
             cluster.start(restarted)
             wait_until(lambda: cluster.logged(restarted, "connected with node " + leader) > 1, "the member rejoins", 60)
-            cluster.wait_for_service(limit=60)
+            # The restarted node knows no client's host, so it cannot tell this one from the many hosts of a flood.
+            cluster.wait_for_service("abc".replace(restarted, "") if FLOODS[names[0]].hosts else "abc", limit=60)
             # Each of the two threads has a burst of 0.5 s and a sixteenth of the time. The rest allows for this test's clients.
             used, allowed = listener_seconds(cluster, leader), 2 * (1 + (time.monotonic() - started) / 12)
             check(0 < used < allowed, "the listeners have used %.1f s instead of at most %.1f s" % (used, allowed))
@@ -142,13 +149,14 @@ def survives(has_tls, *names):
 
 
 def measure(name, flood):
-    """Alternates between no flood and the flood, which comes from the address of the clients."""
+    """Measures one cluster without the flood, and then with it."""
     with make_cluster(flood.has_tls) as cluster:
         cluster.wait_for_service()
         bench = [os.path.join(BIN, "synod-bench"), *("--target=127.0.0.1:%d" % port for port in cluster.resp.values()), "--json",
-                 "--clients=12", "--warm-up=4", "--seconds=3", *["--tls", "--tls-authorities=" + cluster.path("server.crt")] * flood.has_tls]
-        for floods in [], [flood], [], [flood]:
-            with subprocess.Popen(bench, stdout=subprocess.PIPE, env={**os.environ, "SYNOD_PASSWORD": PASSWORD["password"]}) as load:
+                 "--clients=12", "--seconds=3", *["--tls", "--tls-authorities=" + cluster.path("server.crt")] * flood.has_tls]
+        for floods in [], [flood]:
+            warm_up = 1 if not floods else 6 if flood.data() else 12  # The listeners must have noticed the flood and used their burst.
+            with subprocess.Popen([*bench, "--warm-up=%d" % warm_up], stdout=subprocess.PIPE, env={**os.environ, "SYNOD_PASSWORD": PASSWORD["password"]}) as load:
                 time.sleep(1)  # The clients connect first.
                 with flooding(cluster, *floods):
                     result = json.loads(load.communicate()[0])
@@ -166,4 +174,5 @@ if sys.argv[1:2] == ["--measure"]:
         measure(each, FLOODS[each])
 else:
     survives(True, "ffdhe8192 hellos", "X25519 hellos", "replayed member hellos", "member hellos with ffdhe8192")
+    survives(True, "hellos from 1500 hosts", "member hellos from 1500 hosts")
     survives(False, "wrong passwords", "empty lines", "silent connections to node ports")

@@ -1,10 +1,13 @@
 #!/usr/bin/python3
 """Clients with TLS and passwords; users that change while the node runs; limits for clients without a login."""
 
+import asyncio
 import hashlib
 import os
 import resource
 import socket
+import ssl
+import time
 
 import redis
 
@@ -85,6 +88,13 @@ def wrong_passwords(cluster):
     wait_until(is_counted, "the suppressed failures are logged")
 
 
+def reads_in_the_log(cluster):
+    """Ten ticks in a second allow 1.25 MiB, so this takes more than two seconds even on a fast machine."""
+    reader, started = cluster.connect("reader"), time.monotonic()
+    check(reader.pipeline([("TTL", "k" * 100_000)] * 30) == [-2] * 30, "large reads fail")
+    check(time.monotonic() - started > 2, "a user without the right to write fills the log at full speed")
+
+
 def changed_users(cluster):
     reader, writer = cluster.connect("reader"), cluster.connect("writer")
     cluster.set_users({"default": "read,write", "reader": "read,write", "new": "read"})
@@ -96,8 +106,22 @@ def changed_users(cluster):
     os.chmod(cluster.path("users"), 0o644)
 
 
+def honest_storm():
+    """More clients than the listener holds connect at once, and log in only when all of them are connected."""
+    async def log_in(cluster, context):
+        streams = await asyncio.gather(*(asyncio.open_connection("127.0.0.1", cluster.port, ssl=context) for _ in range(300)))
+        for _, writer in streams:
+            writer.write(b"AUTH %s\r\n" % PASSWORD["password"].encode())
+        return {await reader.readline() for reader, _ in streams}
+    cluster = SecureCluster()
+    write_private(cluster.path("limited"), '#!/bin/sh\nulimit -n 1024\nexec %s "$@"' % cluster.program)  # The listener then holds 64.
+    cluster.program = cluster.path("limited")
+    os.chmod(cluster.program, 0o700)
+    with cluster:
+        check(asyncio.run(log_in(cluster, ssl.create_default_context(cadata=cluster.certificate))) == {b"+OK\r\n"}, "honest clients fail")
+
+
 def memory_of_strangers():
-    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
     with SecureCluster(has_tls=False) as cluster:
         cluster.wait_for_service()
         before, strangers = cluster.resident_bytes("a"), []
@@ -116,7 +140,9 @@ def memory_of_strangers():
 
 with SecureCluster("[gateway]\nmax-clients = 30\n") as running:
     running.wait_for_service()
-    for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, crowded_port, wrong_passwords, changed_users):
+    for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, crowded_port, wrong_passwords, reads_in_the_log, changed_users):
         test(running)
         print("logins: " + test.__name__, flush=True)
+resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+honest_storm()
 memory_of_strangers()

@@ -7,6 +7,10 @@
 #include <caf/sec.hpp>
 #include <spdlog/logger.h>
 
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <iostream>
 #include <string>
 #include <string_view>
@@ -46,6 +50,12 @@ caf::error parse_command_line(CLI::App& app, int argc, char** argv) {
     auto why = is_command ? "There is no command '" + unknown.front() + "'" : std::string{problem.what()};
     return invalid_input(why + "\nSee " + app.get_name() + " --help.");
   }
+}
+
+void hold_standard_descriptors() {
+  for (auto descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+    if (::fcntl(descriptor, F_GETFD) < 0 && errno == EBADF)
+      static_cast<void>(::open("/dev/null", descriptor == STDIN_FILENO ? O_RDONLY : O_WRONLY)); // Gets the lowest free number.
 }
 
 int report_error(const caf::error& problem) {

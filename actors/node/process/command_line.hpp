@@ -23,6 +23,9 @@ constexpr int failed = 1;        ///< runtime or machine failure; retrying may h
 constexpr int bad_arguments = 2; ///< bad configuration, options or data directory; retrying does not help
 } // namespace exit_status
 
+/// Opens /dev/null for closed standard descriptors. Otherwise a data file could get such a number and receive log output.
+void hold_standard_descriptors();
+
 /// Parses the options. Returns an error if the program should not run: `invalid_argument` for a bad option, and `user_shutdown`
 /// after printing --help or --version.
 caf::error parse_command_line(CLI::App& app, int argc, char** argv);

@@ -25,6 +25,14 @@ std::string fingerprint_of_files(const std::vector<std::filesystem::path>& files
   return all;
 }
 
+/// Returns whether OpenSSL would silently skip a certificate or a revocation list in this PEM file.
+bool has_skipped_content(const std::string& text) {
+  for (auto at = text.find("-----BEGIN"); at != text.npos; at = text.find("-----BEGIN", at + 1))
+    if (at > 0 && text[at - 1] != '\n' && text[text.rfind('\n', at) + 1] != '#')
+      return true;
+  return std::any_of(text.begin(), text.end(), [](unsigned char byte) { return byte < '\t'; });
+}
+
 std::string short_id(const std::string& hash) {
   return hash.substr(0, 8);
 }
@@ -49,12 +57,12 @@ std::optional<std::string> check_dates(const std::string& subject, const validit
   return std::nullopt;
 }
 
-std::optional<std::string> check_dates(const tls_files& files, const validity& chain,
-                                       std::optional<std::chrono::sys_seconds> authorities_expire, std::chrono::days notice) {
+std::optional<std::string> check_dates(const tls_files& files, const validity& chain, std::optional<validity> authorities,
+                                       std::chrono::days notice) {
   auto problem = check_dates(files.certificate.string() + ": the certificate or an intermediate certificate", chain, notice);
-  if (problem || !authorities_expire)
+  if (problem || !authorities)
     return problem;
-  return check_dates(files.authorities.string() + ": the last authority", {.until = *authorities_expire}, notice);
+  return check_dates(files.authorities.string() + ": the last authority", *authorities, notice);
 }
 
 } // namespace
@@ -166,31 +174,36 @@ caf::expected<std::string> credentials::load_client_tls() {
     auto content = read_config_file(*path, path == &files.key ? others_may::nothing : others_may::read);
     if (!content)
       return content.error();
+    if (path == &files.authorities && has_skipped_content(*content))
+      return invalid_input(path->string()
+                           + ": expected only PEM blocks that start at the beginning of a line, found DER or an indented block");
     if (path == &files.authorities)
       id += "," + short_id(to_hex(sha256(*content)));
   }
   auto context = load_certificates(tls_side::accepts, files);
   if (!context)
     return context.error();
+  if (auto problem = client_tls_ ? check_server_certificate(*context) : std::nullopt)
+    return invalid_input(files.certificate.string() + ": " + *problem);
   auto chain = validity_of_chain(*context);
-  auto authorities_expire = expiry_of_authorities(*context);
+  auto authorities = validity_of_authorities(*context);
   // Invalid dates never replace valid ones. Otherwise they are accepted: the majority may need this node, or a revocation may be
   // due.
-  if (auto problem = check_dates(files, chain, authorities_expire, {});
-      problem && client_tls_ && !check_dates(files, chain_, authorities_expire_, {}))
+  if (auto problem = check_dates(files, chain, authorities, {});
+      problem && client_tls_ && !check_dates(files, chain_, authorities_, {}))
     return invalid_input(*problem);
   std::lock_guard guard{mutex_};
   client_tls_ = std::move(*context);
   chain_ = chain;
-  authorities_expire_ = authorities_expire;
+  authorities_ = authorities;
   return id;
 }
 
 void credentials::check_expiry() {
   if (!client_tls_)
     return;
-  auto invalid = check_dates(*config_->resp_tls, chain_, authorities_expire_, {});
-  auto problem = invalid ? invalid : check_dates(*config_->resp_tls, chain_, authorities_expire_, expiry_notice);
+  auto invalid = check_dates(*config_->resp_tls, chain_, authorities_, {});
+  auto problem = invalid ? invalid : check_dates(*config_->resp_tls, chain_, authorities_, expiry_notice);
   if (problem && *problem != expiry_)
     log_->log(invalid ? spdlog::level::err : spdlog::level::warn, "resp-tls: {}; replace the file{}", *problem,
               invalid ? ", because clients cannot connect" : " before that");

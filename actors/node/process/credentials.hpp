@@ -76,7 +76,7 @@ private:
   std::shared_ptr<const user_table> users_;
   tls_context client_tls_;
   validity chain_;
-  std::optional<std::chrono::sys_seconds> authorities_expire_;
+  std::optional<validity> authorities_;
   std::string expiry_; // the present problem with the dates of the certificates
   bool is_requested_ = false;
   std::condition_variable_any requested_;

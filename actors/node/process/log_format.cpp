@@ -50,7 +50,7 @@ std::string printable(std::string_view text, bool json) {
 /// Returns the name if `text` starts with a blank and `name=`, or else an empty string.
 std::string_view field_name_at(std::string_view text) {
   auto end = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-", 1);
-  auto is_field = end != text.npos && text[end] == '=' && (text[0] == ' ' || text[0] == '(') && text[1] >= 'a';
+  auto is_field = end != text.npos && end > 2 && text[end] == '=' && (text[0] == ' ' || text[0] == '(') && text[1] >= 'a';
   return is_field ? text.substr(1, end - 1) : std::string_view{};
 }
 

@@ -128,8 +128,10 @@ public:
   const std::filesystem::path& data_directory() const override { return directory_.path(); }
 
   caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override {
+    auto& tables = process_.config_->role_options;
+    auto max_clients = tables.contains("gateway") ? static_cast<size_t>(tables.at("gateway").number("max-clients")) : 0;
     auto clients = socket_server::make(
-      process_.system_, log_, [&from = *process_.credentials_] { return from.client_tls(); }, open_files);
+      process_.system_, log_, [&from = *process_.credentials_] { return from.client_tls(); }, open_files, max_clients);
     if (auto problem = clients->listen(where.host, where.port))
       return with_context("gateway", problem);
     log_listening(*log_, "clients", where, clients->bound(), "resp-listen");
@@ -297,8 +299,8 @@ caf::error process::publish() {
       continue;
     link_handshake::options own{credentials_->keys(), node.self->name, to_string(system_.node())};
     auto on_accepted = [this, &node, actor = caf::actor_cast<caf::strong_actor_ptr>(node.actor)](peer_connection with,
-                                                                                                 auto cost) {
-      node.peer_listener->budget().refund(cost, std::chrono::steady_clock::now());
+                                                                                                 const listener::arrival& proved) {
+      node.peer_listener->on_proved(proved);
       remote_link::accept(system_, std::move(with), actor);
     };
     node.peer_listener = std::make_unique<listener>(

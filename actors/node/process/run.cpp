@@ -17,7 +17,6 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
@@ -62,13 +61,6 @@ std::string describe_options(const registry& known) {
   for (auto& [name, machine] : known.machines())
     list("state-machine", "name = \"" + name + "\": " + machine.help, machine.options);
   return text;
-}
-
-/// Opens /dev/null for closed standard descriptors. Otherwise a data file could get such a number and receive log output.
-void hold_standard_descriptors() {
-  for (auto descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
-    if (::fcntl(descriptor, F_GETFD) < 0 && errno == EBADF)
-      static_cast<void>(::open("/dev/null", descriptor == STDIN_FILENO ? O_RDONLY : O_WRONLY)); // Gets the lowest free number.
 }
 
 /// Tries several times, because roles may still be writing when a failure stops the process.
@@ -156,7 +148,7 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
   // Reserve descriptors for logs, segments, snapshots, links, handshakes and clients without a login.
   auto reserved_of = [&](rlim_t open_files) {
     auto share = open_files / nodes;
-    auto strangers = config.users_file.empty() ? 0 : socket_server::max_strangers_for(share);
+    auto strangers = config.users_file.empty() ? 0 : socket_server::spare_sockets_for(share);
     return 24 + 2 * config.nodes.size() + nodes * (11 + listener::max_pending_for(share))
            + gateways * (socket_server::max_arriving_for(share) + strangers);
   };
@@ -299,7 +291,7 @@ caf::expected<membership> known_members(cluster& file, const node_program_option
     return caf::make_error(caf::sec::invalid_argument, *differs);
   if (!members.empty())
     return members;
-  auto is_initial_member = has_run(options.data_directory) || !file.origin.empty();
+  auto is_initial_member = has_run(options.data_directory) || data_directory::is_sealed(files, options.data_directory);
   if (options.joins && is_initial_member)
     print_warning("--join is ignored, because the data directory belongs to an initial member of a cluster; data-dir="
                   + options.data_directory);

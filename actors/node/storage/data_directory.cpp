@@ -110,6 +110,11 @@ std::string data_directory::origin_of(disk& files, const fs::path& path) {
   return found ? origin_in((*found)->getSharedSettings().cStr()) : std::string{}; // `check` reports the error.
 }
 
+bool data_directory::is_sealed(disk& files, const fs::path& path) {
+  auto found = read_message<schema::Identity>(files, path / identity_file);
+  return found && (*found)->getRequiredEntries().size() > 0;
+}
+
 caf::error data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
   if (!has(names, identity_file)) {
     auto other = std::find_if(names.begin(), names.end(), is_foreign);

@@ -53,6 +53,8 @@ public:
   static std::optional<std::string> check_format(schema::Identity::Reader identity);
   /// Returns the stored `cluster::origin`, or an empty string if there is none or `identity` is unreadable. Blocks.
   static std::string origin_of(disk& files, const std::filesystem::path& path);
+  /// Returns whether a start or a restore has completed in this directory.
+  static bool is_sealed(disk& files, const std::filesystem::path& path);
   /// Records the existing entries as required for later starts. Call it after the roles have started and before they talk to
   /// other nodes. Blocks.
   caf::error seal(disk& files, const std::vector<std::string>& roles);

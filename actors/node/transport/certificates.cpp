@@ -74,7 +74,8 @@ caf::expected<tls_context> load_certificates(tls_side side, const tls_files& fil
   if (!files.authorities.empty()) {
     if (::SSL_CTX_load_verify_file(settings, files.authorities.c_str()) != 1)
       return not_loaded(files.authorities, "certificates in PEM format");
-    if (!expiry_of_authorities(context))
+    ::X509_STORE_set_flags(::SSL_CTX_get_cert_store(settings), X509_V_FLAG_PARTIAL_CHAIN); // An intermediate authority suffices.
+    if (!validity_of_authorities(context))
       return invalid_input(files.authorities.string() + ": expected certificates, found only revocation lists");
   } else if (side == tls_side::connects) {
     ::SSL_CTX_set_default_verify_paths(settings);
@@ -92,13 +93,33 @@ validity validity_of_chain(const tls_context& context) {
   return period;
 }
 
-std::optional<std::chrono::sys_seconds> expiry_of_authorities(const tls_context& context) {
+std::optional<validity> validity_of_authorities(const tls_context& context) {
   auto* authorities = ::X509_STORE_get1_all_certs(::SSL_CTX_get_cert_store(context.get()));
-  std::optional<std::chrono::sys_seconds> latest;
-  for (int i = 0; i < sk_X509_num(authorities); ++i)
-    latest = std::max(latest, std::optional{seconds_of(::X509_get0_notAfter(sk_X509_value(authorities, i)))});
+  auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  auto quality = [now](const validity& period) { return std::pair{period.from <= now && now <= period.until, period.until}; };
+  std::optional<validity> best;
+  for (int i = 0; i < sk_X509_num(authorities); ++i) {
+    validity period;
+    narrow(period, sk_X509_value(authorities, i));
+    if (!best || quality(period) > quality(*best))
+      best = period;
+  }
   sk_X509_pop_free(authorities, ::X509_free);
-  return latest;
+  return best;
+}
+
+std::optional<std::string> check_server_certificate(const tls_context& context) {
+  if (::X509_check_purpose(::SSL_CTX_get0_certificate(context.get()), X509_PURPOSE_SSL_SERVER, 0) != 1)
+    return "its key usage does not include servers";
+  tls_stream server{context, tls_side::accepts}, client{make_tls_context(), tls_side::connects};
+  for (int flights = 0; flights < 3 && !client.shake_hands(); ++flights) {
+    server.receive(client.take_output());
+    server.shake_hands();
+    client.receive(server.take_output());
+  }
+  if (client.is_established())
+    return std::nullopt;
+  return "a trial handshake fails: " + server.failure().value_or(client.failure().value_or("it does not end"));
 }
 
 std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection) {

@@ -27,8 +27,11 @@ struct validity {
 
 /// Returns the time in which the certificate of `context` and all its intermediate certificates are valid.
 validity validity_of_chain(const tls_context& context);
-/// Returns when the last authority of `context` expires, or `nullopt` if there is none.
-std::optional<std::chrono::sys_seconds> expiry_of_authorities(const tls_context& context);
+/// Returns the dates of the authority of `context` that lasts longest, preferring one that is valid now, or `nullopt` if there is
+/// none.
+std::optional<validity> validity_of_authorities(const tls_context& context);
+/// Returns why no client could use the server's certificate, apart from its dates and its issuer, or `nullopt`.
+std::optional<std::string> check_server_certificate(const tls_context& context);
 
 /// Returns when the chain that the other side has presented expires, or `nullopt` if it has presented none.
 std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection);

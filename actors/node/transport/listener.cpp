@@ -27,10 +27,10 @@ constexpr size_t accepts_per_round = 64;
 constexpr size_t max_handshake_reads = 128;
 constexpr std::chrono::milliseconds handshake_time_per_round{1};
 constexpr std::chrono::microseconds accept_cost{100}; // an upper estimate of the work that is not measured for each connection
-constexpr std::chrono::seconds flood_patience{1}; // until a silent connection indicates a flood; also a flood's minimum length
 constexpr std::chrono::milliseconds answer_protection{500}; // time for the other side to reply to the expensive step
 constexpr std::chrono::milliseconds blocked_pause{1};
 constexpr std::chrono::milliseconds max_budget_pause{20}; // A refund may end the pause early.
+constexpr std::chrono::seconds recent_pause{1};
 constexpr int housekeeping_interval_ms = 100;
 constexpr uint32_t one_input = EPOLLIN | EPOLLONESHOT;
 constexpr const char* closed_early = "it closed the connection during the handshake";
@@ -79,6 +79,7 @@ void listener::run() {
   ::pthread_setname_np(::pthread_self(), "synod.listener");
   auto charged = thread_time();
   for (auto has_callers = false; poll_sockets(has_callers);) {
+    read_outcomes();
     auto has_work = has_callers || queue_.has_ready();
     auto has_served = serve_some();
     auto has_accepted = has_callers && accept_some();
@@ -89,12 +90,33 @@ void listener::run() {
     budget_.charge(used - std::exchange(charged, used), clock::now());
     if (has_work && !has_served && !has_accepted && !sleep(blocked_pause))
       return;
-    for (clock::duration pause; (pause = budget_.pause(clock::now())) > pause.zero();) {
+    for (clock::duration pause; is_flooded() && (pause = budget_.pause(clock::now())) > pause.zero(); paused_at_ = clock::now())
       if (!sleep(std::min<clock::duration>(pause, max_budget_pause)))
         return;
-      flooded_until_ = clock::now() + flood_patience;
-    }
   }
+}
+
+void listener::on_proved(const arrival& proved) {
+  budget_.refund(proved.cost, clock::now());
+  std::lock_guard guard{mutex_};
+  proved_hosts_.insert(proved.from.host);
+}
+
+void listener::on_failed() {
+  ++failures_;
+}
+
+void listener::read_outcomes() {
+  auto now = clock::now();
+  if (failures_ >= flood_failures)
+    flooded_until_ = now + flood_duration;
+  if (failures_ >= flood_failures || now - window_start_ >= flood_window) {
+    failures_ = 0;
+    window_start_ = now;
+  }
+  std::lock_guard guard{mutex_};
+  for (auto& host : std::exchange(proved_hosts_, {}))
+    queue_.set_known(host);
 }
 
 /// Returns false if the thread must stop.
@@ -140,8 +162,8 @@ bool listener::accept_some() {
     if (pending_.size() >= options_.max_pending)
       evict();
     auto id = next_id_++;
-    auto& added = pending_[id] = {accepted.socket, to_string(accepted.from), clock::now() + options_.timeout,
-                                  options_.make_handshake(), accept_cost};
+    auto& added =
+      pending_[id] = {accepted.socket, {accepted.from, accept_cost}, clock::now() + options_.timeout, options_.make_handshake()};
     queue_.add(id, accepted.from.host, clock::now());
     if (added.steps->is_complete())
       queue_.set_ready(id);
@@ -152,41 +174,44 @@ bool listener::accept_some() {
 }
 
 bool listener::may_accept() {
-  if (pending_.size() < options_.max_pending || clock::now() < flooded_until_)
+  if (pending_.size() < options_.max_pending)
     return true;
-  auto idle_since = queue_.next_victim().idle_since;
-  return idle_since && clock::now() - *idle_since >= flood_patience;
+  if (auto oldest_arrived = pending_.begin()->second.deadline - options_.timeout;
+      clock::now() - oldest_arrived >= options_.timeout / 6)
+    flooded_until_ = clock::now() + flood_duration;
+  // A plain connection only waits for the loop. While the budget lasts, it can get a reply soon.
+  return is_flooded() && (!pending_.at(queue_.next_victim()).steps->is_complete() || clock::now() - paused_at_ < recent_pause);
 }
 
 void listener::on_out_of_descriptors() {
   warnings_.log("descriptors",
                 fmt::format("cannot accept a connection: too many open files; raise ulimit -n; port={}", options_.port_name),
                 clock::now());
-  if (!pending_.empty() && queue_.next_victim().idle_since)
+  if (!pending_.empty() && !queue_.has_ready())
     evict();
 }
 
 void listener::evict() {
-  auto victim = queue_.next_victim();
-  if (victim.idle_since)
-    flooded_until_ = clock::now() + flood_patience;
-  refuse(victim.id, "too many handshakes are incomplete");
+  refuse(queue_.next_victim(), "too many handshakes are incomplete");
 }
 
 // -- handshakes -----------------------------------------------------------------
 
 /// Returns whether a connection was served. During a flood the queue is long, and the client at its head may have given up. Each
-/// round then serves the newest connection too.
+/// round then also serves a known host and the newest connection.
 bool listener::serve_some() {
-  auto start = clock::now();
-  size_t count = 0;
-  for (; queue_.has_ready() && (count < 2 || clock::now() - start < handshake_time_per_round); ++count) {
-    if (options_.is_paused && options_.is_paused())
+  using order = handshake_queue::order;
+  constexpr std::array flood_orders{order::known_host, order::newest, order::in_turn};
+  auto end = clock::now() + handshake_time_per_round;
+  auto has_served = false;
+  for (size_t started = 0; queue_.has_ready() && !(options_.is_paused && options_.is_paused()); has_served = true) {
+    auto is_owed = is_flooded() && started < flood_orders.size();
+    if (has_served && !is_owed && clock::now() >= end)
       break;
-    serve(
-      queue_.take_ready(count == 0 && start < flooded_until_ ? handshake_queue::order::newest : handshake_queue::order::oldest));
+    auto which = is_owed && !queue_.has_protected_ready() ? flood_orders[started++] : order::in_turn;
+    serve(queue_.take_ready(which));
   }
-  return count > 0;
+  return has_served;
 }
 
 void listener::serve(uint64_t id) {
@@ -195,7 +220,7 @@ void listener::serve(uint64_t id) {
     auto before = thread_time();
     if (auto problem = exchange_bytes(id, served))
       return served.reads > 0 ? refuse(id, *problem) : drop(id); // A health check only opens and closes the port.
-    served.cost += thread_time() - before;
+    served.record.cost += thread_time() - before;
     if (!served.steps->is_complete()) {
       watch(EPOLL_CTL_MOD, served.socket, id, one_input);
       return;
@@ -203,7 +228,7 @@ void listener::serve(uint64_t id) {
     watch(EPOLL_CTL_DEL, served.socket, id, 0);
     acknowledge_now(served.socket); // Otherwise a client without TCP_NODELAY holds back its first command for 40 ms.
   }
-  options_.on_accepted(served.steps->finish(served.socket), served.cost);
+  options_.on_accepted(served.steps->finish(served.socket), served.record);
   queue_.remove(id);
   pending_.erase(id);
 }
@@ -216,7 +241,7 @@ std::optional<std::string> listener::exchange_bytes(uint64_t id, pending_handsha
     return std::nullopt;
   if (size > 0 && ++with.reads > max_handshake_reads)
     return "its handshake arrives in too many parts";
-  if (size <= 0 || (!with.is_answered && clock::now() < flooded_until_ && has_hung_up(with.socket))) // Saves the cryptography.
+  if (size <= 0 || (!with.is_answered && is_flooded() && has_hung_up(with.socket))) // Saves the cryptography.
     return closed_early;
   with.steps->receive({buffer.data(), static_cast<size_t>(size)});
   auto reply = with.steps->take_output();
@@ -237,14 +262,15 @@ void listener::refuse(uint64_t id, const std::string& why) {
   auto name = refused.steps->other_node();
   auto claim =
     options_.config && options_.config->find(name) ? " that claims to be node " + name : ""; // Other names are untrusted text.
-  warnings_.log(
-    claim + why,
-    fmt::format("a connection from {0}{1} is refused: {2}; address={0} port={3}", refused.from, claim, why, options_.port_name),
-    clock::now());
+  warnings_.log(claim + why,
+                fmt::format("a connection from {0}{1} is refused: {2}; address={0} port={3}", to_string(refused.record.from),
+                            claim, why, options_.port_name),
+                clock::now());
   drop(id);
 }
 
 void listener::drop(uint64_t id) {
+  on_failed();
   ::close(pending_.extract(id).mapped().socket);
   queue_.remove(id);
 }

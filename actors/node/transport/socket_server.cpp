@@ -36,11 +36,10 @@ uv_buf_t buffer_of(char* bytes, size_t size) {
   return buffer;
 }
 
-/// `which`: uv_tcp_getpeername or uv_tcp_getsockname.
-std::string socket_address(const uv_tcp_t& socket, int (*which)(const uv_tcp_t*, sockaddr*, int*)) {
+std::string local_address(const uv_tcp_t& socket) {
   sockaddr_storage address{};
   int size = sizeof address;
-  which(&socket, reinterpret_cast<sockaddr*>(&address), &size);
+  uv_tcp_getsockname(&socket, reinterpret_cast<sockaddr*>(&address), &size);
   return to_string(endpoint_of(address));
 }
 
@@ -61,18 +60,19 @@ struct connection_in_transit {
 
 } // namespace
 
-socket_server::socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls, uint64_t open_files)
+socket_server::socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls, uint64_t open_files,
+                             size_t max_clients)
   : system_{system},
     log_{std::move(log)},
     tls_{tls ? std::move(tls) : [] { return tls_context{}; }},
     warnings_{[this](const std::string& line) { log_->warn("{}", line); }},
     buffer_(read_bytes),
-    max_strangers_{max_strangers_for(open_files)},
+    max_sockets_{max_clients + spare_sockets_for(open_files)},
     max_in_transit_{max_in_transit_for(open_files)},
     in_transit_{max_in_transit_},
     listener_{{.port_name = "client",
                .make_handshake = [this] { return std::make_unique<client_handshake>(tls_()); },
-               .on_accepted = [this](peer_connection arrived, auto cost) { pass_to_loop(std::move(arrived), cost); },
+               .on_accepted = [this](peer_connection arrived, const auto& record) { pass_to_loop(std::move(arrived), record); },
                .log = log_,
                .max_pending = listener::max_pending_for(open_files),
                .timeout = handshake_timeout,
@@ -143,19 +143,19 @@ void socket_server::on_closed() {
 }
 
 /// Runs in the listener's thread.
-void socket_server::pass_to_loop(peer_connection arrived, std::chrono::nanoseconds cost) {
+void socket_server::pass_to_loop(peer_connection arrived, const listener::arrival& record) {
   ++in_transit_;
   auto held = std::make_unique<connection_in_transit>();
   held->content = std::move(arrived);
-  loop_->post(loop_task{[self = shared_from_this(), held = std::move(held), cost] {
+  loop_->post(loop_task{[self = shared_from_this(), held = std::move(held), record] {
     --self->in_transit_;
     if (self->events_)
-      self->adopt(std::exchange(held->content, {-1}), cost);
+      self->adopt(std::exchange(held->content, {-1}), record);
   }});
 }
 
-void socket_server::adopt(peer_connection arrived, std::chrono::nanoseconds cost) {
-  auto& connection = *new accepted_socket{{}, this, next_id_++, std::move(arrived.tls), cost};
+void socket_server::adopt(peer_connection arrived, const listener::arrival& record) {
+  auto& connection = *new accepted_socket{{}, this, next_id_++, std::move(arrived.tls), record};
   uv_tcp_init(&loop_->loop(), &connection.socket);
   ++open_handles_;
   connection.socket.data = &connection;
@@ -172,14 +172,15 @@ void socket_server::adopt(peer_connection arrived, std::chrono::nanoseconds cost
     connection.verified_until = *expiry;
   }
   std::string refusal;
-  if (!events_->on_connect(connection.id, socket_address(connection.socket, uv_tcp_getpeername),
-                           socket_address(connection.socket, uv_tcp_getsockname), refusal)) {
-    auto* events = std::exchange(events_, nullptr); // The gateway does not know this client.
+  auto* events = std::exchange(events_, nullptr); // The gateway must not learn that an unknown client was closed.
+  auto is_trusted = !connection.verified_with || connection.verified_with == tls_() || verify(connection, tls_());
+  if (!is_trusted || !events->on_connect(connection.id, to_string(record.from), local_address(connection.socket), refusal)) {
     send(connection.id, refusal);
     close(connection.id);
-    events_ = events;
-    return;
   }
+  events_ = events;
+  if (connection.closing)
+    return;
   if (!strangers_.contains(connection.id))
     set_stranger(connection.id, false);
   start_reading(connection);
@@ -346,6 +347,8 @@ void socket_server::close(uint64_t id) {
   accepted_.erase(found);
   stranger_timer timer{*connection};
   forget_stranger(*connection);
+  if (connection->is_stranger)
+    listener_.on_failed();
   connection->closing = true;
   if (connection->tls) {
     connection->tls->close();
@@ -357,8 +360,7 @@ void socket_server::close(uint64_t id) {
 }
 
 void socket_server::close_with_warning(accepted_socket& connection, const std::string& why) {
-  warnings_.log(why,
-                fmt::format("disconnected a client: {}; address={}", why, socket_address(connection.socket, uv_tcp_getpeername)),
+  warnings_.log(why, fmt::format("disconnected a client: {}; address={}", why, to_string(connection.record.from)),
                 std::chrono::steady_clock::now());
   close(connection.id);
 }

@@ -36,7 +36,8 @@ namespace synod {
 /// Bounds for strangers, which are clients without a login (socket_server_trust.cpp):
 /// - Each may send `stranger_bytes`, in `stranger_records` TLS records. Its input then ends.
 /// - Together they get `stranger_time_per_turn`. Their time is charged to the listener's budget, which slows new connections.
-/// - Together they may have `max_strangers_for` sockets and `all_strangers_bytes` of memory. Above that, the oldest is closed.
+/// - Together they may hold `all_strangers_bytes` of input, and the free part of `max_clients` plus `spare_sockets_for` sockets,
+///   but at most `max_strangers`. Above that, the oldest stranger of the host with the most is closed.
 ///
 /// A client whose certificate has expired or is no longer trusted is disconnected.
 class socket_server : public sockets, public loop_handler, public std::enable_shared_from_this<socket_server> {
@@ -47,10 +48,11 @@ public:
   static constexpr size_t stranger_bytes = 32u << 10;
   static constexpr size_t stranger_records = 128;
   static constexpr std::chrono::microseconds stranger_time_per_turn{500};
-  static constexpr size_t all_strangers_bytes = 32u << 20;
+  static constexpr size_t all_strangers_bytes = 16u << 20;
+  static constexpr size_t max_strangers = 8192;
 
   /// Both functions take the number of open files that the node may have.
-  static size_t max_strangers_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 4, 8192); }
+  static size_t spare_sockets_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 4, max_strangers); }
   /// Returns how many sockets may be in their handshake or on their way to the loop.
   static size_t max_arriving_for(uint64_t open_files) {
     return listener::max_pending_for(open_files) + max_in_transit_for(open_files);
@@ -61,8 +63,8 @@ public:
 
   /// `system` must have a `loop_scheduler`.
   static std::shared_ptr<socket_server> make(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls = {},
-                                             uint64_t open_files = UINT64_MAX) {
-    return std::shared_ptr<socket_server>{new socket_server{system, std::move(log), std::move(tls), open_files}};
+                                             uint64_t open_files = UINT64_MAX, size_t max_clients = max_strangers) {
+    return std::shared_ptr<socket_server>{new socket_server{system, std::move(log), std::move(tls), open_files, max_clients}};
   }
 
   /// Binds and listens. Call it once, before `start`.
@@ -85,7 +87,7 @@ private:
     socket_server* owner;
     uint64_t id;
     std::unique_ptr<tls_stream> tls; // null: plain text
-    std::chrono::nanoseconds cost;   // charged to the budget and not refunded
+    listener::arrival record;
     bool reading = false;
     bool ended = false; // the client has closed its sending side
     bool closing = false;
@@ -113,15 +115,16 @@ private:
 
   static size_t max_in_transit_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 64, 1, 64); }
 
-  socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls, uint64_t open_files);
+  socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls, uint64_t open_files,
+                size_t max_clients);
   void begin();
   void on_polled() override;
   void on_turn_end() override;
   void on_loop_end() override { stop(); }
   void end_turn();
   void on_closed();
-  void pass_to_loop(peer_connection arrived, std::chrono::nanoseconds cost);
-  void adopt(peer_connection arrived, std::chrono::nanoseconds cost);
+  void pass_to_loop(peer_connection arrived, const listener::arrival& record);
+  void adopt(peer_connection arrived, const listener::arrival& record);
   void discard(accepted_socket& connection);
   void start_reading(accepted_socket& connection);
   uv_buf_t read_buffer(accepted_socket& connection);
@@ -137,6 +140,7 @@ private:
   void evict_strangers();
   void check_later(std::chrono::milliseconds delay);
   void check_certificates();
+  bool verify(accepted_socket& connection, const tls_context& context);
 
   caf::actor_system& system_;
   std::shared_ptr<spdlog::logger> log_;
@@ -156,8 +160,9 @@ private:
   bool has_deferred_ = false;             // this turn has deferred a read
   bool serves_only_deferred_ = false;     // the previous turn has deferred a read
 
-  size_t max_strangers_;
-  std::map<uint64_t, size_t> strangers_;      // estimated memory by id, so the oldest is first
+  size_t max_sockets_;
+  handshake_queue eviction_order_;            // of the strangers
+  std::map<uint64_t, size_t> strangers_;      // received bytes by id
   size_t strangers_bytes_ = 0;                // their sum
   std::chrono::nanoseconds strangers_time_{}; // in this turn
   bool is_timing_ = false;

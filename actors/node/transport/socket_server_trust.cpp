@@ -10,8 +10,7 @@ namespace synod {
 
 namespace {
 
-constexpr size_t plain_stranger_bytes = 4u << 10, tls_stranger_bytes = 16u << 10; // memory of a connection without input
-constexpr size_t min_counted_read_bytes = 128;                                    // limits the number of a stranger's reads
+constexpr size_t min_counted_read_bytes = 128; // limits the number of a stranger's reads
 constexpr std::chrono::milliseconds certificate_check_interval{500};
 constexpr std::chrono::milliseconds verification_slice{2}, verification_pause{8};
 
@@ -31,7 +30,7 @@ socket_server::stranger_timer::~stranger_timer() {
   if (!connection_.is_stranger)
     return;
   auto used = thread_time() - *started_;
-  connection_.cost += used;
+  connection_.record.cost += used;
   server.strangers_time_ += used;
   server.listener_.budget().charge(used, std::chrono::steady_clock::now());
 }
@@ -45,10 +44,10 @@ void socket_server::set_stranger(uint64_t id, bool is_stranger) {
   connection.is_stranger = is_stranger;
   if (connection.tls)
     is_stranger ? connection.tls->limit_records(stranger_records) : connection.tls->unlimit_records();
-  if (is_stranger)
-    strangers_bytes_ += strangers_[id] = connection.tls ? tls_stranger_bytes : plain_stranger_bytes;
-  else
-    listener_.budget().refund(std::exchange(connection.cost, {}), std::chrono::steady_clock::now());
+  if (!is_stranger)
+    return listener_.on_proved({connection.record.from, std::exchange(connection.record.cost, {})});
+  strangers_[id] = 0;
+  eviction_order_.add(id, connection.record.from.host, std::chrono::steady_clock::now());
 }
 
 void socket_server::count_stranger_input(accepted_socket& connection, size_t bytes) {
@@ -61,19 +60,34 @@ void socket_server::count_stranger_input(accepted_socket& connection, size_t byt
 }
 
 void socket_server::forget_stranger(accepted_socket& connection) {
-  if (auto forgotten = strangers_.extract(connection.id))
+  if (auto forgotten = strangers_.extract(connection.id)) {
     strangers_bytes_ -= forgotten.mapped();
+    eviction_order_.remove(connection.id);
+  }
 }
 
 void socket_server::evict_strangers() {
-  while (strangers_.size() > max_strangers_ || strangers_bytes_ > all_strangers_bytes)
-    close_with_warning(*accepted_.at(strangers_.begin()->first), "it is the oldest of too many clients without a login");
+  while (!strangers_.empty()
+         && (accepted_.size() > max_sockets_ || strangers_.size() > max_strangers || strangers_bytes_ > all_strangers_bytes))
+    close_with_warning(*accepted_.at(eviction_order_.next_victim()), "it is the oldest of too many clients without a login");
 }
 
 void socket_server::check_later(std::chrono::milliseconds delay) {
   uv_timer_start(
     &timer_, [](uv_timer_t* timer) { static_cast<socket_server*>(timer->data)->check_certificates(); },
     static_cast<uint64_t>(delay.count()), 0);
+}
+
+/// Returns whether the client's certificate is trusted now. Closes the connection otherwise.
+bool socket_server::verify(accepted_socket& connection, const tls_context& context) {
+  auto until = verify_client(*connection.tls, context);
+  if (!until) {
+    close_with_warning(connection, "its certificate is no longer trusted: " + text_of(until.error()));
+    return false;
+  }
+  connection.verified_with = context;
+  connection.verified_until = *until;
+  return true;
 }
 
 /// Verifies certificates again after a reload and at their expiry. Works in slices, because each may take a millisecond.
@@ -85,18 +99,9 @@ void socket_server::check_certificates() {
     for (auto& [id, connection] : accepted_)
       if (connection->verified_with && (connection->verified_with != context || connection->verified_until < now))
         unverified_.push_back(id);
-  for (; !unverified_.empty() && std::chrono::steady_clock::now() - started < verification_slice; unverified_.pop_back()) {
-    auto found = accepted_.find(unverified_.back());
-    if (found == accepted_.end())
-      continue;
-    auto& connection = *found->second;
-    if (auto until = verify_client(*connection.tls, context)) {
-      connection.verified_with = context;
-      connection.verified_until = *until;
-    } else {
-      close_with_warning(connection, "its certificate is no longer trusted: " + text_of(until.error()));
-    }
-  }
+  for (; !unverified_.empty() && std::chrono::steady_clock::now() - started < verification_slice; unverified_.pop_back())
+    if (auto found = accepted_.find(unverified_.back()); found != accepted_.end())
+      verify(*found->second, context);
   check_later(unverified_.empty() ? certificate_check_interval : verification_pause);
 }
 

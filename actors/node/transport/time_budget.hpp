@@ -16,8 +16,8 @@ inline std::chrono::nanoseconds thread_time() {
 }
 
 /// A token bucket for measured processor time: one part in `share` of one processor, after a burst. Work for a connection is
-/// charged at once, and refunded when the connection has proved who it is. So only strangers use the budget up, and many honest
-/// clients can reconnect at full speed. Safe to use from any thread.
+/// charged at once, and refunded when the connection has proved who it is. So only strangers use the budget up. Safe to use from
+/// any thread.
 class time_budget {
 public:
   using clock = std::chrono::steady_clock;

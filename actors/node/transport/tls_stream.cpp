@@ -54,7 +54,7 @@ struct tls_stream::buffers {
     auto& self = of(bio);
     BIO_clear_retry_flags(bio);
     if (self.reads_left_ == 0) {
-      self.failure_ = "it sends too many records";
+      self.failure_ = "it sends too many records or key updates";
       return 0;
     }
     *done = self.input_.copy(to, size, self.input_used_);
@@ -76,6 +76,17 @@ struct tls_stream::buffers {
     output.insert(output.end(), from, from + size);
     *done = size;
     return 1;
+  }
+
+  /// A key update takes 27 bytes and costs about as much as several commands. OpenSSL has no limit for them.
+  static void count_key_update(int is_sent, int, int type, const void* content, size_t size, SSL*, void* stream) {
+    if (is_sent || type != SSL3_RT_HANDSHAKE || size == 0 || *static_cast<const unsigned char*>(content) != SSL3_MT_KEY_UPDATE)
+      return;
+    auto& self = *static_cast<tls_stream*>(stream);
+    auto second = std::chrono::floor<std::chrono::seconds>(std::chrono::steady_clock::now().time_since_epoch());
+    self.key_updates_ = std::exchange(self.key_update_second_, second) == second ? self.key_updates_ + 1 : 1;
+    if (self.key_updates_ > max_key_updates_per_second)
+      self.reads_left_ = 0;
   }
 
   static BIO_METHOD* method() {
@@ -102,6 +113,8 @@ tls_stream::tls_stream(const tls_context& context, tls_side side)
   ::BIO_set_data(bytes, this);
   ::BIO_set_init(bytes, 1);
   ::SSL_set_bio(tls_, bytes, bytes);
+  ::SSL_set_msg_callback(tls_, &buffers::count_key_update);
+  SSL_set_msg_callback_arg(tls_, this);
   side == tls_side::accepts ? ::SSL_set_accept_state(tls_) : ::SSL_set_connect_state(tls_);
 }
 

@@ -1,6 +1,7 @@
 // TLS for one connection, without a socket.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -30,7 +31,8 @@ class tls_stream {
 public:
   /// A connection renews its sending key after this many records, long before the limit of AES-GCM (RFC 8446, section 5.5).
   static constexpr size_t records_per_key = 1u << 16;
-  static constexpr size_t max_hello_bytes = 16u << 10; ///< a longer ClientHello fails the handshake
+  static constexpr size_t max_key_updates_per_second = 64; ///< more from the other side fail the connection
+  static constexpr size_t max_hello_bytes = 16u << 10;     ///< a longer ClientHello fails the handshake
 
   tls_stream(const tls_context& context, tls_side side);
   ~tls_stream();
@@ -82,7 +84,9 @@ private:
   size_t input_used_ = 0;
   size_t reads_left_ = SIZE_MAX; // OpenSSL reads the header and the body of a record separately
   std::vector<char> output_;
-  size_t records_ = 0; // sent with the present key
+  size_t records_ = 0;     // sent with the present key
+  size_t key_updates_ = 0; // received in key_update_second_
+  std::chrono::seconds key_update_second_{};
   bool awaits_hello_;
   bool established_ = false;
   std::optional<std::string> failure_;

@@ -229,6 +229,8 @@ bool connection::submit(arguments args, const gateway_command& command) {
   }
   if (!as_read && reads_in_flight_ > 0)
     return false; // Earlier reads must not see the effect of this command.
+  if (!as_read && !may_log(counted_bytes(args)))
+    return false;
   if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
     return wait_for_session();
   auto is_info = command.how == gateway_command::kind::info;
@@ -272,6 +274,8 @@ bool connection::watch(arguments keys) {
   }
   if (reads_in_flight_ > 0 || (logged_in_flight_ > 0 && counted_bytes(keys) > logged_read_limit_bytes))
     return false;
+  if (logged_in_flight_ > 0 && !may_log(counted_bytes(keys)))
+    return false;
   if (!services_.submit_versions(next_ticket(), keys, logged_in_flight_ > 0))
     return wait_for_session();
   transaction_.begin_watch(keys);
@@ -294,12 +298,13 @@ bool connection::exec() {
     reply_error("EXECABORT Transaction discarded because of previous errors.");
     return true;
   }
-  if (auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes(); !may_write() && bytes > logged_read_limit_bytes) {
+  auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes();
+  if (!may_write() && bytes > logged_read_limit_bytes) {
     transaction_.discard();
     refuse_large_read(bytes);
     return true;
   }
-  if (reads_in_flight_ > 0)
+  if (reads_in_flight_ > 0 || !may_log(bytes))
     return false;
   if (!services_.submit_transaction(next_ticket(), transaction_))
     return wait_for_session();

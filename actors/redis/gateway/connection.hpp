@@ -120,6 +120,7 @@ private:
   void refuse(const gateway_command* command, std::string_view error);
   void refuse_without_majority();
   bool may_write() const { return !client_.login || client_.login->rights.write; }
+  bool may_log(size_t bytes) { return may_write() || services_.may_log_read(bytes); }
   void refuse_large_read(size_t bytes);
   void report_refused(const char* reason) { services_.report_refused(client_.id, reason); }
   void queue(arguments args, const gateway_command& command);

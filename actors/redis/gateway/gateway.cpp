@@ -307,6 +307,13 @@ bool gateway::submit_versions(ticket origin, arguments keys, bool decided) {
   return flush_when_full(decided ? session_.submit(origin, now, pack) : session_.read_alone(origin, now, pack));
 }
 
+bool gateway::may_log_read(size_t bytes) {
+  if (logged_read_bytes_ >= logged_read_bytes_per_tick)
+    return false;
+  logged_read_bytes_ += bytes;
+  return true;
+}
+
 bool gateway::flush_when_full(bool accepted) {
   if (accepted && session_.full())
     flush();
@@ -383,6 +390,7 @@ void gateway::on_tick() {
   check_replica(now, session_.timed_out() > timed_out);
   probe_majority(now, session_.timed_out() > timed_out);
   poll_replica_status(now);
+  logged_read_bytes_ -= std::min(logged_read_bytes_, logged_read_bytes_per_tick);
   give_up_waiting(now);
   close_inactive(now);
   renew_users();

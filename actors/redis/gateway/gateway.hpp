@@ -37,6 +37,7 @@ namespace synod {
 ///   budget is paused: the gateway stops reading from it. So a single client may have three eighths of the limit, and two clients
 ///   a quarter each. A paused client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client
 ///   with the most unread bytes is disconnected.
+/// - Users without the right to write together put about `logged_read_bytes_per_tick` into the log. Further commands wait.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 ///   Only clients with a login count against `max_clients`, so that strangers cannot lock others out. The sockets limit them.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
@@ -60,6 +61,7 @@ public:
 
   static constexpr std::chrono::seconds shutdown_timeout{1};
   static constexpr std::chrono::seconds login_timeout{30};
+  static constexpr size_t logged_read_bytes_per_tick = 128u << 10; ///< there are ten ticks in a second
 
   gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts);
 
@@ -106,6 +108,7 @@ private:
   bool can_watch() const override { return options_.machine->version({}) != state_machine::no_versions; }
   const user_table* users() const override { return users_.get(); }
   bool admit(uint64_t client_id) override;
+  bool may_log_read(size_t bytes) override;
   void report_denied(denial why, std::string_view user, const std::string& client) override;
   const gateway_commands& commands() const override { return commands_; }
   time_point now() const override { return clock().now(); }
@@ -163,9 +166,10 @@ private:
   std::shared_ptr<const user_table> users_ = environment_->users();
 
   std::unordered_map<uint64_t, client_entry> clients_;
-  size_t admitted_ = 0;         // clients that count against max_clients
-  std::vector<uint64_t> dirty_; // clients to serve at the end of the turn
-  size_t unread_bytes_ = 0;     // sum over all clients
+  size_t admitted_ = 0;          // clients that count against max_clients
+  size_t logged_read_bytes_ = 0; // falls with each tick
+  std::vector<uint64_t> dirty_;  // clients to serve at the end of the turn
+  size_t unread_bytes_ = 0;      // sum over all clients
 
   replica_selector replicas_;
   time_point chosen_{};

@@ -43,6 +43,8 @@ public:
   virtual const user_table* users() const = 0;
   /// Counts a client with the right password against max-clients. Returns false if that limit is reached.
   virtual bool admit(uint64_t client_id) = 0;
+  /// Counts bytes that a user without the right to write puts into the log. Returns false if the command must wait instead.
+  virtual bool may_log_read(size_t bytes) = 0;
   /// Counts and logs a denial. `user` is empty or a name from the users file, never text from the client.
   virtual void report_denied(denial why, std::string_view user, const std::string& client) = 0;
   virtual const gateway_commands& commands() const = 0;

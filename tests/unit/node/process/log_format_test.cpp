@@ -38,7 +38,7 @@ TEST_CASE("a JSON line is valid and short, whatever the message contains") {
   CHECK(json_of("\xff\xed\xa0\x80\n\\ \xc3\xa4") == "\"message\":\"????\\u000a\\\\ \xc3\xa4\"}\n");
   std::string fields;
   for (int i = 0; i < 1000; ++i)
-    fields += " f" + std::to_string(i) + "=\1";
+    fields += " field" + std::to_string(i) + "=\1";
   auto line = line_of(fields, true, true);
   CHECK(line.size() <= max_log_line_bytes);
   CHECK(line.ends_with("\"}\n"));

@@ -18,7 +18,7 @@ struct fixture {
   }
   static handshake_queue::time_point second(uint64_t number) { return handshake_queue::time_point{std::chrono::seconds{number}}; }
   uint64_t evict() {
-    auto id = subject.next_victim().id;
+    auto id = subject.next_victim();
     subject.remove(id);
     return id;
   }
@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(fixture, "hosts are served in turn, and each host's oldest con
 }
 
 TEST_CASE_FIXTURE(fixture, "a protected connection is served before older ones, and the newest one on request") {
-  add({"10.0.0.1", "10.0.0.1", "10.0.0.1"});
+  add({"10.0.0.1", "10.0.0.3", "10.0.0.2"});
   subject.protect(2, second(9));
   for (uint64_t id : {1, 2, 3})
     subject.set_ready(id);
@@ -66,11 +66,13 @@ TEST_CASE_FIXTURE(fixture, "a protected connection outlives later ones until its
   CHECK(std::vector{evict(), evict(), evict(), evict()} == std::vector<uint64_t>{2, 3, 1, 4});
 }
 
-TEST_CASE_FIXTURE(fixture, "a connection that waits to be served is not idle") {
-  add({"10.0.0.1"});
-  CHECK(subject.next_victim().idle_since == second(1));
-  subject.set_ready(1);
-  CHECK(!subject.next_victim().idle_since);
+TEST_CASE_FIXTURE(fixture, "among many hosts, a known one is served first on request, and is evicted last") {
+  subject.set_known("10.0.0.2");
+  add({"10.0.0.2", "10.0.0.2", "10.0.0.1", "10.0.0.3"});
+  for (uint64_t id : {1, 2, 3, 4})
+    subject.set_ready(id);
+  CHECK(subject.take_ready(handshake_queue::order::known_host) == 2);
+  CHECK(std::vector{evict(), evict(), evict()} == std::vector<uint64_t>{3, 4, 1});
 }
 
 } // namespace synod::handshake_queue_test

@@ -73,7 +73,7 @@ struct fixture {
       ::close(entry);
   }
 
-  listener::options options(std::chrono::milliseconds timeout = std::chrono::seconds{60}) {
+  listener::options options(std::chrono::milliseconds timeout = std::chrono::seconds{12}) {
     auto accept = [this](peer_connection with, auto) {
       std::lock_guard guard{mutex};
       accepted.push_back(with.socket);

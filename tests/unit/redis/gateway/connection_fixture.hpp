@@ -49,6 +49,7 @@ struct test_services : gateway_services {
     std::string_view one = text;
     return take("transaction", origin, {&one, 1});
   }
+  bool may_log_read(size_t) override { return true; }
   bool admit(uint64_t) override { return has_space; }
   void report_denied(denial why, std::string_view user, const std::string&) override { denials.emplace_back(why, user); }
   const gateway_commands& commands() const override { return table; }
