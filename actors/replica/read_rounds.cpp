@@ -41,13 +41,21 @@ std::optional<read_rounds::time_point> read_rounds::next_round_time() const {
                                                                              : std::optional{last_start_ + max_wait};
 }
 
+std::chrono::milliseconds read_rounds::first_pause() const {
+  return std::clamp(std::chrono::ceil<std::chrono::milliseconds>(4 * round_time_.value_or(max_first_pause)), min_first_pause,
+                    max_first_pause);
+}
+
+void read_rounds::restart_retry(time_point now) {
+  retry_ = backoff{first_pause(), last_pause};
+  retry_.tried(now);
+}
+
 node_set read_rounds::to_ask(const node_set& connected, slot_number slot_out, time_point now) {
   if (!waiting_.empty() && may_start_round(now)) {
-    if (rounds_.empty()) {
-      retry_.reset();
-      retry_.tried(now);
-    }
-    rounds_.push_back({++round_, std::exchange(waiting_, {})});
+    if (rounds_.empty())
+      restart_retry(now);
+    rounds_.push_back({++round_, std::exchange(waiting_, {}), now});
     last_start_ = now;
     if (!complete(rounds_.back(), slot_out))
       return thrifty_quorum(connected, slot_out);
@@ -111,8 +119,9 @@ void read_rounds::use_lease(std::chrono::nanoseconds boot_clock) {
 void read_rounds::index_first(time_point now) {
   auto first = std::move(rounds_.front());
   rounds_.pop_front();
-  retry_.reset();
-  retry_.tried(now);
+  auto took = std::min<time_point::duration>(now - first.started, max_first_pause);
+  round_time_ = (7 * round_time_.value_or(took) + took) / 8;
+  restart_retry(now);
   index(first.highest, std::move(first.reads));
 }
 

@@ -16,7 +16,8 @@ namespace synod {
 /// Holds queries until the replica's state is recent enough to answer them (PMMC section 4.5). A query passes these stages:
 ///
 /// 1. Waiting. One round serves all waiting queries. It starts when none is in flight, or `max_wait` after the last one.
-/// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After a timeout, all acceptors are asked.
+/// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After four times the usual duration
+///    of a round, all acceptors are asked.
 /// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
 /// 4. Held, only if flow control blocks the reply. The held queries of a client stay in order.
 ///
@@ -45,13 +46,15 @@ public:
   bool add(const message<schema::Query>& query, const client& from);
 
   /// Starts or retries a round if one is due. Returns the acceptors that should receive AskHighest with the number `round()`.
-  /// Call after `add` and `on_highest`, at `next_round_time`, and periodically.
+  /// Call after `add` and `on_highest`, at `next_round_time`, and at `retry_time`.
   node_set to_ask(const node_set& connected, slot_number slot_out, time_point now);
   uint64_t round() const { return round_; }
   /// Returns when the next round starts, or `nullopt` if no query waits for the batching delay.
   std::optional<time_point> next_round_time() const;
+  /// Returns when the oldest round in flight is retried, or `nullopt` if there is none.
+  std::optional<time_point> retry_time() const { return rounds_.empty() ? std::nullopt : std::optional{retry_.next()}; }
   /// Makes a retry due at once, because a newly connected acceptor may complete the quorum.
-  void on_acceptor() { retry_ = backoff{first_pause, last_pause}; }
+  void on_acceptor() { retry_ = backoff{first_pause(), last_pause}; }
   /// Records an acceptor's reply. Returns false if it counts for no round in flight.
   bool on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now);
 
@@ -82,7 +85,7 @@ public:
   void clear();
 
 private:
-  static constexpr std::chrono::milliseconds first_pause{100}; // until a round is retried
+  static constexpr std::chrono::milliseconds min_first_pause{5}, max_first_pause{100}; // until a round is retried
   static constexpr std::chrono::milliseconds last_pause{1000};
   static constexpr size_t max_rounds = 128; // in flight
 
@@ -90,6 +93,7 @@ private:
   struct asked_round {
     uint64_t number;
     std::vector<read> reads;
+    time_point started;
     node_set replied{};
     slot_number highest = 0; // among the replies
   };
@@ -104,6 +108,8 @@ private:
   bool complete(const asked_round& in_flight, slot_number slot_out) const;
   bool may_start_round(time_point now) const;
   node_set thrifty_quorum(const node_set& connected, slot_number slot_out) const;
+  std::chrono::milliseconds first_pause() const;
+  void restart_retry(time_point now);
   void ask_again();
   void index_first(time_point now);
   void index(slot_number highest, std::vector<read> reads);
@@ -121,9 +127,10 @@ private:
   message<schema::Leased> leased_; // null before the first report
   uint64_t round_ = 0;
   uint64_t leased_rounds_ = 0;
-  time_point last_start_{}; // start of the last round
-  std::set<node_id> slow_;  // acceptors that did not answer in time
-  backoff retry_{first_pause, last_pause};
+  time_point last_start_{};                        // start of the last round
+  std::set<node_id> slow_;                         // acceptors that did not answer in time
+  std::optional<time_point::duration> round_time_; // moving average
+  backoff retry_{max_first_pause, last_pause};
   slot_number waits_for_ = 0;
 };
 

@@ -91,8 +91,9 @@ void replica::serve_reads() {
   while (auto next = reads_.take(slot_out()))
     reads_.holds(next->from) ? hold(std::move(*next)) : answer(std::move(*next));
   ask(); // After a reconfiguration, `take` may have sent queries back for another round.
-  if (auto next = reads_.next_round_time())
-    wake_at(*next);
+  for (auto next : {reads_.next_round_time(), reads_.retry_time()})
+    if (next)
+      wake_at(*next);
 }
 
 void replica::answer(read_rounds::read query) {
