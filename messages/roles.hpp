@@ -168,11 +168,12 @@ using leader_actor =
                      caf::reacts_to<decided>, caf::reacts_to<send_blocked>,           // from a commander
                      caf::reacts_to<message<schema::DecideAgain>>,                    // from a replica that cannot learn slots
                      caf::reacts_to<message<schema::Performed>>,                      // from a replica
-                     caf::reacts_to<message<schema::Received>>,     // from a replica or leader, for flow control
-                     caf::reacts_to<message<schema::HigherBallot>>, // from a replica that knows of another active leader
-                     caf::reacts_to<message<schema::Ping>>,         // from another leader; from its node, for an operator
-                     caf::reacts_to<message<schema::Pong>>,         // from another leader
-                     caf::reacts_to<later_atom>,                    // from itself
+                     caf::reacts_to<message<schema::Received>>,            // from a replica or leader, for flow control
+                     caf::reacts_to<message<schema::HigherBallot>>,        // from a replica that knows of another active leader
+                     caf::reacts_to<message<schema::Ping>>,                // from another leader; from its node, for an operator
+                     caf::reacts_to<message<schema::Pong>>,                // from another leader
+                     caf::replies_to<caf::close_atom>::with<caf::ok_atom>, // from its node, before a clean stop
+                     caf::reacts_to<later_atom>,                           // from itself
                      caf::reacts_to<tick_atom>>;
 
 /// Performs the decided batches and answers clients.

@@ -43,7 +43,7 @@ bool failure_detector::timed_out(time_point now) const {
     return false;
   if (now < first_pong_deadline_ && (watched_ || !first_))
     return false;
-  return now - last_alive_ >= jittered_timeout_ || (early_deadline_ && now >= *early_deadline_);
+  return now - last_alive_ >= jittered_timeout_ || is_leader_lost(now);
 }
 
 void failure_detector::preempted(ballot by, time_point now) {
@@ -98,7 +98,9 @@ void failure_detector::note_suspicion(node_id node, const node_set& connected, t
   suspecting_.insert(node);
   auto all = std::all_of(connected.begin(), connected.end(), [this](auto item) { return suspecting_.contains(item); });
   if (all && !early_deadline_)
-    early_deadline_ = now + jitter();
+    early_deadline_ = now + limits_.ping_interval * std::count_if(connected.begin(), connected.end(), [this](auto other) {
+                              return other < self_;
+                            });
 }
 
 void failure_detector::on_decisions(uint64_t count) {
@@ -144,6 +146,10 @@ std::optional<node_id> failure_detector::take_relay(const node_set& connected) {
   jittered_timeout_ += timeout_ + jitter();
   early_deadline_.reset();
   return relay;
+}
+
+bool failure_detector::take_doubted_relay(node_id node) {
+  return connection_lost_ && relay_ == node && std::exchange(relay_, std::nullopt);
 }
 
 uint64_t failure_detector::next_round(uint64_t last_round) {

@@ -17,7 +17,7 @@ namespace synod {
 /// - Each pong of the active leader restarts a timeout with jitter. The timeout grows by half when this leader is preempted,
 ///   unless that election was planned. It shrinks with each decision, and slowly during time without conflicts.
 /// - A lost connection alone starts no election, because it may come back. If all other connected leaders have lost contact,
-///   too, the wait is shortened to the jitter.
+///   too, they start in the order of their ids: the first one at once, and each further one a ping interval later.
 /// - After startup, the watched leader gets time to connect. A leader that connects for the first time gets time to answer a
 ///   ping, because it may be active or know the active leader.
 /// - In a partial partition, the best connected leader should lead. A "relay" is a leader that has contact with both this
@@ -66,8 +66,12 @@ public:
 
   /// Returns whether it is time to ask a relay to lead, or to start an election.
   bool timed_out(time_point now) const;
+  /// Returns whether all connected leaders have lost contact with the watched one, and it is this leader's turn.
+  bool is_leader_lost(time_point now) const { return early_deadline_ && now >= *early_deadline_; }
   /// Returns a connected relay and extends the deadline, or returns `nullopt` if there is no relay or one was already asked.
   std::optional<node_id> take_relay(const node_set& connected);
+  /// Returns true once if `node` is the relay while the connection with the watched leader is lost, and forgets that relay.
+  bool take_doubted_relay(node_id node);
   /// Returns the round for a new election, which is higher than `last_round` and all known rounds.
   uint64_t next_round(uint64_t last_round);
 

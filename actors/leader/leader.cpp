@@ -60,6 +60,7 @@ leader::behavior_type leader::make_behavior() {
     [this](const message<schema::HigherBallot>& report) { on_higher_ballot(report); },
     [this](const message<schema::Ping>& ping) { on_ping(ping); },
     [this](const message<schema::Pong>& pong) { on_pong(pong); },
+    [this](caf::close_atom) { return on_retire(); },
     [this](later_atom) {
       deferred_timer_set_ = false;
       send_deferred();
@@ -71,6 +72,7 @@ leader::behavior_type leader::make_behavior() {
 // Roles hold handles of each other. Release them, or the reference cycles keep all roles alive.
 void leader::on_exit() {
   step_down();
+  finish_handover();
   peers_ = empty_peer_view(options_);
   leaders_.clear();
   acks_.take();
@@ -126,6 +128,8 @@ void leader::on_adopted(adopted& result) {
                            node_name(options_.node), leading.first_slot);
   transfer_.on_proposal(clock().now());
   send_heartbeat(leading);
+  for (auto& other : leaders_) // An idle predecessor would otherwise learn of this ballot only from the next periodic ping.
+    send_ping(other.handle, false);
   ask_for_lease(leading);
   update_full_acceptors(leading);
 }

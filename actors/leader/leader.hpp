@@ -58,6 +58,9 @@ public:
 
   // -- setup ------------------------------------------------------------------
 
+  /// A stopping node waits this long for the reply to `close_atom`.
+  static constexpr std::chrono::seconds max_handover_time{1};
+
   leader(caf::actor_config& config, environment_ptr environment, options settings);
 
   behavior_type make_behavior() override;
@@ -90,6 +93,7 @@ private:
   struct candidate {
     running_scout adoption;
     bool requested = false; // by an operator, another leader or a reconfiguration, as opposed to a timeout
+    time_point since{};
   };
   struct active {
     active(slot_number first, uint64_t latest, synod::lease::terms leasing, time_point now)
@@ -154,7 +158,9 @@ private:
   /// Returns whether the configuration that applies to `slot` has promised the ballot.
   bool may_propose(const active& leading, slot_number slot) const;
   uint64_t configuration_of(slot_number slot) const { return peers_->members.for_slot(slot).number(); }
-  bool may_lead() const { return peers_->members.latest().leaders().contains(options_.node); }
+  caf::result<caf::ok_atom> on_retire();
+  void finish_handover();
+  bool may_lead() const { return !is_retiring_ && peers_->members.latest().leaders().contains(options_.node); }
 
   // -- forwarding and flow control --------------------------------------------
 
@@ -175,7 +181,7 @@ private:
   /// An election is requested but not planned if another leader asks for it after a timeout.
   void start_election(std::string_view cause, bool requested = false, bool planned = false);
   void restart_election(const candidate& before);
-  void on_leader_timeout();
+  void start_election_if_due(time_point now);
   void on_higher_ballot(const message<schema::HigherBallot>& report);
   /// Asks another leader to take over if this leader was removed or its replica lags.
   void transfer_if_needed(slot_number decided_below, time_point now);
@@ -260,6 +266,8 @@ private:
   bool deferred_timer_set_ = false; // a timer for `send_deferred` is running
   pending_acks acks_;               // for received proposals
   size_t transfer_requests_ = 0;
+  bool is_retiring_ = false; // the node is about to stop
+  caf::typed_response_promise<caf::ok_atom> handover_;
   uint64_t scouts_ = 0;
   uint64_t adoptions_ = 0;
   uint64_t preemptions_ = 0;

@@ -22,14 +22,16 @@ void leader::start_election(std::string_view cause, bool requested, bool planned
   environment_->log().info("leader starts an election: {}; candidate={} ballot={}", cause, node_name(options_.node),
                            to_string(ballot_));
   events_.changed("candidate", "an election starts", {{"ballot", ballot_}, {"cause", cause}});
-  state_ = candidate{start_scout(ballot_, decided_below_, 0), requested};
+  state_ = candidate{start_scout(ballot_, decided_below_, 0), requested, clock().now()};
 }
 
 void leader::restart_election(const candidate& before) {
   start_election("the configuration changed during the previous election", before.requested, ballot_ == planned_ballot_);
 }
 
-void leader::on_leader_timeout() {
+void leader::start_election_if_due(time_point now) {
+  if (!may_lead() || !failure_detector_.timed_out(now) || !peers_->can_reach_promise_quorum(decided_below_))
+    return;
   auto& watched = failure_detector_.watched();
   std::string cause = "no active leader is known";
   if (watched && watched->leader != options_.node)
@@ -64,8 +66,30 @@ void leader::transfer_if_needed(slot_number decided_below, time_point now) {
   for (auto node : peers_->members.latest().leaders())
     if (connected.contains(node))
       eligible.push_back(node);
+  std::stable_partition(eligible.begin(), eligible.end(),
+                        [&](auto node) { return transfer_.is_ready(node, decided_below, now); });
   if (!eligible.empty()) // Round robin, because some leaders may be unable to take over.
-    ask_to_lead(eligible[transfer_requests_++ % eligible.size()], "this leader was removed from the configuration");
+    ask_to_lead(eligible[transfer_requests_++ % eligible.size()],
+                is_retiring_ ? "this node is stopping" : "this leader was removed from the configuration");
+}
+
+// The node is about to stop. Lead no more, and reply when another leader has taken over or none can.
+caf::result<caf::ok_atom> leader::on_retire() {
+  is_retiring_ = true;
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading || leaders_.nodes().empty())
+    return caf::ok_atom::value;
+  environment_->log().info("leader hands over, because this node is stopping; ballot={}", to_string(ballot_));
+  handover_ = make_response_promise<caf::ok_atom>();
+  send_heartbeat(*leading); // The next request to take over then waits for a whole ping interval.
+  transfer_if_needed(leading->decided.below(), clock().now());
+  return handover_;
+}
+
+// The successor may need this node's acceptor, so the node stays until the successor is active.
+void leader::finish_handover() {
+  if (handover_.pending())
+    handover_.deliver(caf::ok_atom::value);
 }
 
 void leader::ask_to_lead(node_id successor, const char* reason) {
@@ -79,7 +103,7 @@ void leader::on_asked_to_lead(schema::Ping::Reader ping, bool leader_alive) {
   if (!leader_alive)
     return events_.ignored("request to lead", "this leader has no contact with the active leader");
   if (!may_lead())
-    return events_.ignored("request to lead", "this leader is not in the latest configuration");
+    return events_.ignored("request to lead", "this leader is stopping, or is not in the latest configuration");
   if (!current_sender())
     return start_election("an operator asked this node to lead", true, true);
   auto planned = ballot_of(ping.getBallot()).leader == ping.getNode();
@@ -116,6 +140,8 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   // An idle leader sends no p2a, so no acceptor preempts it.
   if (leads() && ballot_of(ping->getBallot()) > ballot_)
     on_preempted(ballot_of(ping->getBallot()));
+  if (auto reported = ballot_of(ping->getBallot()); reported > ballot_ && reported.leader == ping->getNode())
+    finish_handover();
   if (ping->getWasPlanned())
     failure_detector_.on_planned(ballot_of(ping->getBallot()));
   auto leader_alive = failure_detector_.watched_is_alive(clock().now());
@@ -137,6 +163,9 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   if (leading)
     write(cluster_time(), pong->initClusterTime());
   send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
+  // The sender has probably noticed the same loss a moment later than this leader. Ask it again now.
+  if (std::holds_alternative<passive>(state_) && failure_detector_.take_doubted_relay(ping->getNode()))
+    send_ping(caf::actor_cast<leader_actor>(current_sender()), false);
 }
 
 void leader::on_pong(const message<schema::Pong>& pong) {
@@ -151,6 +180,8 @@ void leader::on_pong(const message<schema::Pong>& pong) {
     failure_detector_.on_decisions(decided_below - decided_below_);
   update_watched_leader(*pong);
   skip_decided(decided_below);
+  if (std::holds_alternative<passive>(state_) && failure_detector_.is_leader_lost(clock().now()))
+    start_election_if_due(clock().now()); // The pong may have confirmed the loss, so do not wait for the tick.
 }
 
 void leader::update_watched_leader(schema::Pong::Reader pong) {
@@ -162,10 +193,12 @@ void leader::update_watched_leader(schema::Pong::Reader pong) {
   if (sender_is_active && std::exchange(logged_winner_, reported) != reported)
     environment_->log().info("the active leader is on node {0}; ballot={1} leader={0}", node_name(reported.leader),
                              to_string(reported));
-  // Do not preempt a leader that turns out to be alive. Continue only if the election was requested, or if an acceptor has
-  // answered: its promise preempts that leader anyway.
   auto* election = std::get_if<candidate>(&state_);
-  if (sender_is_active && election && !election->adoption.answered && !election->requested) {
+  if (!sender_is_active || !election || election->adoption.answered || election->requested)
+    return;
+  // A p1a with a higher ballot is already in flight, and will preempt that leader. A candidate that gave up now would leave the
+  // cluster without a leader. So give up only when the acceptors evidently do not promise, for example because of a lease.
+  if (reported > ballot_ || clock().now() - election->since >= options_.leading.min_timeout) {
     environment_->log().info("leader cancels its election: the active leader on node {} answers; ballot={}",
                              node_name(reported.leader), to_string(ballot_));
     events_.changed("passive", "the active leader answers", {{"leader", node_ref{reported.leader}}});

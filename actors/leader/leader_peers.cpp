@@ -67,11 +67,10 @@ void leader::on_tick() {
   // Without contact to an active leader, ping all leaders to find one.
   if (failure_detector_.ping_due(now))
     ping(!failure_detector_.watched_is_alive(now));
-  if (auto* election = std::get_if<candidate>(&state_)) {
+  if (auto* election = std::get_if<candidate>(&state_))
     retransmit(election->adoption, now); // A candidate keeps its ballot until it is adopted or preempted.
-  } else if (may_lead() && failure_detector_.timed_out(now) && peers_->can_reach_promise_quorum(decided_below_)) {
-    on_leader_timeout();
-  }
+  else
+    start_election_if_due(now);
 }
 
 void leader::retransmit(running_scout& running, time_point now) {

@@ -43,12 +43,17 @@ public:
     std::optional<node_id> best;
     slot_number performed_below = local_below_;
     for (auto& [node, progress] : others_)
-      if (connected.contains(node) && now - progress.when <= max_report_age_ && is_within_window(progress.below, decided_below)
-          && progress.below > performed_below) {
+      if (connected.contains(node) && is_ready(node, decided_below, now) && progress.below > performed_below) {
         best = node;
         performed_below = progress.below;
       }
     return best;
+  }
+  /// Returns whether the node has recently reported a replica that could propose now.
+  bool is_ready(node_id other, slot_number decided_below, time_point now) const {
+    auto found = others_.find(other);
+    return found != others_.end() && now - found->second.when <= max_report_age_
+           && is_within_window(found->second.below, decided_below);
   }
 
 private:

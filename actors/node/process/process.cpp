@@ -1,5 +1,6 @@
 #include "synod/actors/node/process/process.hpp"
 
+#include "synod/actors/leader/leader.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
@@ -298,8 +299,8 @@ caf::error process::publish() {
     if (where.port == 0) // synod-dev without a cluster file has no peer ports.
       continue;
     link_handshake::options own{credentials_->keys(), node.self->name, to_string(system_.node())};
-    auto on_accepted = [this, &node, actor = caf::actor_cast<caf::strong_actor_ptr>(node.actor)](peer_connection with,
-                                                                                                 const listener::arrival& proved) {
+    auto on_accepted = [this, &node, actor = caf::actor_cast<caf::strong_actor_ptr>(node.actor)](
+                         peer_connection with, const listener::arrival& proved) {
       node.peer_listener->on_proved(proved);
       remote_link::accept(system_, std::move(with), actor);
     };
@@ -359,6 +360,19 @@ void process::reload_credentials() {
   credentials_->request_reload();
 }
 
+/// Lets another node lead first. Otherwise the other nodes would have to treat the stop as a crash.
+void process::hand_over(const hosted_node& stopping) {
+  for (auto& role : stopping.roles)
+    if (role.name == "leader")
+      caf::scoped_actor {
+        system_
+        } -> request(caf::actor_cast<leader_actor>(role.handle), leader::max_handover_time, caf::close_atom::value)
+          .receive([](caf::ok_atom) {},
+                   [&](const caf::error&) {
+                     stopping.environment->log().warn("no other leader has taken over in time; stopping anyway");
+                   });
+}
+
 /// Gateways stop first and gracefully, because they need the other roles to finish their clients' commands.
 void process::stop_gateways() {
   std::vector<caf::actor> gateways;
@@ -377,6 +391,8 @@ void process::stop() {
   for (auto& node : nodes_)
     if (node.actor)
       node.environment->log().info("shutting down");
+  if (nodes_.size() == 1)
+    hand_over(nodes_.front());
   stop_gateways();
   for (auto& node : nodes_)
     if (node.peer_listener)

@@ -63,6 +63,7 @@ private:
   };
 
   caf::error start_role(hosted_node& of, const std::string& name, const identity& own_identity, const remote_actors& actors);
+  void hand_over(const hosted_node& stopping);
   void stop_gateways();
   static caf::error check_identity(hosted_node& one, const hosted_node& other);
   uint64_t random();

@@ -97,7 +97,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a stalled leader does not claim to be active 
   CHECK_FALSE(says_active());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a candidate cancels its election if the active leader answers before any acceptor") {
+TEST_CASE_FIXTURE(leader_fixture, "a candidate cancels its election only if its p1a cannot preempt the active leader") {
   auto options = initial();
   options.first = false;
   start(options);
@@ -107,7 +107,14 @@ TEST_CASE_FIXTURE(leader_fixture, "a candidate cancels its election if the activ
   auto request = asked(0);
   auto is = [&](const char* state) { return std::string{status("state").getText().cStr()} == state; };
   CHECK(is("candidate"));
-  SUBCASE("no acceptor has answered") {
+  SUBCASE("the active leader has a higher ballot") {
+    pong({7, 1, 1});
+    CHECK(is("passive"));
+  }
+  SUBCASE("no acceptor answers for min-timeout") {
+    pong({5, 1, 1});
+    CHECK(is("candidate")); // The p1a may be in flight.
+    pass(std::chrono::milliseconds{500});
     pong({5, 1, 1});
     CHECK(is("passive"));
     CHECK(outside->reported("leader is now passive: the active leader answers"));
