@@ -19,5 +19,6 @@ synod_headers(synod_simulation
   simulator.hpp
 )
 add_subdirectory(faults)
+add_subdirectory(scenarios)
 add_subdirectory(workloads)
 synod_folders(world world checks)

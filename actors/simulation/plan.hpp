@@ -56,12 +56,14 @@ const std::array<fault_description, fault_count>& fault_descriptions();
 std::optional<std::string> parse_faults(const std::string& text, fault_set& chosen);
 std::string to_string(const fault_set& faults);
 
+struct scenario;
 struct workload;
 
 /// The parameters that a user can set. All others are drawn from the seed.
 struct run_options {
   std::string program = "synod-sim";       ///< for the command line that repeats a run
   const workload* user_workload = nullptr; ///< null: the built-in key-value workload
+  const scenario* story = nullptr;         ///< replaces the random cluster, clients and faults; may be null
   uint64_t seed = 1;
   std::optional<unsigned> nodes; ///< number of acceptors; by default 3, 5 or 7
   std::optional<unsigned> clients;

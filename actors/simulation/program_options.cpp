@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>
@@ -14,8 +15,8 @@
 namespace synod::simulation {
 
 caf::error parse_options(program_options& parsed, int argc, char** argv) {
-  auto& [options, runs, jobs, trace_file] = parsed;
-  std::string faults = "all";
+  auto& [options, runs, jobs, trace_file, stories] = parsed;
+  std::string faults = "all", story_name;
   unsigned nodes = 0, clients = 0, seconds = 60;
   jobs = std::max(1u, std::thread::hardware_concurrency());
   CLI::App app{"Runs the real roles in virtual time, injects faults, and checks the Paxos invariants after every step.",
@@ -36,12 +37,20 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
                 "Duration of faults and load in each run; afterwards all pending operations must complete")
     ->check(CLI::Range(1, 86400))
     ->capture_default_str();
+  if (!options.user_workload)
+    app.add_option("--scenario", story_name, "Run this scenario, or 'all', instead of random clients and faults")
+      ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds");
   app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
   app.set_version_flag("--version", release_version);
   std::string footer = "Faults:\n";
   for (auto& description : fault_descriptions())
     footer += fmt::format("  {:12} {}\n", description.name, description.help);
+  if (!options.user_workload) {
+    footer += "\nScenarios:\n";
+    for (auto& story : scenarios())
+      footer += fmt::format("  {:24} {}\n", story.name, story.claim);
+  }
   footer += "\nExit status: 0 all runs passed, 1 a run failed (a minimized command to repeat it is printed), 2 invalid options.";
   app.footer(footer);
   if (auto problem = parse_command_line(app, argc, argv))
@@ -49,8 +58,13 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   options.draws_faults = faults.starts_with("all") || faults.starts_with('-');
   if (auto problem = parse_faults(faults, options.faults))
     return invalid_input(*problem + "\nSee " + options.program + " --help.");
-  if (!trace_file.empty() && runs > 1)
-    return invalid_input("--trace requires --runs=1");
+  for (auto& story : scenarios())
+    if (story_name == "all" || story_name == story.name)
+      stories.push_back(options.story = &story);
+  if (!story_name.empty() && stories.empty())
+    return invalid_input("there is no scenario '" + story_name + "'\nSee " + options.program + " --help.");
+  if (!trace_file.empty() && (runs > 1 || stories.size() > 1))
+    return invalid_input("--trace requires --runs=1 and at most one scenario");
   if (options.seed + (runs - 1) < options.seed)
     return invalid_input(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
   options.virtual_time = std::chrono::seconds{seconds};

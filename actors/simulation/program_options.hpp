@@ -7,14 +7,16 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace synod::simulation {
 
 struct program_options {
   run_options first_run; ///< each further run uses the next seed
   uint64_t runs = 1;
-  unsigned jobs = 1;           ///< number of parallel runs
-  std::string trace_file = {}; ///< empty: no trace
+  unsigned jobs = 1;                         ///< number of parallel runs
+  std::string trace_file = {};               ///< empty: no trace
+  std::vector<const scenario*> stories = {}; ///< empty: random runs
 };
 
 /// Reads the command line into `parsed`. Returns errors as `parse_command_line` does.

@@ -42,11 +42,6 @@ struct run_result {
   run_statistics numbers;
 };
 
-struct tracing {
-  bool on = false;
-  std::FILE* file = nullptr; ///< may be null: only the last lines are kept
-};
-
 /// Runs one seed in this process. `known` provides the roles, which may be mutants.
 run_result run(const run_options& options, const registry& known, tracing traced = {});
 

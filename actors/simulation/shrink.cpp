@@ -1,5 +1,7 @@
 #include "synod/actors/simulation/shrink.hpp"
 
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+
 namespace synod::simulation {
 
 run_options shrink(const run_options& failing, const outcome& first, const registry& known) {
@@ -34,6 +36,8 @@ run_options shrink(const run_options& failing, const outcome& first, const regis
 }
 
 std::string command_line(const run_options& options) {
+  if (options.story)
+    return fmt::format("{} --scenario={} --seed={}", options.program, options.story->name, options.seed);
   auto faults = options.draws_faults ? std::string{"all"} : to_string(options.faults);
   for (size_t i = 0; i < fault_count && options.draws_faults; ++i)
     if (!options.faults.test(i))

@@ -3,6 +3,7 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/simulation/processes.hpp"
 #include "synod/actors/simulation/program_options.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/shrink.hpp"
 
 #include <sys/resource.h>
@@ -59,10 +60,11 @@ int report(const run_options& options, const failure& failed, const registry& kn
       print_to(stdout, "\nTo repeat it: {}\n", command_line(failing));
       return exit_status::failed; // Shrinking would wait for the timeout many times.
     default:
-      print_to(stdout, "seed {} breaks {}; making it smaller ...\n", failed.seed, failed.what.invariant);
+      print_to(stdout, "seed {} breaks {}{}\n", failed.seed, failed.what.invariant,
+               options.story ? "" : "; making it smaller ...");
   }
   std::fflush(stdout);
-  auto small = shrink(failing, failed.what, known);
+  auto small = options.story ? failing : shrink(failing, failed.what, known);
   print_to(stdout, "\n");
   run_in_child(small, known, true);
   print_to(stdout, "\nTo repeat it:     {}\nAs it was found:  {}\n", command_line(small), command_line(failing));
@@ -90,12 +92,32 @@ int trace_one(const run_options& options, const registry& known, const std::stri
   return exit_status::failed;
 }
 
+/// Runs each scenario with all seeds, also after one has failed.
+int run_scenarios(const program_options& given, const registry& known) {
+  auto status = exit_status::clean;
+  auto options = given.first_run;
+  for (auto* story : given.stories) {
+    options.story = story;
+    print_to(stdout, "{}: {}\n", story->name, story->claim);
+    std::fflush(stdout);
+    run_statistics numbers;
+    if (auto failed = run_all(options, given.runs, given.jobs, known, numbers))
+      status = report(options, *failed, known);
+    else
+      print_to(stdout, "  holds for seeds {} to {}; the longest wait for a reply was {} ms\n", options.seed,
+               options.seed + numbers.runs - 1, numbers.max_wait_ms);
+  }
+  return std::fflush(stdout) == 0 ? status : exit_status::failed;
+}
+
 int simulate(const registry& known, const run_options& defaults, int argc, char** argv) {
   program_options given{defaults};
   if (auto problem = parse_options(given, argc, argv))
     return report_error(problem);
   if (!given.trace_file.empty())
     return trace_one(given.first_run, known, given.trace_file);
+  if (!given.stories.empty())
+    return run_scenarios(given, known);
   run_statistics numbers;
   if (auto failed = run_all(given.first_run, given.runs, given.jobs, known, numbers))
     return report(given.first_run, *failed, known);

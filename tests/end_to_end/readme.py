@@ -133,7 +133,7 @@ def secured_cluster(_):
 
 
 def simulation(folder):
-    output = run(folder, *blocks("tests/README.md", "The simulator"))
+    output = run(folder, *blocks("tests/README.md", "The simulator", "Scenarios"))
     check("50 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output)
 
 

@@ -1,5 +1,6 @@
 synod_sources(synod_simulation
   network.cpp
+  simulated_cluster.cpp
   simulated_disk.cpp
   simulated_host.cpp
   tcp.cpp

@@ -448,6 +448,22 @@ void simulated_host::stop(stop_mode how) {
   main_.process = 0;
 }
 
+std::shared_ptr<const bool> simulated_host::retire() {
+  context_.tracer.record(context_.time.now(), "{} RECEIVES SIGTERM", name());
+  auto has_replied = std::make_shared<bool>(true);
+  for (auto& role : roles_)
+    if (role.name == "leader")
+      context_.time.as(main_, [&] {
+        *has_replied = false;
+        context_.time.system().spawn(
+          [has_replied, to = caf::actor_cast<leader_actor>(role.handle)](caf::event_based_actor* self) {
+            self->request(to, caf::infinite, caf::close_atom::value)
+              .then([has_replied](caf::ok_atom) { *has_replied = true; }, [](const caf::error&) {});
+          });
+      });
+  return has_replied;
+}
+
 void simulated_host::pause(bool on) {
   if (on)
     main_.held = true;

@@ -13,6 +13,11 @@
 
 namespace synod::simulation {
 
+struct tracing {
+  bool on = false;
+  std::FILE* file = nullptr; ///< may be null: only the last lines are kept
+};
+
 /// Writes one line per event to a file and keeps the last `kept_lines` in memory. Formats nothing while tracing is off.
 class trace {
 public:

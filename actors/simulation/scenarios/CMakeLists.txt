@@ -1,0 +1,5 @@
+synod_sources(synod_simulation
+  scenario.cpp
+  scenarios.cpp
+  scripted_cluster.cpp
+)

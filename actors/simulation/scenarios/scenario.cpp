@@ -1,0 +1,44 @@
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace {
+
+/// Returns three nodes with all roles in one data center.
+plan plan_of_scenario(const run_options& options, const registry& known) {
+  plan fixed;
+  fixed.options = options;
+  fixed.cluster_file = "cluster = \"scenario\"\n[acceptor]\nsegment-size = \"64KiB\"\n";
+  for (int i = 0; i < 3; ++i)
+    fixed.cluster_file += fmt::format("[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\nresp = \"{}\"\n"
+                                      "roles = [\"replica\", \"leader\", \"acceptor\", \"gateway\"]\n",
+                                      static_cast<char>('a' + i), i + 1, 7301 + i, 7201 + i);
+  fixed.config = fixed.initial_config =
+    std::make_shared<const cluster>(parse_cluster(fixed.cluster_file, options.story->name, known).value());
+  fixed.clients = 1;
+  fixed.latency = std::chrono::microseconds{200};
+  fixed.jitter = fixed.latency / 4;
+  fixed.socket_buffer_bytes = 64u << 10;
+  return fixed;
+}
+
+} // namespace
+
+run_result run_scenario(const run_options& options, const registry& known, tracing traced) {
+  simulated_cluster world{plan_of_scenario(options, known), known, traced};
+  scripted_cluster cluster{world};
+  cluster.play(options.story->play);
+  run_result result{
+    .broken = world.checks->broken(), .last = world.tracer.last(), .faults = {}, .clients = 1, .acceptors = 3, .numbers = {}};
+  result.numbers.runs = 1;
+  result.numbers.max_wait_ms =
+    static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(cluster.longest_wait()).count());
+  for (auto& host : world.hosts)
+    host->stop(simulated_host::stop_mode::quiet);
+  return result;
+}
+
+} // namespace synod::simulation

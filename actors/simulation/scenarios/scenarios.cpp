@@ -1,0 +1,143 @@
+// All scenarios. Messages take 0.2 ms, and the cluster has the default options.
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// -- the paper ------------------------------------------------------------------
+
+// Section 2.4: the scout of the next leader finds the pvalue, and pmax makes that leader propose it again.
+void value_survives_its_leader(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.cut(leader, other);
+  cluster.send(leader, "SET value kept");
+  cluster.wait_until_sent(follower, "p2b");
+  cluster.cut_power(leader); // The leader never learns that a majority has accepted the value.
+  cluster.expect(other, "GET value", "kept", 2s);
+}
+
+// Section 3: two leaders that cannot reach each other would preempt each other forever.
+void duelling_leaders(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.cut(leader, follower);
+  for (int i = 1; i <= 100; ++i) {
+    cluster.expect(i % 2 == 0 ? leader : follower, "INCR n", std::to_string(i), cluster.elections() == 0 ? 1s : 150ms);
+    cluster.wait(200ms);
+  }
+  cluster.check(cluster.nodes().leader == other && cluster.elections() == 1,
+                "one election makes the best connected node the leader");
+}
+
+void minority_decides_nothing(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.cut(leader, follower);
+  cluster.cut(leader, other);
+  cluster.expect(follower, "SET key new", "OK", 1s);
+  cluster.expect(leader, "GET key", "TIMEOUT", 5200ms);
+  cluster.repair(leader, follower);
+  cluster.repair(leader, other);
+  cluster.wait(3s);
+  cluster.expect(leader, "GET key", "new", 10ms);
+}
+
+// -- failover -------------------------------------------------------------------
+
+void leader_is_killed(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  auto write = cluster.send(other, "INCR n");
+  cluster.wait_until_sent(leader, "p2a");
+  cluster.kill(leader);
+  cluster.check(cluster.reply_to(write, 30ms) == "1", "the write in flight is performed");
+  for (int i = 2; i <= 200; ++i) {
+    cluster.expect(follower, "INCR n", std::to_string(i), 30ms);
+    cluster.wait(5ms);
+  }
+}
+
+// The second follower may time out just after the first one has won. The winner's pong then arrives before any promise is
+// durable.
+void leader_loses_power(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.set_latency(20us);
+  cluster.cut_power(leader);
+  cluster.expect(other, "INCR n", "1", 850ms);
+  for (int i = 2; i <= 100; ++i) {
+    cluster.expect(follower, "INCR n", std::to_string(i), 150ms);
+    cluster.wait(5ms);
+  }
+}
+
+void leader_is_stopped(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  auto write = cluster.send(other, "INCR n");
+  cluster.terminate(leader);
+  cluster.check(cluster.reply_to(write, 30ms) == "1", "the write in flight is performed");
+  cluster.expect(follower, "INCR n", "2", 30ms);
+  cluster.wait(2s);
+  cluster.check(cluster.elections() == 1, "there is one election");
+}
+
+void follower_restarts(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  for (auto restarted : {follower, other, follower, other}) {
+    cluster.kill(restarted);
+    cluster.expect(leader, "SET key value", "OK", 30ms);
+    cluster.start(restarted);
+    cluster.expect(restarted, "GET key", "value");
+    cluster.wait(2s);
+  }
+  cluster.check(cluster.elections() == 0, "there is no election");
+}
+
+void follower_freezes(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  for (auto frozen : {follower, other}) {
+    for (int i = 0; i < 10; ++i)
+      cluster.expect(leader, "GET started", "yes", 5ms);
+    cluster.freeze(frozen);
+    cluster.expect(leader, "GET started", "yes", 15ms);
+    cluster.host(frozen).pause(false);
+    cluster.wait(1s);
+  }
+}
+
+// -- time -----------------------------------------------------------------------
+
+void key_expires_on_time(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.host(leader).set_clock(std::chrono::microseconds{1h}.count(), 0);
+  cluster.wait(1s);
+  cluster.expect(leader, "SET key value EX 2", "OK", 10ms);
+  cluster.wait(1950ms);
+  cluster.expect(follower, "GET key", "value", 10ms);
+  cluster.wait(100ms);
+  cluster.expect(other, "GET key", "(nil)", 10ms);
+}
+
+constexpr scenario all_scenarios[] = {
+  {"value-survives-its-leader", "a value that a majority has accepted is decided by the next leader", value_survives_its_leader},
+  {"duelling-leaders", "two leaders without a link between them cause only one election", duelling_leaders},
+  {"minority-decides-nothing", "an isolated leader answers no read, and the majority continues within a second",
+   minority_decides_nothing},
+  {"leader-is-killed", "a write whose p2a is in flight is performed once, and no write waits for more than 30 ms",
+   leader_is_killed},
+  {"leader-loses-power", "writes resume within 850 ms after a leader has become silent, and do not stop again",
+   leader_loses_power},
+  {"leader-is-stopped", "after SIGTERM, the leader hands over and no write waits for more than 30 ms", leader_is_stopped},
+  {"follower-restarts", "a restarted follower causes no election", follower_restarts},
+  {"follower-freezes", "a frozen follower delays a read by at most 15 ms", follower_freezes},
+  {"key-expires-on-time", "a key expires within 50 ms of its time, although the leader's clock is an hour ahead",
+   key_expires_on_time},
+};
+
+} // namespace
+
+std::span<const scenario> scenarios() {
+  return all_scenarios;
+}
+
+} // namespace synod::simulation

@@ -1,0 +1,138 @@
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+#include <algorithm>
+
+namespace synod::simulation {
+
+namespace {
+
+/// Returns a complete reply as text, or `nullopt` if bytes are missing.
+std::optional<std::string> text_of_reply(const std::string& bytes) {
+  auto line_end = bytes.find("\r\n");
+  if (line_end == bytes.npos)
+    return std::nullopt;
+  auto line = bytes.substr(1, line_end - 1);
+  if (bytes[0] != '$')
+    return line;
+  if (line == "-1")
+    return "(nil)";
+  auto size = std::stoul(line);
+  return bytes.size() < line_end + size + 4 ? std::nullopt : std::optional{bytes.substr(line_end + 2, size)};
+}
+
+} // namespace
+
+scripted_cluster::scripted_cluster(simulated_cluster& world) : world_{world} {
+  world_.connect({this});
+  world_.net->on_send = [this, check_invariants = world_.net->on_send](uint32_t from, const caf::message& content) {
+    check_invariants(from, content);
+    on_send(from, content);
+  };
+  set_latency(world_.drawn.latency);
+}
+
+void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
+  for (auto& started : world_.hosts)
+    started->start();
+  for (node i = 0; i < world_.hosts.size(); ++i)
+    expect(i, "SET started yes", "OK");
+  // Each seed meets the timers of the roles at another moment.
+  wait(random_stream{world_.drawn.options.seed, "script"}.between(std::chrono::seconds{3}, std::chrono::seconds{4}));
+  earlier_elections_ = ballots_.size();
+  longest_wait_ = {};
+  world_.tracer.record(now(), "THE SCRIPT STARTS");
+  script(*this);
+} catch (const script_ended&) { // The violation is recorded.
+}
+
+void scripted_cluster::on_send(node from, const caf::message& content) {
+  if (content.match_elements<message<schema::P1a>>())
+    ballots_.insert(ballot_of(content.get_as<message<schema::P1a>>(0)->getBallot()));
+  if (awaited_ && awaited_->first == from && describe(content).starts_with(awaited_->second))
+    awaited_.reset();
+}
+
+scripted_cluster::assignment scripted_cluster::nodes() {
+  std::vector<node> all{0, 1, 2};
+  auto leads = [this](node candidate) { return host(candidate).leads(); };
+  wait_until("exactly one leader is active", patience, [&] { return std::count_if(all.begin(), all.end(), leads) == 1; });
+  std::stable_partition(all.begin(), all.end(), leads);
+  return {all[0], all[1], all[2]};
+}
+
+void scripted_cluster::check(bool holds, const std::string& claim) {
+  if (!holds)
+    world_.checks->fail("scenario", "this claim is false: " + claim);
+  if (world_.checks->broken())
+    throw script_ended{};
+}
+
+void scripted_cluster::wait(duration length) {
+  check(!world_.run_until(now() + length, [] { return false; }), "time passes");
+}
+
+void scripted_cluster::wait_until(const std::string& what, duration limit, const std::function<bool()>& holds) {
+  check(world_.run_until(now() + limit, holds), what);
+}
+
+void scripted_cluster::wait_until_sent(node from, const std::string& kind) {
+  awaited_ = {from, kind};
+  wait_until(fmt::format("{} sends {}", host(from).name(), kind), patience, [this] { return !awaited_; });
+}
+
+scripted_cluster::request scripted_cluster::send(node to, const std::string& command) {
+  world_.tracer.record(now(), "client -> {}: {}", host(to).name(), command);
+  auto connection = world_.connections->connect(static_cast<uint32_t>(world_.hosts.size()), to, *this);
+  requests_.emplace(connection, pending_request{command, now()});
+  return connection;
+}
+
+std::string scripted_cluster::reply_to(request sent, duration limit) {
+  auto& pending = requests_.at(sent);
+  wait_until(fmt::format("'{}' is answered within {} ms", pending.command, limit / std::chrono::milliseconds{1}),
+             std::max(duration{0}, pending.sent_at + limit - now()),
+             [&] { return pending.is_closed || text_of_reply(pending.received); });
+  longest_wait_ = std::max(longest_wait_, now() - pending.sent_at);
+  auto reply = text_of_reply(pending.received).value_or("(connection closed)");
+  world_.tracer.record(now(), "client: {} returns {}", pending.command, reply);
+  world_.connections->close(sent);
+  return reply;
+}
+
+void scripted_cluster::expect(node at, const std::string& command, const std::string& expected, duration limit) {
+  auto reply = reply_to(send(at, command), limit);
+  check(reply.starts_with(expected), fmt::format("'{}' returns '{}' (it has returned '{}')", command, expected, reply));
+}
+
+void scripted_cluster::terminate(node victim) {
+  auto is_retired = host(victim).retire();
+  world_.run_until(now() + leader::max_handover_time, [&] { return *is_retired; });
+  kill(victim);
+}
+
+void scripted_cluster::freeze(node victim) {
+  world_.tracer.record(now(), "{} IS PAUSED", host(victim).name());
+  host(victim).pause(true);
+}
+
+void scripted_cluster::cut(node a, node b) {
+  world_.tracer.record(now(), "the link between {} and {} IS CUT", host(a).name(), host(b).name());
+  world_.net->cut(a, b, false);
+  world_.net->cut(b, a, false);
+}
+
+void scripted_cluster::repair(node a, node b) {
+  world_.tracer.record(now(), "the link between {} and {} is repaired", host(a).name(), host(b).name());
+  world_.net->repair(a, b);
+  world_.net->repair(b, a);
+}
+
+void scripted_cluster::set_latency(duration one_way) {
+  for (uint32_t from = 0; from <= world_.hosts.size(); ++from)
+    for (uint32_t to = 0; to <= world_.hosts.size(); ++to) {
+      world_.net->between(from, to).latency = one_way;
+      world_.net->between(from, to).jitter = one_way / 4;
+    }
+}
+
+} // namespace synod::simulation

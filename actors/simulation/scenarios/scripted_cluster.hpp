@@ -1,0 +1,108 @@
+// The words in which scenarios are written.
+#pragma once
+
+#include "synod/actors/simulation/world/simulated_cluster.hpp"
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace synod::simulation {
+
+/// Lets a scenario send Redis commands, inject faults and check claims. Virtual time passes only in functions that wait. A false
+/// claim or a broken invariant ends the script at once.
+class scripted_cluster : private participant, private tcp::client_end {
+public:
+  using node = uint32_t;    ///< an index into the cluster file
+  using request = uint64_t; ///< a command in flight
+
+  /// For waits about which a scenario claims nothing.
+  static constexpr std::chrono::seconds patience{10};
+
+  explicit scripted_cluster(simulated_cluster& world);
+
+  /// Starts all nodes, waits until each has served a write, and runs the script.
+  void play(void (*script)(scripted_cluster&));
+
+  // -- observing ----------------------------------------------------------------
+
+  struct assignment {
+    node leader, follower, other_follower;
+  };
+  /// Waits until exactly one leader is active. Returns the nodes by their role.
+  assignment nodes();
+  /// Returns how many ballots have been used in a p1a since the script started.
+  size_t elections() const { return ballots_.size() - earlier_elections_; }
+  duration now() const { return world_.time.now(); }
+  duration longest_wait() const { return longest_wait_; }
+  void check(bool holds, const std::string& claim);
+
+  // -- waiting ------------------------------------------------------------------
+
+  void wait(duration length);
+  void wait_until(const std::string& what, duration limit, const std::function<bool()>& holds);
+  /// Waits until the node sends a message whose description in the trace starts with `kind`, such as "p2a". The message is then
+  /// in flight.
+  void wait_until_sent(node from, const std::string& kind);
+
+  // -- commands -----------------------------------------------------------------
+
+  /// Sends an inline command on a new connection.
+  request send(node to, const std::string& command);
+  /// Waits for the reply, and returns it as redis-cli prints it. Supports no arrays. `limit` counts from the `send`.
+  std::string reply_to(request sent, duration limit = patience);
+  /// Sends a command, and checks that the reply starts with `expected`.
+  void expect(node at, const std::string& command, const std::string& expected, duration limit = patience);
+
+  // -- faults -------------------------------------------------------------------
+
+  simulated_host& host(node index) { return *world_.hosts[index]; }
+  void kill(node victim) { host(victim).stop(simulated_host::stop_mode::kill); }
+  void cut_power(node victim) { host(victim).stop(simulated_host::stop_mode::power); }
+  /// Stops a node as SIGTERM does.
+  void terminate(node victim);
+  void start(node stopped) { host(stopped).start(); }
+  void freeze(node victim);
+  /// These two functions affect both directions.
+  void cut(node a, node b);
+  void repair(node a, node b);
+  void set_latency(duration one_way);
+
+private:
+  struct script_ended {};
+
+  struct pending_request {
+    std::string command;
+    duration sent_at;
+    std::string received{};
+    bool is_closed = false;
+  };
+
+  // participant
+  const std::string& name() const override { return name_; }
+  bool alive() const override { return true; }
+  const std::vector<role>& roles() const override { return no_roles_; }
+  void on_peer(uint32_t, const std::string&, const caf::strong_actor_ptr&) override {}
+
+  // tcp::client_end
+  void on_connected(uint64_t connection) override {
+    world_.connections->write(connection, requests_.at(connection).command + "\r\n");
+  }
+  void on_bytes(uint64_t connection, std::string_view bytes) override { requests_.at(connection).received += bytes; }
+  void on_closed(uint64_t connection) override { requests_.at(connection).is_closed = true; }
+
+  void on_send(node from, const caf::message& content);
+
+  simulated_cluster& world_;
+  std::string name_ = "client";
+  std::vector<role> no_roles_;
+  std::map<request, pending_request> requests_;
+  std::optional<std::pair<node, std::string>> awaited_; // by `wait_until_sent`
+  std::set<ballot> ballots_;
+  size_t earlier_elections_ = 0;
+  duration longest_wait_{0};
+};
+
+} // namespace synod::simulation

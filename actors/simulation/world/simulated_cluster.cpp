@@ -1,0 +1,80 @@
+#include "synod/actors/simulation/world/simulated_cluster.hpp"
+
+#include <stdexcept>
+
+namespace synod::simulation {
+
+namespace {
+
+constexpr uint64_t max_steps_at_once = 2'000'000; // more steps without time passing count as a livelock
+
+/// Thrown to abort the handler of a role that has detected a broken invariant.
+struct role_aborted : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+} // namespace
+
+simulated_cluster::simulated_cluster(plan given, const registry& known, tracing traced)
+  : drawn{std::move(given)}, time{drawn.options.seed, known}, context{time, tracer, drawn, known} {
+  if (traced.on)
+    tracer.start(traced.file);
+  auto& config = *drawn.config;
+  auto& replicas = config.options_of("replica");
+  checks = std::make_unique<invariants>(time, tracer, simulated_host::start_time_ms(), config,
+                                        reference{known.machine(config.state_machine)->make(config.machine_options, 1),
+                                                  replicas.duration("session-lifetime"), drawn.initial_config->members(),
+                                                  static_cast<uint64_t>(replicas.number("window"))});
+  context.checks = checks.get();
+  previous_handler_ = set_violation_handler([this](std::string_view invariant, const std::string& seen) {
+    checks->fail(std::string{invariant}, "detected by a role: " + seen);
+    throw role_aborted{std::string{invariant}};
+  });
+  for (uint32_t i = 0; i < config.nodes.size(); ++i)
+    hosts.push_back(std::make_unique<simulated_host>(context, i));
+}
+
+simulated_cluster::~simulated_cluster() {
+  set_violation_handler(std::move(previous_handler_));
+}
+
+void simulated_cluster::connect(const std::vector<participant*>& clients) {
+  std::vector<participant*> all;
+  for (auto& host : hosts)
+    all.push_back(host.get());
+  all.insert(all.end(), clients.begin(), clients.end());
+  net = std::make_unique<network>(time, tracer, drawn.options.seed, all, hosts.size());
+  context.net = net.get();
+  connections = std::make_unique<tcp>(time, *net, drawn.socket_buffer_bytes);
+  context.connections = connections.get();
+  net->on_send = [this](uint32_t from, const caf::message& content) {
+    auto is_leased = content.match_elements<message<schema::Leased>>();
+    if (!is_leased || drawn.options.drift_beyond == 0) // Excessive drift must be detected in the clients' histories instead.
+      checks->on_send(from, content);
+  };
+  net->on_unsendable = [this](const std::string& why) { checks->fail("messages", why); };
+  net->on_arrival = [this](uint32_t to, const caf::message& content) {
+    if (to < hosts.size())
+      checks->on_arrival(to, content);
+  };
+  time.on_step([this](strand& on) {
+    for (uint32_t i = 0; i < hosts.size(); ++i)
+      if (hosts[i]->runs_on(on) && hosts[i]->alive())
+        checks->check_roles(i);
+  });
+}
+
+bool simulated_cluster::step(duration end) {
+  auto before = time.now();
+  try {
+    if (!time.step(end))
+      return false;
+  } catch (const role_aborted&) { // Thrown outside an actor, for example while a starting process reads an invalid log.
+  }
+  steps_at_once_ = time.now() == before ? steps_at_once_ + 1 : 0;
+  if (steps_at_once_ > max_steps_at_once)
+    checks->fail("liveness", "livelock: roles keep exchanging messages without time passing");
+  return true;
+}
+
+} // namespace synod::simulation

@@ -1,0 +1,49 @@
+// The hosts, the network and the checks of one run.
+#pragma once
+
+#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/simulation/world/simulated_host.hpp"
+
+#include <memory>
+#include <vector>
+
+namespace synod::simulation {
+
+/// Holds what a random run and a scenario have in common. While it exists, a failed invariant check inside a role fails the run
+/// instead of aborting the process. The order of the members matters for their destruction.
+class simulated_cluster {
+public:
+  simulated_cluster(plan drawn, const registry& known, tracing traced);
+  ~simulated_cluster();
+  simulated_cluster(const simulated_cluster&) = delete;
+  simulated_cluster& operator=(const simulated_cluster&) = delete;
+
+  /// Creates the network. The participants are the hosts, followed by `clients`. Call it once, before any host starts.
+  void connect(const std::vector<participant*>& clients);
+
+  /// Runs until `done` returns true or an invariant is broken. Returns false if the time `end` came first.
+  template <class Done>
+  bool run_until(duration end, Done done) {
+    while (!checks->broken() && !done())
+      if (!step(end))
+        return false;
+    return true;
+  }
+
+  const plan drawn;
+  trace tracer;
+  timeline time;
+  run_context context;
+  std::unique_ptr<invariants> checks;
+  std::unique_ptr<network> net;
+  std::unique_ptr<tcp> connections;
+  std::vector<std::unique_ptr<simulated_host>> hosts;
+
+private:
+  bool step(duration end);
+
+  violation_handler previous_handler_;
+  uint64_t steps_at_once_ = 0; // since time last passed
+};
+
+} // namespace synod::simulation
