@@ -73,7 +73,7 @@ void leader::transfer_if_needed(slot_number decided_below, time_point now) {
                 is_retiring_ ? "this node is stopping" : "this leader was removed from the configuration");
 }
 
-// The node is about to stop. Lead no more, and reply when another leader has taken over or none can.
+// The node is about to stop. Start no further election, and reply when another leader has taken over or none can.
 caf::result<caf::ok_atom> leader::on_retire() {
   is_retiring_ = true;
   auto* leading = std::get_if<active>(&state_);

@@ -138,7 +138,7 @@ def survives(has_tls, *names):
             cluster.kill(restarted)
             cluster.start(restarted)
             wait_until(lambda: cluster.logged(restarted, "connected with node " + leader) > 1, "the member rejoins", 60)
-            # The restarted node knows no client's host, so it cannot tell this one from the many hosts of a flood.
+            # The restarted node knows no client's host, so it cannot distinguish this one from the many hosts of a flood.
             cluster.wait_for_service("abc".replace(restarted, "") if FLOODS[names[0]].hosts else "abc", limit=60)
             # Each of the two threads has a burst of 0.5 s and a sixteenth of the time. The rest allows for this test's clients.
             used, allowed = listener_seconds(cluster, leader), 2 * (1 + (time.monotonic() - started) / 12)
