@@ -1,6 +1,7 @@
 #include "synod/actors/node/transport/link_handshake.hpp"
 
 #include <doctest/doctest.h>
+#include <openssl/ssl.h>
 
 #include <string>
 #include <utility>
@@ -86,6 +87,22 @@ TEST_CASE_FIXTURE(fixture, "a long connection renews its key and loses nothing")
   }
   CHECK(updates == 1);
   CHECK(received == tls_stream::records_per_key + 1);
+}
+
+TEST_CASE_FIXTURE(fixture, "a flood of key updates or of limited records fails the connection") {
+  REQUIRE(run());
+  auto b = connecting->finish(-1).tls, a = accepting->finish(-1).tls;
+  SUBCASE("key updates") {
+    for (size_t i = 0; i < 100 * tls_stream::max_key_updates_per_second; ++i)
+      REQUIRE((::SSL_key_update(b->native(), SSL_KEY_UPDATE_NOT_REQUESTED) == 1 && ::SSL_do_handshake(b->native()) == 1));
+  }
+  SUBCASE("records") {
+    a->limit_records(2);
+    for (int i = 0; i < 2; ++i)
+      CHECK((b->write("x") && transfer(*b, *a) == "x"));
+  }
+  b->write("x");
+  CHECK(transfer(*b, *a) == "failure");
 }
 
 TEST_CASE_FIXTURE(fixture, "both sides give the same reason for a refused handshake") {
