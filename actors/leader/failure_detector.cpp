@@ -97,10 +97,9 @@ void failure_detector::note_suspicion(node_id node, const node_set& connected, t
     return;
   suspecting_.insert(node);
   auto all = std::all_of(connected.begin(), connected.end(), [this](auto item) { return suspecting_.contains(item); });
+  auto rank = std::count_if(connected.begin(), connected.end(), [this](auto other) { return other < self_; });
   if (all && !early_deadline_)
-    early_deadline_ = now + limits_.ping_interval * std::count_if(connected.begin(), connected.end(), [this](auto other) {
-                              return other < self_;
-                            });
+    early_deadline_ = now + rank * limits_.ping_interval;
 }
 
 void failure_detector::on_decisions(uint64_t count) {

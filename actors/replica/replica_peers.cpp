@@ -84,8 +84,8 @@ void replica::note_ack_offset(uint64_t ack_offset) {
 
 void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
-  failure_log_.flush(clock().now());
   auto now = clock().now();
+  failure_log_.flush(now);
   send_acks(*this, acks_, options_.node);
   perform_decided();
   serve_reads();

@@ -362,15 +362,14 @@ void process::reload_credentials() {
 
 /// Lets another node lead first. Otherwise the other nodes would have to treat the stop as a crash.
 void process::hand_over(const hosted_node& stopping) {
+  caf::scoped_actor asker{system_};
+  auto warn = [&](const caf::error&) {
+    stopping.environment->log().warn("no other leader has taken over in time; stopping anyway");
+  };
   for (auto& role : stopping.roles)
     if (role.name == "leader")
-      caf::scoped_actor {
-        system_
-        } -> request(caf::actor_cast<leader_actor>(role.handle), leader::max_handover_time, caf::close_atom::value)
-          .receive([](caf::ok_atom) {},
-                   [&](const caf::error&) {
-                     stopping.environment->log().warn("no other leader has taken over in time; stopping anyway");
-                   });
+      asker->request(caf::actor_cast<leader_actor>(role.handle), leader::max_handover_time, caf::close_atom::value)
+        .receive([](caf::ok_atom) {}, warn);
 }
 
 /// Gateways stop first and gracefully, because they need the other roles to finish their clients' commands.

@@ -219,17 +219,17 @@ bool connection::perform(const gateway_command& command, arguments args) {
 
 bool connection::submit(arguments args, const gateway_command& command) {
   auto as_read = command.spec.access == command_spec::read && logged_in_flight_ == 0;
-  if (!as_read && command.spec.access != command_spec::write && counted_bytes(args) > logged_read_limit_bytes) {
-    if (command.spec.access == command_spec::read)
-      return false; // The read bypasses the log when the earlier commands are answered.
-    if (!may_write()) {
-      refuse_large_read(counted_bytes(args));
-      return true;
-    }
+  auto is_logged_read = !as_read && command.spec.access != command_spec::write;
+  auto read_bytes = is_logged_read ? counted_bytes(args) : 0;
+  if (read_bytes > logged_read_limit_bytes && command.spec.access == command_spec::read)
+    return false; // The read bypasses the log when the earlier commands are answered.
+  if (read_bytes > logged_read_limit_bytes && !may_write()) {
+    refuse_large_read(read_bytes);
+    return true;
   }
   if (!as_read && reads_in_flight_ > 0)
     return false; // Earlier reads must not see the effect of this command.
-  if (!as_read && !may_log(counted_bytes(args)))
+  if (is_logged_read && !may_log(read_bytes))
     return false;
   if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
     return wait_for_session();
@@ -272,10 +272,10 @@ bool connection::watch(arguments keys) {
                 + " bytes (command-limit)");
     return true;
   }
-  if (reads_in_flight_ > 0 || (logged_in_flight_ > 0 && counted_bytes(keys) > logged_read_limit_bytes))
+  if (reads_in_flight_ > 0)
     return false;
-  if (logged_in_flight_ > 0 && !may_log(counted_bytes(keys)))
-    return false;
+  if (auto bytes = counted_bytes(keys); logged_in_flight_ > 0 && (bytes > logged_read_limit_bytes || !may_log(bytes)))
+    return false; // The request bypasses the log when the earlier commands are answered.
   if (!services_.submit_versions(next_ticket(), keys, logged_in_flight_ > 0))
     return wait_for_session();
   transaction_.begin_watch(keys);
