@@ -50,10 +50,13 @@ struct KnownNodes {
   # The data directories of other nodes, as reported by those nodes or by their peers.
   nodes @0 :List(Known);
   struct Known {
-    node @0 :Text;
+    node @0 :Text;           # the name, for messages; a later node may have the same name
     token @1 :UInt64;
-    start @2 :UInt64;        # number of the node's latest start that this node has seen; 0: none
+    start @2 :UInt64;        # number of the latest start in which the writer has accepted that node; 0: none
     record @3 :UInt64;       # the last record of the node's log that is known to be durable since then
+    id @4 :UInt32;           # 0 in files of earlier development builds
+    reported @5 :Start;      # the latest other start in which a third node has accepted it, with its last durable record
+    hasVotedAsCopy @6 :Bool; # an older copy of the directory has taken part in the protocol
   }
 }
 

@@ -26,6 +26,7 @@ struct Hello {
   starts @14 :List(Log.Start); # the sender's latest starts
   record @15 :UInt64;        # the last record of the sender's log that is known to be durable
   rules @16 :UInt16;         # the newest version of the rules that the sender supports
+  hasVotedAsCopy @17 :Bool;  # the sender exits because its directory is an older copy, and has already taken part with it
 }
 
 struct Change {
@@ -94,5 +95,11 @@ struct NodeStatus {
     reloadFailure @2 :Text;  # why the present files are not in use; empty otherwise
     expiry @3 :Text;         # describes a certificate in use that is invalid or expires soon; empty otherwise
     validUntil @4 :Int64;    # of the certificate in use, in seconds since 1970; 0 for other options
+  }
+  id @7 :UInt32;
+  problems @8 :List(Problem); # the problems that the node actor knows by itself
+  struct Problem {
+    code @0 :Text;           # stable across releases, for alerts
+    text @1 :Text;           # what is wrong, and what to do
   }
 }

@@ -76,12 +76,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::decided)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::send_blocked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::io_completed)
 
-// CAF sends the names of types, as spelled below. These two spellings are part of version 9 of the protocol.
-namespace synod::schema {
-using Responses = CommandReplies;
-using Answers = QueryReplies;
-} // namespace synod::schema
-
+// CAF sends the names of types as spelled below, so renaming one changes the protocol.
 CAF_BEGIN_TYPE_ID_BLOCK(synod, first_custom_type_id)
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::P1a>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::P1b>) )
@@ -107,8 +102,8 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Replies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Request>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Query>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Opened>) )
-CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Responses>) )
-CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Answers>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::CommandReplies>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::QueryReplies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Ping>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Pong>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Hello>) )

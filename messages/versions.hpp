@@ -15,7 +15,7 @@ struct version_range {
 };
 
 /// Versions of the protocol between processes. Two processes connect if their ranges overlap.
-constexpr version_range protocol_versions{9, 9};
+constexpr version_range protocol_versions{10, 10};
 
 /// Versions of the rules by which a replica performs commands. Each batch carries its version, so that every replica gets the
 /// same result. actors/replica/common_rules.hpp chooses the version of a new batch.

@@ -25,7 +25,7 @@ public:
   static constexpr size_t max_requests = 64u << 10;
   static constexpr std::chrono::seconds handshake_timeout{3};
   /// A chunk of the `bulk_queue` travels as a frame for a receiver with this name, which is part of the protocol.
-  static constexpr auto chunk_receiver = static_cast<caf::actor_id>(caf::atom("piece"));
+  static constexpr auto chunk_receiver = static_cast<caf::actor_id>(caf::atom("chunk"));
 
   /// `then` is null for an incoming connection.
   basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then);
