@@ -40,6 +40,9 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"members", "nodes are added, removed and replaced"},
     {"full", "one disk or all disks are temporarily full or nearly full"},
     {"drift", "lease clocks run fast or slow, within lease-clock-drift"},
+    {"rollback", "a host temporarily starts with an older copy of its data directory"},
+    {"clone", "copies of data directories run on other hosts, as a second cluster or with the real peers' addresses"},
+    {"reused-name", "with members: a new node gets the name of a lost or removed one"},
   }};
   return all;
 }
@@ -228,14 +231,17 @@ plan draw(const run_options& options, const registry& known) {
   auto layout = draw_layout(shape, options.nodes.value_or(drawn_nodes));
   if (plan.has(fault::members)) {
     random_stream more{options.seed, "joiners"};
-    for (auto count = more.between(1, 4); count > 0; --count) {
+    plan.idle_hosts = plan.has(fault::reused_name) ? 2 : 0;
+    for (auto count = more.between(1, 4) + plan.idle_hosts; count > 0; --count) {
       plan.joiners.push_back(static_cast<uint32_t>(layout.size()));
       layout.push_back({"replica", "leader", "acceptor"});
       if (more.below(2) == 0)
         layout.back().push_back("gateway");
     }
     plan.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
+    plan.faults.reset(static_cast<size_t>(fault::rollback));  // A node that has just joined cannot recognize an older copy.
   }
+  plan.clones = plan.has(fault::clone) ? 3 : 0;
   if (options.user_workload)
     for (auto& role : options.user_workload->roles)
       assign_role(random_stream{options.seed, "user's role " + role}, role, layout);

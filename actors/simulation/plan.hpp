@@ -7,9 +7,14 @@
 #include <algorithm>
 #include <array>
 #include <bitset>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+
+namespace caf {
+class message;
+}
 
 namespace synod {
 class registry;
@@ -40,9 +45,12 @@ enum class fault : uint8_t {
   members,     ///< nodes are added, removed and replaced
   full,        ///< one disk or all disks are temporarily full or nearly full
   drift,       ///< lease clocks run fast or slow, within lease-clock-drift
+  rollback,    ///< a host temporarily starts with an older copy of its data directory
+  clone,       ///< copies of data directories run on other hosts
+  reused_name, ///< with `members`: a new node gets the name of a lost or removed one
 };
 
-constexpr size_t fault_count = 21;
+constexpr size_t fault_count = 24;
 using fault_set = std::bitset<fault_count>;
 
 struct fault_description {
@@ -72,7 +80,8 @@ struct run_options {
   /// For tests only: makes `fault::drift` exceed the configured bound. The active leader's lease clock is slower by this factor,
   /// and all others are faster by it. With 0, clocks stay within the bound.
   unsigned drift_beyond = 0;
-  std::chrono::seconds virtual_time{60}; ///< length of the phase with faults and load
+  std::function<void(caf::message&)> tamper; ///< for tests only: changes the messages between node actors
+  std::chrono::seconds virtual_time{60};     ///< length of the phase with faults and load
 };
 
 /// All parameters of one run. Nodes are identified by their index in `config`.
@@ -82,6 +91,8 @@ struct plan {
   std::string cluster_file;
   std::shared_ptr<const cluster> config;         ///< with all nodes
   std::vector<uint32_t> joiners;                 ///< nodes that are not initial members
+  unsigned idle_hosts = 0;                       ///< the last joiners, which start only when a fault or a script needs them
+  unsigned clones = 0;                           ///< further hosts for copies of data directories
   std::shared_ptr<const cluster> initial_config; ///< without the joiners
   /// Nodes that are exempt from faults, as are the links between them. They include a majority of the acceptors, a leader and a
   /// replica. May be empty.

@@ -54,14 +54,6 @@ public:
                   drawn.cluster_file);
     nemesis_->start();
     random_stream random{drawn.options.seed, "begin"};
-    context.ask_member = [this](uint32_t asker) -> std::optional<configurations> {
-      std::vector<const simulated_host*> reachable;
-      for (uint32_t i = 0; i < hosts.size(); ++i)
-        if (i != asker && hosts[i]->alive() && hosts[i]->has_started())
-          reachable.push_back(hosts[i].get());
-      random_stream which{drawn.options.seed, "who is asked", context.processes};
-      return reachable.empty() ? std::nullopt : std::optional{reachable[which.below(reachable.size())]->members().all()};
-    };
     for (auto& host : hosts)
       time.after(random.between(milliseconds{0}, milliseconds{300}), [&host] {
         if (!host->runs())
@@ -79,6 +71,7 @@ public:
     for (auto& client : clients_)
       client->finish();
     wait_until_idle("operations are still pending");
+    wait_for_operator();
     check_reads_after_restart();
     for (auto& client : clients_)
       client->send_final_operations();
@@ -118,6 +111,15 @@ private:
       if (!client->describe_pending().empty())
         return checks->fail("liveness", fmt::format("{} {} s after the faults have ended: {}", what, liveness_limit.count(),
                                                     client->describe_pending()));
+  }
+
+  /// Progress extends the limit, because a new replica may have to catch up first.
+  void wait_for_operator() {
+    for (auto performed = slots_performed();
+         !run_until(time.now() + liveness_limit, [this] { return !nemesis_->waiting_command(); });)
+      if (auto before = std::exchange(performed, slots_performed()); before == performed)
+        checks->fail("liveness", fmt::format("synod-ctl has made no progress for {} s after the faults have ended: {}",
+                                             liveness_limit.count(), *nemesis_->waiting_command()));
   }
 
   /// Kills all nodes and restarts a majority. Each restarted replica must answer a read before any client writes, because a write
@@ -178,7 +180,8 @@ private:
     auto settled = is_settled();
     std::vector<uint32_t> nodes;
     for (uint32_t i = 0; i < hosts.size(); ++i)
-      if ((members.find(hosts[i]->id()) || !settled) && !hosts[i]->has_lost_its_disk() && !hosts[i]->has_left())
+      if ((members.find(hosts[i]->id()) || !settled) && !hosts[i]->has_lost_its_disk() && !hosts[i]->has_left()
+          && !hosts[i]->is_idle())
         nodes.push_back(i);
     if (members.replicas() != members.acceptors() || members.leaders() != members.acceptors() || !settled)
       return nodes;

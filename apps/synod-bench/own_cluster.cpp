@@ -204,7 +204,7 @@ caf::error own_cluster::start() {
   caf::error failure;
   for (auto& node : config_->nodes)
     if (!failure)
-      failure = running_->start(node, fs::path{where} / node.name, false);
+      failure = running_->start({config_, node.name, fs::path{where} / node.name}, false);
   if (!failure)
     failure = running_->introduce();
   if (!failure)

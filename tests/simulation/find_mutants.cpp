@@ -5,6 +5,7 @@
 #include "simulation/mutants.hpp"
 
 #include "synod/actors/simulation/processes.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/simulator.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -52,6 +53,10 @@ uint64_t recorded_seed(const std::string& table, const mutant& variant) {
 bool find(const mutant& variant, bool as_table, uint64_t first_seed) {
   auto known = registry_with(variant);
   simulation::run_options options;
+  options.tamper = variant.tamper;
+  for (auto& story : simulation::scenarios())
+    if (variant.scenario && std::string_view{story.name} == variant.scenario)
+      options.story = &story;
   if (variant.faults) {
     options.draws_faults = false;
     static_cast<void>(simulation::parse_faults(variant.faults, options.faults));
@@ -88,6 +93,10 @@ int main(int argc, char** argv) {
   std::vector<std::string_view> names(argv + 1, argv + argc);
   if (names.size() > 1 && names[0] == "--run") {
     auto* variant = mutant_of(names[1]);
+    if (variant && variant->tamper) {
+      fmt::print(stderr, "error: --run supports only mutants of roles; run find-mutants {}\n", names[1]);
+      return 2;
+    }
     return variant ? simulation::run_simulator(registry_with(*variant), argc - 2, argv + 2) : unknown(names[1]);
   }
   std::string table; // A recorded seed usually finds its mutant again, which saves hundreds of runs.

@@ -7,7 +7,7 @@ namespace synod::test {
 const std::vector<mutant>& mutants() {
   static const std::vector<mutant> all = [] {
     std::vector<mutant> found;
-    for (auto part : {wrong_acceptors(), wrong_leaders(), wrong_replicas(), wrong_gateways()})
+    for (auto part : {wrong_acceptors(), wrong_leaders(), wrong_replicas(), wrong_gateways(), wrong_nodes()})
       found.insert(found.end(), part.begin(), part.end());
     return found;
   }();
@@ -16,7 +16,8 @@ const std::vector<mutant>& mutants() {
 
 registry registry_with(const mutant& variant) {
   auto known = built_in();
-  known.add(variant.role());
+  if (variant.role)
+    known.add(variant.role());
   return known;
 }
 

@@ -5,7 +5,9 @@ synod_sources(synod
   membership.cpp
   node.cpp
   node_changes.cpp
+  node_hello.cpp
   node_members.cpp
+  node_start.cpp
   peer_identities.cpp
   shared_settings.cpp
 )

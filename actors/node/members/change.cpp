@@ -18,12 +18,18 @@ public:
 
   std::optional<std::string> add(const std::string& name, const joiner_finder& joiners) {
     if (find(name) != nodes_.end())
-      return fmt::format("node '{}' is already a member", name);
-    auto* joined = joiners(name);
-    lacks_joiner_ = !joined;
-    if (!joined)
-      return fmt::format("node '{}' has not joined: start it with --join and a cluster file that lists a running member", name);
-    auto added = *joined;
+      return fmt::format("node '{0}' is already a member; to replace it with a new node of that name, run replace-node {0}",
+                         name);
+    auto joined = joiners(name);
+    lacks_joiner_ = joined.size() != 1;
+    if (joined.empty())
+      return fmt::format("node '{}' has not joined: start it with an empty data directory, --join, and a cluster file that lists "
+                         "a running member",
+                         name);
+    if (joined.size() > 1)
+      return fmt::format("{} nodes named '{}' have joined, among them those at {}:{} and {}:{}: stop all but one", joined.size(),
+                         name, joined[0].host, joined[0].port, joined[1].host, joined[1].port);
+    auto& added = joined.front();
     added.since = number_;
     auto same_id = std::find_if(nodes_.begin(), nodes_.end(), [&](auto& node) { return node.id == added.id; });
     if (same_id != nodes_.end())
@@ -121,6 +127,33 @@ changed_configuration change(const configuration& current, schema::Change::Reade
   auto made = next.finish();
   auto refusal = check_successor(made, current);
   return {std::move(made), std::move(refusal), false};
+}
+
+std::optional<configuration> as_decided(const configurations& members, schema::Change::Reader request, uint64_t number) {
+  auto *decided = members.find(number), *before = members.find(number - 1);
+  if (!decided || !before)
+    return std::nullopt;
+  auto made = change(*before, request, [decided](const std::string& name) {
+    auto* added = decided->find(name);
+    return added ? std::vector{*added} : std::vector<member>{};
+  });
+  return !made.refusal && made.next == *decided ? std::optional{*decided} : std::nullopt;
+}
+
+std::string leaving_node(schema::Change::Reader request) {
+  return request.isRemoveNode()    ? request.getRemoveNode().cStr()
+         : request.isReplaceNode() ? request.getReplaceNode().getNode().cStr()
+                                   : "";
+}
+
+bool is_same_change(schema::Change::Reader first, schema::Change::Reader second) {
+  auto names = [](schema::Change::Reader request) {
+    std::string added = request.isAddNode()       ? request.getAddNode().cStr()
+                        : request.isReplaceNode() ? request.getReplaceNode().getBy().cStr()
+                                                  : "";
+    return std::pair{leaving_node(request), added};
+  };
+  return names(first) == names(second) && names(first) != decltype(names(first)){};
 }
 
 std::optional<std::string> missing_quorum(const configuration& next, const node_set& reachable) {

@@ -24,11 +24,12 @@ message<schema::Hello> hello_exchange::accepting(const std::vector<std::string>&
   return make(&roles, {});
 }
 
-message<schema::Hello> hello_exchange::refusing(const std::string& why) const {
-  return make(nullptr, why);
+message<schema::Hello> hello_exchange::refusing(const std::string& why, bool has_voted_as_copy) const {
+  return make(nullptr, why, has_voted_as_copy);
 }
 
-message<schema::Hello> hello_exchange::make(const std::vector<std::string>* roles, const std::string& refusal) const {
+message<schema::Hello> hello_exchange::make(const std::vector<std::string>* roles, const std::string& refusal,
+                                            bool has_voted_as_copy) const {
   builder<schema::Hello> built;
   built->setVersion(protocol_versions.newest);
   built->setRules(rules_versions.newest);
@@ -44,6 +45,7 @@ message<schema::Hello> hello_exchange::make(const std::vector<std::string>* role
   write(known_->own, built->initStarts(static_cast<unsigned>(known_->own.starts.size())));
   built->setRecord(known_->own.record);
   known_->write(built->initKnown());
+  built->setHasVotedAsCopy(has_voted_as_copy);
   if (!refusal.empty())
     built->setRefusal(refusal);
   if (roles) {
@@ -56,8 +58,16 @@ message<schema::Hello> hello_exchange::make(const std::vector<std::string>* role
 }
 
 const node_description* hello_exchange::sender_of(schema::Hello::Reader hello) const {
-  auto* found = config_->find(std::string{hello.getNode().cStr()});
-  return found && found->id != self_ && latest().find(found->id) ? found : nullptr;
+  auto* found = latest().find(std::string{hello.getNode().cStr()});
+  if (!found || found->id == self_)
+    return nullptr;
+  // With another id, the sender is another node of that name, unless its cluster file has wrong ids.
+  auto claims_name = !hello.getJoins() && !was_member(hello.getId()) && configuration_number_of(hello) == latest().number();
+  return found->id == hello.getId() || claims_name ? config_->find(found->id) : nullptr;
+}
+
+endpoint address_of(schema::Hello::Reader hello) {
+  return {hello.getHost().cStr(), hello.getPort()};
 }
 
 uint64_t configuration_number_of(schema::Hello::Reader hello) {
@@ -75,11 +85,21 @@ std::optional<std::string> hello_exchange::check(schema::Hello::Reader hello) co
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), config_->name);
   if (auto problem = check_members(hello))
     return problem;
-  if (auto problem = check_directories(hello))
-    return problem;
-  if (hello.getRefusal().size() > 0)
-    return fmt::format("refused by the peer: {}", hello.getRefusal().cStr());
-  return std::nullopt;
+  return check_directories(hello);
+}
+
+std::optional<std::string> hello_exchange::check_address(schema::Hello::Reader hello, const cluster& file) const {
+  auto* stored = last_description(members_, hello.getId());
+  if (!stored)
+    return std::nullopt;
+  auto announced = to_string(address_of(hello)), expected = to_string(endpoint{stored->host, stored->port});
+  auto* listed = file.find(stored->name);
+  if (announced == expected || (listed && announced == to_string(listed->address)))
+    return std::nullopt;
+  return fmt::format("a process at {0} claims to be node '{1}', which is expected at {2}, so it may run on a copy of that node's "
+                     "data directory. If the node has moved, run synod-ctl set-address {1} {0}, or update the cluster file of "
+                     "node {3}",
+                     announced, stored->name, expected, self().name);
 }
 
 /// Members are compared only if both nodes know the same configuration. Otherwise the later one must extend the earlier one.
@@ -90,8 +110,6 @@ std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader h
     return fmt::format("node '{}' is not listed as a peer in the cluster file", hello.getNode().cStr());
   if (!sender && (hello.getId() == 0 || hello.getId() == self_ || latest().find(hello.getId())))
     return fmt::format("node '{}' has id {}, which is invalid or belongs to another node", hello.getNode().cStr(), hello.getId());
-  if (!sender && latest().find(std::string{hello.getNode().cStr()}))
-    return fmt::format("a node named '{}' already exists", hello.getNode().cStr());
   if (auto reported = configurations_of(hello.getConfigurations());
       !same
       && (reported.empty()
@@ -115,39 +133,48 @@ std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader h
 
 /// Checks the sender's own directory first: if that was replaced, its claims about other nodes may also be wrong.
 std::optional<std::string> hello_exchange::check_directories(schema::Hello::Reader hello) const {
-  if (auto problem = known_->differs({{hello.getNode().cStr(), hello.getToken()}}))
-    return replaced_directory_error(*problem);
-  if (known_->is_older_copy(hello.getNode().cStr(), history_of(hello.getStarts(), hello.getRecord())))
-    return older_copy_error(hello.getNode().cStr());
+  std::string sender = hello.getNode().cStr();
+  if (auto* known = known_->find(hello.getId()); known && known->token != hello.getToken())
+    return replaced_directory_error(sender, hello.getToken(), known->token);
+  if (known_->is_older_copy(hello.getId(), history_of(hello.getStarts(), hello.getRecord())))
+    return older_copy_error(sender);
   if (auto* added = latest().find(hello.getId()); added && added->token != 0 && added->token != hello.getToken())
-    return replaced_directory_error({added->name, added->token, hello.getToken()});
-  auto reported = tokens_of(hello.getKnown());
-  if (auto mine = reported.find(self().name); mine != reported.end() && mine->second.token != token_)
+    return replaced_directory_error(sender, hello.getToken(), added->token);
+  auto reported = entries_of(hello.getKnown());
+  if (auto own = reported.find(self_); own != reported.end() && own->second.token != token_)
     return "the peer knows this node with a different data directory: "
-           + replaced_directory_error({self().name, mine->second.token, token_});
-  if (auto problem = known_->differs(directories_in(hello)))
-    return fmt::format("the peer knows node '{}' with a different data directory: {}", problem->node,
-                       replaced_directory_error(*problem));
+           + replaced_directory_error(self().name, token_, own->second.token);
+  // A node that still counts the third node as a member may have decided slots with it, even if it was removed later.
+  auto peer_members = configurations_of(hello.getConfigurations());
+  auto is_member = [&](node_id node) {
+    return latest().find(node) || (!peer_members.empty() && peer_members.latest().find(node));
+  };
+  for (auto& [node, there] : reported)
+    if (auto* here = known_->find(node); here && here->token != there.token && is_member(node))
+      return fmt::format(
+        "the peer knows node '{0}' with a different data directory: node {1} has worked with token={2:016x}, and node {3} with "
+        "token={4:016x}. The two sides may hold different decisions, so they never form a majority. Choose the side whose writes "
+        "you need. If it has a majority, start each node of the other side with an empty directory and --join, and run synod-ctl "
+        "replace-node for it. Otherwise run synod-ctl restore with the directories of the chosen side",
+        here->name, self().name, here->token, sender, there.token);
   return std::nullopt;
 }
 
-bool hello_exchange::has_seen_later_start(schema::Hello::Reader hello) const {
-  if (hello.getCluster() != config_->name.c_str())
-    return false;
-  for (auto node : hello.getKnown().getNodes())
-    if (node.getNode() == self().name.c_str() && node.getToken() == token_ && node.getStart() != 0)
-      return !known_->own.contains({node.getStart(), node.getRecord()});
-  return false;
+std::optional<directory_history::start> hello_exchange::missing_start(schema::Hello::Reader hello) const {
+  auto reported = entries_of(hello.getKnown());
+  if (auto own = reported.find(self_); own != reported.end())
+    for (auto start : {own->second.seen, own->second.reported})
+      if (start.number != 0 && !known_->own.contains(start))
+        return start;
+  return std::nullopt;
 }
 
-peer_identities::tokens hello_exchange::directories_in(schema::Hello::Reader hello) const {
-  auto reported = tokens_of(hello.getKnown());
+peer_identities::entries hello_exchange::reports_in(schema::Hello::Reader hello) const {
+  auto reported = sender_of(hello) ? entries_of(hello.getKnown()) : peer_identities::entries{};
   std::erase_if(reported, [this](auto& entry) {
-    auto* node = config_->find(entry.first);
-    return !node || node->id == self_ || !is_remembered(*node);
+    auto* described = last_description(members_, entry.first);
+    return entry.first == self_ || !described || described->name != entry.second.name || !is_remembered(*described);
   });
-  if (auto* sender = sender_of(hello); sender && is_remembered(*sender))
-    reported.insert_or_assign(sender->name, peer_identities::directory{hello.getToken(), start_of(hello)});
   return reported;
 }
 

@@ -17,7 +17,8 @@ namespace synod {
 /// Builds this node's hellos (schema::Hello) and checks those of its peers. Sends and stores nothing.
 ///
 /// A peer is accepted if it has the same shared settings (shared_settings.hpp) and its original data directory
-/// (peer_identities.hpp). Both nodes must also agree on the data directory of every node that both know.
+/// (peer_identities.hpp). Both nodes must also agree on the data directory of every member. Nodes are identified by their ids,
+/// because a name may be used again.
 ///
 /// Members are compared only between nodes that know the same configuration; otherwise the lagging node first learns the later
 /// one. Joining nodes, and removed nodes that have not left, are also accepted although they are not members.
@@ -32,21 +33,27 @@ public:
   /// Returns the hello of step 2, which accepts the peer. Send it together with the handles of `roles`, in the same order.
   message<schema::Hello> accepting(const std::vector<std::string>& roles) const;
   /// Returns a hello that refuses the peer.
-  message<schema::Hello> refusing(const std::string& why) const;
+  message<schema::Hello> refusing(const std::string& why, bool has_voted_as_copy = false) const;
 
   /// Returns the member that sent the hello, or null if the sender is not another member.
   const node_description* sender_of(schema::Hello::Reader hello) const;
-  /// Returns why this node refuses the sender or the sender refuses this node, or `nullopt` if neither does.
+  /// Returns why this node refuses the sender, or `nullopt`.
   std::optional<std::string> check(schema::Hello::Reader hello) const;
-  /// Returns whether the sender has seen a start or a record of this node that its data directory lacks, because it is an older
-  /// copy.
-  bool has_seen_later_start(schema::Hello::Reader hello) const;
-  /// Returns the data directories that this node should remember from the hello, including the sender's. The result has at most
-  /// one entry for each other member.
-  peer_identities::tokens directories_in(schema::Hello::Reader hello) const;
+
+  /// Returns why a present or former member may be a clone, or `nullopt` if it announces its stored address or the one in `file`.
+  /// A clone has the right token, so only its address distinguishes it.
+  std::optional<std::string> check_address(schema::Hello::Reader hello, const cluster& file) const;
+
+  /// Returns a start or a record of this node that the sender knows and the data directory lacks, or `nullopt` if there is none.
+  std::optional<directory_history::start> missing_start(schema::Hello::Reader hello) const;
+
+  /// Returns the sender's entries for the present and former members, except for this node. The result is empty unless the sender
+  /// is a member.
+  peer_identities::entries reports_in(schema::Hello::Reader hello) const;
 
 private:
-  message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal) const;
+  message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal,
+                              bool has_voted_as_copy = false) const;
   std::optional<std::string> check_members(schema::Hello::Reader hello) const;
   std::optional<std::string> check_directories(schema::Hello::Reader hello) const;
   const configuration& latest() const { return members_.latest(); }
@@ -62,6 +69,9 @@ private:
   std::string shared_settings_;
   configurations members_;
 };
+
+/// Returns the address that the sender announces.
+endpoint address_of(schema::Hello::Reader hello);
 
 /// Returns the number of the latest configuration that the sender knows.
 uint64_t configuration_number_of(schema::Hello::Reader hello);

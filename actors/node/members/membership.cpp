@@ -56,17 +56,25 @@ bool membership::learn(const configurations& reported) {
     return false;
   all_ = reported;
   is_stored_ = false;
-  durable_replicas_.clear();
+  std::erase_if(snapshots_, [this](auto& entry) { return !is_member(entry.first); });
   return true;
 }
 
 void membership::note_durable(node_id replica, slot_number latest) {
-  if (!all_.empty() && latest >= all_.latest_from() && all_.latest().replicas().contains(replica))
-    durable_replicas_.insert(replica);
+  if (is_member(replica))
+    snapshots_[replica] = std::max(snapshots_[replica], latest);
 }
 
-bool membership::may_leave(node_id node) const {
-  return was_removed(node) && durable_replicas_.size() >= all_.latest().durable_needed();
+node_set membership::replicas_without_snapshot() const {
+  node_set lacking;
+  for (auto replica : all_.latest().replicas())
+    if (auto found = snapshots_.find(replica); found == snapshots_.end() || found->second < all_.latest_from())
+      lacking.insert(replica);
+  return lacking;
+}
+
+bool membership::is_self_sufficient() const {
+  return all_.latest().replicas().size() - replicas_without_snapshot().size() >= all_.latest().durable_needed();
 }
 
 std::function<caf::error()> membership::remember(disk& files, const std::filesystem::path& directory) const {
@@ -76,6 +84,18 @@ std::function<caf::error()> membership::remember(disk& files, const std::filesys
   known->setLeft(left_);
   return
     [&files, path = directory / file_name, content = known.finish().content()] { return write_message(files, path, content); };
+}
+
+const member* last_description(const configurations& all, node_id node) {
+  for (auto* next = all.empty() ? nullptr : &all.latest(); next; next = all.find(next->number() - 1))
+    if (auto* found = next->find(node))
+      return found;
+  return nullptr;
+}
+
+bool has_moved(const configurations& all, node_id node, const endpoint& runs_at) {
+  auto* stored = last_description(all, node);
+  return stored && (stored->host != runs_at.host || stored->port != runs_at.port);
 }
 
 bool follows(const configurations& later, const configurations& earlier) {
@@ -118,17 +138,17 @@ std::vector<std::string> membership::address_mismatches(const cluster& file, nod
   if (number() == 0) // Until the first change, the addresses of the cluster file apply.
     return all;
   for (auto& node : file.nodes) {
-    auto* known = all_.latest().find(node.id);
+    auto* known = node.id == self ? all_.latest().find(self) : all_.latest().find(node.name);
     auto here = to_string(node.address);
     auto decided = known ? to_string(endpoint{known->host, known->port}) : here;
     if (decided == here)
       continue;
-    all.push_back(node.id == self
-                    ? fmt::format("this node listens at {} (cluster file), but other nodes first try {}; "
-                                  "to update the configuration, run synod-ctl set-address {} {}",
-                                  here, decided, node.name, here)
-                    : fmt::format("node {} is at {} in the cluster file, and at {} in configuration {}: trying both addresses",
-                                  node.name, here, decided, number()));
+    all.push_back(
+      node.id == self
+        ? fmt::format("this node listens at {} (cluster file), but other nodes first try {}, so it connects only to the "
+                      "addresses in its cluster file; to update the configuration, run synod-ctl set-address {} {}",
+                      here, decided, node.name, here)
+        : fmt::format("node {} is at {} in the cluster file, and at {} in configuration {}", node.name, here, decided, number()));
   }
   return all;
 }
@@ -137,14 +157,9 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
   if (number() == 0)
     return std::nullopt;
   auto& now = all_.latest();
-  for (auto& node : file.nodes) {
-    auto* known = now.find(node.name);
-    if (!known)
+  for (auto& node : file.nodes)
+    if (!now.find(node.name))
       return fmt::format("the cluster file names node '{}', which is not in configuration {}", node.name, now.number());
-    if (known->id != node.id)
-      return fmt::format("node '{}' has id {} in the cluster file, and {} in configuration {}", node.name, node.id, known->id,
-                         now.number());
-  }
   for (auto& node : now.nodes())
     if (!file.find(node.name))
       return fmt::format("configuration {} has node '{}', which the cluster file does not name", now.number(), node.name);

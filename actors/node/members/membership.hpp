@@ -7,6 +7,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <optional>
 
 namespace synod {
@@ -47,11 +48,16 @@ public:
 
   /// Adopts these configurations if they are later than the known ones. Returns whether they were.
   bool learn(const configurations& reported);
-  /// Records the slot of a replica's latest durable snapshot, for `may_leave`.
+  /// Records the slot of a replica's latest durable snapshot. Ignores replicas that are not members.
   void note_durable(node_id replica, slot_number latest);
-  /// Returns whether the node was removed and its data is no longer needed. Enough current replicas must have durable snapshots
-  /// that cover all slots of earlier configurations (section 4.2).
-  bool may_leave(node_id node) const;
+  /// Returns the current replicas that have reported no durable snapshot of all slots of earlier configurations.
+  node_set replicas_without_snapshot() const;
+
+  /// Returns whether enough current replicas have such a snapshot (section 4.2). The data of removed nodes is then not needed.
+  bool is_self_sufficient() const;
+
+  bool may_leave(node_id node) const { return was_removed(node) && is_self_sufficient(); }
+
   void leave() {
     left_ = true;
     is_stored_ = false;
@@ -67,7 +73,7 @@ public:
   cluster now(const cluster& file, node_id self) const;
   /// Returns a warning for each node whose address in the cluster file differs from the decided one.
   std::vector<std::string> address_mismatches(const cluster& file, node_id self) const;
-  /// Returns the first difference in node names or ids between the file and the decided configuration, or `nullopt`.
+  /// Returns the first difference in node names between the file and the decided configuration, or `nullopt`.
   std::optional<std::string> contradiction(const cluster& file) const;
   /// Returns an error text if the file gives `self` other Paxos roles than the decided configuration, or `nullopt`. The
   /// node must not start with such a file.
@@ -77,9 +83,15 @@ private:
   configurations all_;
   configurations initial_;
   bool left_ = false;
-  bool is_stored_ = false;    // unchanged since `read`
-  node_set durable_replicas_; // replicas whose durable snapshot covers all slots of earlier configurations
+  bool is_stored_ = false;                   // unchanged since `read`
+  std::map<node_id, slot_number> snapshots_; // by replica: slot_out of its latest durable snapshot
 };
+
+/// Returns the node as the latest configuration that contains it describes it, or null if none does.
+const member* last_description(const configurations& all, node_id node);
+
+/// Returns whether a member with this id runs at another address than the stored one. Its directory may then be a copy.
+bool has_moved(const configurations& all, node_id node, const endpoint& runs_at);
 
 /// Returns whether `later` continues the history of `earlier`: it contains the latest configuration of `earlier`, or has already
 /// dropped it. Ignores addresses, because each node takes the initial ones from its own cluster file.

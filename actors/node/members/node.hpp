@@ -5,6 +5,7 @@
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/transport/connector.hpp"
+#include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/events.hpp"
@@ -35,6 +36,12 @@ namespace synod {
 /// role handles. A lost connection is retried with backoff and yields new handles. After learning a data directory or a
 /// configuration, a node repeats step 1 with all peers. They learn it too, or disconnect if it conflicts with what they know.
 ///
+/// A clone is a process on a copy of a member's data directory. Three rules keep it away from the real cluster (node_hello.cpp):
+/// - A node that runs at another address than the stored one connects only to the addresses in its cluster file.
+/// - A node believes a member only if it has reached that process by connecting itself, or the process announces the right
+/// address.
+/// - A second process never replaces a connected one that answers within a second.
+///
 /// The node learns configurations from its replica and from hellos (node_members.cpp), and proposes changes for synod-ctl
 /// (node_changes.cpp). A removed node stops when its data is no longer needed (`membership::may_leave`).
 ///
@@ -47,6 +54,14 @@ public:
     bool explains = false; ///< whether the role answers explain_atom
   };
 
+  /// The functions of the transport. The simulator replaces them.
+  struct transport {
+    std::function<connector_actor(const std::string& peer)> make_connector; ///< required if `options::connects`
+    decltype(&remote_link::close_of) close_of = remote_link::close_of;
+    decltype(&remote_link::is_gone) is_gone = remote_link::is_gone;
+    decltype(&remote_link::silence_of) silence_of = remote_link::silence_of;
+  };
+
   struct options {
     std::shared_ptr<const cluster> file; ///< the cluster file, without decided changes
     membership members;                  ///< the configurations known at the start
@@ -56,7 +71,7 @@ public:
     bool connects = true; ///< false if all nodes are in this process (see `process::introduce`)
     uint64_t seed = 1;    ///< for jitter
     uint64_t token = 0;   ///< identifies this node's data directory
-    std::function<connector_actor(const std::string& peer)> make_connector; ///< required if `connects`
+    transport links;
     std::shared_ptr<peer_identities> known;
     environment* host = nullptr; ///< receives the events; required, must outlive the node
     disk* files = nullptr;       ///< stores `known` and `members`; must outlive the node
@@ -75,6 +90,11 @@ public:
   void on_exit() override;
   const char* name() const override { return "node"; }
 
+  const membership& members() const { return options_.members; }
+
+  /// Returns the reply to `get_atom`.
+  message<schema::Hello> opening() const { return hello_.opening(); }
+
 private:
   using handles = std::vector<caf::strong_actor_ptr>;
 
@@ -86,6 +106,8 @@ private:
     std::optional<member> joiner; // set if the peer is not a member; from its hello
     uint64_t token = 0;           // identifies the peer's data directory; from its hello
     uint64_t start = 0;           // number of the peer's current start; from its hello
+    uint64_t trusted_start = 0;   // a start of the peer whose address needs no check, because this node has reached it
+    endpoint announced;           // the peer's address; from its hello
     caf::strong_actor_ptr other;  // the peer's node actor; null while disconnected
     std::vector<std::string> roles;
     std::optional<std::string> problem;     // why the peer was refused
@@ -97,44 +119,54 @@ private:
     bool uses_file_address = false; // the latest attempt used the cluster file's address instead of the decided one
   };
 
-  // links, hello and status (node.cpp)
-  caf::result<message<schema::Hello>, handles> on_hello(const message<schema::Hello>& hello, const handles& roles);
-  message<schema::NodeStatus> write_status(const std::vector<message<schema::RoleStatus>>& roles) const;
+  using hello_promise = caf::typed_response_promise<message<schema::Hello>, handles>;
   using status_promise = caf::typed_response_promise<message<schema::NodeStatus>>;
-  template <class... Request>
-  status_promise ask_roles(const std::function<bool(const local_role&)>& is_selected, const Request&... contents);
-  message<schema::Hello> accepting() const;
-  handles role_handles() const;
-  void log_stranger(const std::string& name, const std::string& why);
-  void store_identities(const peer_identities::tokens& received, std::function<void()> then);
-  disk::completion when_stored(std::function<void()> then, std::function<void()> when_full = {});
-  void repeat_hellos();
-  void refuse(node_id other, const std::string& why);
+
+  // connecting and the hello (node_hello.cpp)
   void connect(node_id other);
-  const endpoint& next_address(node_id other);
+  std::optional<endpoint> next_address(node_id other);
   void connect_instead(node_id other);
   void connect_later(node_id other);
   void abandon_attempt(node_id other);
-  std::optional<std::string> check_reply(node_id other, const schema::Hello::Reader& hello) const;
-  void send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
-                  std::function<void(const message<schema::Hello>&, const handles&)> then);
   void start_hello(node_id other, const node_actor& to);
   void exchange_roles(node_id other, const node_actor& to);
-  bool needs_refusal(node_id other, const schema::Hello::Reader& hello) const;
-  void send_refusal(const node_actor& to, const std::string& why);
+  void send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
+                  std::function<void(const message<schema::Hello>&, const handles&)> then);
+  std::optional<std::string> check_reply(node_id other, const caf::strong_actor_ptr& from, schema::Hello::Reader hello);
   void disconnect(node_id other, const node_actor& from, const std::string& why, bool notify_peer);
+  void send_refusal(const node_actor& to, const std::string& why);
+  void repeat_hellos();
+  hello_promise on_hello(const message<schema::Hello>& hello, const handles& roles);
+  void answer(const message<schema::Hello>& hello, const handles& roles, const caf::strong_actor_ptr& from,
+              hello_promise promise);
+  void reject(schema::Hello::Reader hello, const caf::strong_actor_ptr& from, const std::string& why, hello_promise promise);
+  bool is_second_process(schema::Hello::Reader hello) const;
+  std::optional<std::string> check_address(schema::Hello::Reader hello) const;
+  std::optional<std::string> check(schema::Hello::Reader hello) const;
+  std::optional<std::string> examine(schema::Hello::Reader hello, const caf::strong_actor_ptr& from);
+  void exit_as_older_copy(const std::string& witness, const caf::strong_actor_ptr& from, directory_history::start missing);
+  void take_evidence(schema::Hello::Reader hello);
+  void store_identities(std::function<void()> then);
+  void refuse(node_id other, const std::string& why);
+  void log_stranger(const std::string& name, const std::string& why);
+  message<schema::Hello> accepting() const;
+  handles role_handles() const;
+
+  // links, timer and status (node.cpp)
+  bool ensure_link(node_id other, const schema::Hello::Reader& hello);
   bool link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello, const handles& roles);
   void link_down(node_id other, const std::string& why);
-  bool exit_if_older_copy(const schema::Hello::Reader& received);
+  disk::completion when_stored(std::function<void()> then, std::function<void()> when_full = {});
   void on_tick();
   void send_record();
   void store_records();
   void check_majority();
   void notify_roles(const peer& change);
   void forward_to_replica(caf::message content);
-  const std::string& name_of(node_id other) const { return links_.at(other).name; }
+  template <class... Request>
+  status_promise ask_roles(const std::function<bool(const local_role&)>& is_selected, const Request&... contents);
+  message<schema::NodeStatus> write_status(const std::vector<message<schema::RoleStatus>>& roles) const;
   const node_description& self() const { return *config_->find(options_.self); }
-  bool ensure_link(node_id other, const schema::Hello::Reader& hello);
 
   // learning configurations (node_members.cpp)
   bool learn(const configurations& reported);
@@ -144,7 +176,6 @@ private:
   bool connects_to(const member& other) const;
   bool is_needed(node_id other) const;
   void forget_links();
-  bool is_from_local_replica();
   void on_performed(const message<schema::Performed>& reported);
   void on_durable(const message<schema::Durable>& reported);
   void leave_if_not_needed();
@@ -160,6 +191,8 @@ private:
     std::string text{};
   };
   message<schema::ChangeState> on_change(const message<schema::Change>& requested);
+  static message<schema::ChangeState> state_of(const pending_change& pending);
+  bool is_change_awaited() const;
   void advance(pending_change& pending);
   void propose(pending_change& pending);
   void await_decision(pending_change& pending);
@@ -167,7 +200,9 @@ private:
   std::optional<std::string> lagging_replica(const configuration& next) const;
   std::optional<std::string> quorum_problem(const configuration& next, const node_set& reachable) const;
   std::optional<std::string> exposed_address(const configuration& next) const;
-  std::optional<configuration> as_decided(schema::Change::Reader requested, uint64_t number) const;
+  std::vector<member> joiners_named(const std::string& name) const;
+  std::optional<configuration> earlier_removal(schema::Change::Reader requested) const;
+  std::optional<std::string> missing_snapshots() const;
   uint64_t window() const { return static_cast<uint64_t>(config_->options_of("replica").number("window")); }
   std::optional<std::string> cannot_propose_now(const configuration& next) const;
   node_set reachable(caf::actor_clock::time_point active_since = {}) const;
@@ -185,6 +220,8 @@ private:
   slot_number slots_behind_ = 0;              // the local replica's lag, according to that report
   caf::actor_clock::time_point learned_at_{}; // when this node learned the latest configuration
   bool is_leaving_ = false;
+  bool has_met_member_ = false; // since this start
+  bool is_voting_copy_ = false; // this node notifies its peers and then exits
   std::optional<pending_change> change_;
   std::map<node_id, link> links_;
   std::set<std::string> strangers_; // refused non-members that have been logged
@@ -192,6 +229,7 @@ private:
   caf::actor_clock::time_point started_{};
   std::optional<bool> has_majority_; // as last logged
   bool is_storing_records_ = false;  // the durable records of other nodes are being written
+  uint64_t submitted_revision_ = 0;  // of the identities in the latest disk job of `store_identities`
   bool retry_store_ = false;         // the disk was full; store the members again on the next tick
   std::minstd_rand random_;
 };

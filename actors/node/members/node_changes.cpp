@@ -21,13 +21,19 @@ std::string another_was_decided(uint64_t number) {
 /// synod-ctl polls by repeating its request with the same token. Each poll advances the change and returns its state.
 message<schema::ChangeState> node::on_change(const message<schema::Change>& requested) {
   auto now = clock().now();
-  builder<schema::ChangeState> state;
-  auto busy = change_ && !change_->requested->isMoveLeader() && change_->outcome == schema::ChangeState::Outcome::WAITS
-              && now - change_->polled_at < change_poll_timeout;
-  if (change_ && change_->requested->getToken() == requested->getToken()) {
+  // A decided change blocks no other one, because its next poll resumes it by the number of its configuration.
+  auto is_decided = change_ && change_->proposed && change_->proposed->number() <= options_.members.number();
+  auto busy = is_change_awaited() && !is_decided;
+  if (change_
+      && (change_->requested->getToken() == requested->getToken() || (busy && is_same_change(*change_->requested, *requested)))) {
     advance(*change_);
+  } else if (auto decided = as_decided(options_.members.all(), *requested, requested->getConfiguration()); busy && decided) {
+    pending_change resumed{requested, now, decided};
+    await_decision(resumed);
+    return state_of(resumed);
   } else if (busy) {
     events_.refused("change", "another change is in progress");
+    builder<schema::ChangeState> state;
     state->setOutcome(schema::ChangeState::Outcome::REFUSED);
     state->setText("another change is in progress on this node" + (change_->text.empty() ? "" : ": " + change_->text));
     return state.finish();
@@ -36,10 +42,21 @@ message<schema::ChangeState> node::on_change(const message<schema::Change>& requ
     advance(*change_);
   }
   change_->polled_at = now;
-  state->setOutcome(change_->outcome);
-  state->setText(change_->text);
-  state->setConfiguration(change_->proposed ? change_->proposed->number() : 0);
+  return state_of(*change_);
+}
+
+message<schema::ChangeState> node::state_of(const pending_change& pending) {
+  builder<schema::ChangeState> state;
+  state->setOutcome(pending.outcome);
+  state->setText(pending.text);
+  state->setConfiguration(pending.proposed ? pending.proposed->number() : 0);
   return state.finish();
+}
+
+/// Returns whether synod-ctl waits for the result of a change from this node.
+bool node::is_change_awaited() const {
+  return change_ && !change_->requested->isMoveLeader() && change_->outcome == schema::ChangeState::Outcome::WAITS
+         && clock().now() - change_->polled_at < change_poll_timeout;
 }
 
 void node::advance(pending_change& pending) {
@@ -78,9 +95,11 @@ void node::propose(pending_change& pending) {
   };
   auto& members = options_.members.all();
   if (auto number = pending.requested->getConfiguration(); number > 0 && members.latest().number() >= number) {
-    pending.proposed = as_decided(*pending.requested, number);
+    pending.proposed = as_decided(members, *pending.requested, number);
     return pending.proposed ? await_decision(pending) : refuse(another_was_decided(number));
   }
+  if (pending.proposed = earlier_removal(*pending.requested); pending.proposed)
+    return await_decision(pending);
   auto performed = performed_.find(options_.self);
   if (!role("replica"))
     return refuse("this node has no replica: choose another node (--node)");
@@ -90,14 +109,18 @@ void node::propose(pending_change& pending) {
     return wait_or_refuse(
       fmt::format("configuration {} is still pending: it applies from slot {}, and slots below {} are performed",
                   members.latest().number(), members.latest_from(), performed == performed_.end() ? 1 : performed->second));
-  auto made = change(members.latest(), *pending.requested, [this](const std::string& name) -> const member* {
-    for (auto& [other, link] : links_)
-      if (link.other && link.joiner && link.name == name && !options_.members.was_removed(other))
-        return &*link.joiner;
-    return nullptr;
-  });
+  auto made = change(members.latest(), *pending.requested, [this](const std::string& name) { return joiners_named(name); });
   if (made.refusal)
     return made.is_temporary ? wait_or_refuse(*made.refusal) : refuse(*made.refusal);
+  if (auto* old = members.latest().find(leaving_node(*pending.requested)); old && made.next.find(old->name)) {
+    if (reachable(pending.started_at).contains(old->id))
+      return refuse(fmt::format("the old node {} at {}:{} still answers: stop it, or give the new node another name", old->name,
+                                old->host, old->port));
+    if (reachable().contains(old->id) && clock().now() - pending.started_at < change_grace_period) {
+      pending.text = "checking that the old node does not answer";
+      return;
+    }
+  }
   if (auto why = exposed_address(made.next))
     return refuse(*why);
   if (auto why = quorum_problem(made.next, reachable()))
@@ -140,14 +163,41 @@ std::optional<std::string> node::exposed_address(const configuration& next) cons
   return std::nullopt;
 }
 
-/// Returns configuration `number` if it is the result of this change, or `nullopt` if it is unknown or another change won.
-std::optional<configuration> node::as_decided(schema::Change::Reader requested, uint64_t number) const {
+std::vector<member> node::joiners_named(const std::string& name) const {
+  std::vector<member> found;
+  for (auto& [other, link] : links_)
+    if (link.other && link.joiner && link.name == name && !options_.members.was_removed(other))
+      found.push_back(*link.joiner);
+  return found;
+}
+
+/// Returns the configuration by which an earlier run of this command has removed the node, or `nullopt` if the command is new.
+std::optional<configuration> node::earlier_removal(schema::Change::Reader requested) const {
   auto& members = options_.members.all();
-  auto *decided = members.find(number), *before = members.find(number - 1);
-  if (!decided || !before)
+  auto name = leaving_node(requested);
+  // A member of that name is the successor only if it works and no further successor waits.
+  auto* present = members.latest().find(name);
+  auto keeps_name = requested.isReplaceNode() && requested.getReplaceNode().getBy() == name.c_str();
+  if (name.empty() || (present && (!keeps_name || !reachable().contains(present->id) || !joiners_named(name).empty())))
     return std::nullopt;
-  auto made = change(*before, requested, [decided](const std::string& name) { return decided->find(name); });
-  return !made.refusal && made.next == *decided ? std::optional{*decided} : std::nullopt;
+  for (auto number = members.latest().number(); members.find(number); --number)
+    if (auto decided = as_decided(members, requested, number))
+      return decided;
+  return std::nullopt;
+}
+
+/// Returns why the host of a removed node must not be destroyed, or `nullopt` if its data is no longer needed.
+std::optional<std::string> node::missing_snapshots() const {
+  auto& members = options_.members;
+  if (members.is_self_sufficient())
+    return std::nullopt;
+  std::vector<std::string> names;
+  for (auto replica : members.replicas_without_snapshot())
+    names.push_back(members.all().latest().find(replica)->name);
+  auto needed = members.all().latest().durable_needed();
+  return fmt::format("{} of {} necessary snapshots of the slots below {} are durable; waiting for {}",
+                     members.all().latest().replicas().size() - names.size(), needed, members.all().latest_from(),
+                     fmt::join(names, ", "));
 }
 
 /// Returns a text that names a new replica that lags by more than WINDOW slots, or `nullopt`.
@@ -168,7 +218,8 @@ std::optional<std::string> node::cannot_propose_now(const configuration& next) c
   return why ? why : lagging_replica(next);
 }
 
-/// Repeats the proposal until a configuration of its number is decided, then waits until that configuration applies.
+/// Repeats the proposal until a configuration of its number is decided, then waits until that configuration applies. After a
+/// removal, waits until the remaining members hold all data.
 void node::await_decision(pending_change& pending) {
   auto& members = options_.members.all();
   auto number = pending.proposed->number();
@@ -189,6 +240,12 @@ void node::await_decision(pending_change& pending) {
     pending.proposed.reset(); // Another change won this number. Propose this change again as the next configuration.
     pending.started_at = clock().now();
     pending.text = fmt::format("another change was decided as configuration {}", number);
+  } else if (auto leaving = leaving_node(*pending.requested); !leaving.empty()) {
+    auto why = missing_snapshots();
+    pending.outcome = why ? schema::ChangeState::Outcome::WAITS : schema::ChangeState::Outcome::DONE;
+    pending.text = why ? fmt::format("configuration {} is decided, but keep the old node {}: {}", number, leaving, *why)
+                       : fmt::format("configuration {} applies from slot {}; the data of the old node {} is no longer needed",
+                                     members.latest().number(), members.latest_from(), leaving);
   } else if (auto found = performed_.find(options_.self); found == performed_.end() || found->second < members.latest_from()) {
     pending.text = fmt::format("configuration {} is decided: it applies from slot {}, and slots below {} are performed", number,
                                members.latest_from(), found == performed_.end() ? 1 : found->second);

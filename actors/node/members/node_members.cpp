@@ -2,7 +2,6 @@
 #include "synod/actors/node/members/node.hpp"
 
 #include "synod/actors/node/transport/actor_directory.hpp"
-#include "synod/actors/node/transport/remote_link.hpp"
 
 #include <spdlog/fmt/ranges.h>
 #include <spdlog/spdlog.h>
@@ -34,9 +33,10 @@ bool node::learn(const configurations& reported) {
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
   hello_ = hello_exchange{config_, options_.self, options_.token, options_.known};
   if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token)
-    options_.fatal("node: " + replaced_directory_error({own->name, own->token, options_.token}));
-  store_members();
+    options_.fatal("node: " + replaced_directory_error(own->name, options_.token, own->token));
   update_links();
+  store_identities([] {});
+  store_members();
   return true;
 }
 
@@ -61,7 +61,7 @@ void node::update_links() {
   if (!options_.connects)
     return;
   for (auto& peer_node : options_.members.all().latest().nodes()) {
-    if (peer_node.id == options_.self)
+    if (peer_node.name == self().name) // This node, its predecessor or its successor.
       continue;
     auto& link = links_[peer_node.id];
     auto fresh = std::exchange(link.name, peer_node.name).empty();
@@ -71,9 +71,9 @@ void node::update_links() {
       link.lost_at = clock().now();
     auto connects = !link.connector && !link.other && connects_to(peer_node);
     if (connects)
-      link.connector = options_.make_connector(link.name);
-    if (link.other && is_remembered(*config_->find(peer_node.id)))
-      store_identities({{peer_node.name, {link.token, link.start}}}, [] {});
+      link.connector = options_.links.make_connector(link.name);
+    if (link.other && is_remembered(peer_node))
+      options_.known->accept(peer_node.id, peer_node.name, link.token, link.start); // The peer was a joiner until now.
     if (connects && is_running_)
       connect(peer_node.id);
   }
@@ -110,8 +110,8 @@ void node::forget_links() {
 void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
   auto& link = links_.at(other);
   link.token = hello.getToken();
-  link.start = start_of(hello);
-  options_.known->note_record(hello.getNode().cStr(), {link.start, hello.getRecord()});
+  link.start = link.trusted_start = start_of(hello);
+  link.announced = address_of(hello);
   link.joiner.reset();
   if (options_.members.is_member(other))
     return;
@@ -129,7 +129,7 @@ node_set node::reachable(caf::actor_clock::time_point active_since) const {
   auto within = clock().now() - active_since;
   node_set found{options_.self};
   for (auto& [other, link] : links_)
-    if (link.other && remote_link::silence_of(link.other) <= within)
+    if (link.other && options_.links.silence_of(link.other) <= within)
       found.insert(other);
   return found;
 }
@@ -139,8 +139,8 @@ node_set node::reachable(caf::actor_clock::time_point active_since) const {
 // Performed comes from the local replica, with the decided configurations, or from a joiner that reports its progress.
 void node::on_performed(const message<schema::Performed>& reported) {
   auto from = reported->getNode();
-  if (!is_from_local_replica()) {
-    if (from != options_.self && links_.contains(from))
+  if (from != options_.self) {
+    if (links_.contains(from))
       performed_[from] = reported->getBelow();
     else
       events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
@@ -157,35 +157,28 @@ void node::on_performed(const message<schema::Performed>& reported) {
       send(caf::actor_cast<node_actor>(link.other), reported);
 }
 
-bool node::is_from_local_replica() {
-  auto own = role("replica");
-  return own && current_sender() && own.address() == current_sender()->address();
-}
-
 // Durable has three uses. A peer reports the last durable record of its log. The local replica reports a snapshot, which is
-// forwarded to removed nodes. A removed node receives such forwarded reports and decides whether it may leave.
+// forwarded to the peers. From these reports, every node knows whether the data of removed nodes is still needed.
 void node::on_durable(const message<schema::Durable>& reported) {
   auto& members = options_.members;
   if (reported->getRecord() > 0) {
     if (auto link = links_.find(reported->getNode()); link != links_.end() && link->second.other == current_sender())
-      options_.known->note_record(link->second.name, {link->second.start, reported->getRecord()});
+      options_.known->note_record(link->first, {link->second.start, reported->getRecord()});
     else
       events_.ignored("durable", "the sender is not the connected peer", {{"peer", node_ref{reported->getNode()}}});
     return;
   }
-  if (is_from_local_replica()) {
+  if (reported->getNode() == options_.self && members.number() > 0)
     for (auto& [other, link] : links_)
-      if (link.other && members.was_removed(other))
+      if (link.other)
         send(caf::actor_cast<node_actor>(link.other), reported);
-    return;
-  }
   members.note_durable(reported->getNode(), reported->getLatest());
   leave_if_not_needed();
 }
 
 void node::leave_if_not_needed() {
   auto& members = options_.members;
-  if (is_leaving_ || !members.may_leave(options_.self))
+  if (is_leaving_ || !members.may_leave(options_.self) || is_change_awaited())
     return;
   is_leaving_ = true;
   events_.changed("leaving", "the node was removed and enough members have durable snapshots",

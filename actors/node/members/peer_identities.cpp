@@ -16,110 +16,137 @@ bool directory_history::contains(start seen) const {
   return seen.record <= (found + 1 == starts.end() ? record : found[1].record);
 }
 
-caf::error peer_identities::open(disk& files, const std::filesystem::path& directory) {
+bool directory_history::has_written_without(start missing) const {
+  auto is_later = [&](auto& start) { return start.number != missing.number && start.number >> 32 >= missing.number >> 32; };
+  auto first = std::find_if(starts.begin(), starts.end(), is_later);
+  return !starts.empty() && record > (first == starts.end() ? starts.back() : *first).record;
+}
+
+caf::error peer_identities::open(disk& files, const std::filesystem::path& directory, const configurations& members) {
   path_ = directory / file_name;
   auto names = files.list(directory);
   if (!names)
     return names.error();
-  if (std::find(names->begin(), names->end(), file_name) == names->end())
-    return write_in_place(files, path_, content());
-  auto found = read_message<schema::KnownNodes>(files, path_);
-  if (!found)
-    return found.error();
-  for (auto node : (*found)->getNodes()) {
-    if (node.getNode().size() == 0 || node.getToken() == 0)
-      return damaged_message(path_);
-    peers_[node.getNode().cStr()] = {node.getToken(), {node.getStart(), node.getRecord()}, true};
+  if (std::find(names->begin(), names->end(), file_name) != names->end()) {
+    auto found = read_message<schema::KnownNodes>(files, path_);
+    if (!found)
+      return found.error();
+    for (auto node : (*found)->getNodes())
+      if (node.getNode().size() == 0 || node.getToken() == 0)
+        return damaged_message(path_);
+    peers_ = entries_of(**found, members);
   }
-  return write_in_place(files, path_, content()); // An earlier process may have been killed before it had synced it.
+  return store_now(files); // An earlier process may have been killed before it had synced the file.
 }
 
-std::optional<peer_identities::difference> peer_identities::differs(const tokens& reported) const {
-  for (auto& [node, claim] : reported)
-    if (auto found = peers_.find(node); found != peers_.end() && found->second.token != claim.token)
-      return difference{node, found->second.token, claim.token};
-  return std::nullopt;
-}
-
-bool peer_identities::is_older_copy(const std::string& node, const directory_history& history) const {
+const peer_identities::entry* peer_identities::find(node_id node) const {
   auto found = peers_.find(node);
-  if (found == peers_.end() || found->second.latest.number == 0)
+  return found == peers_.end() ? nullptr : &found->second;
+}
+
+bool peer_identities::is_older_copy(node_id node, const directory_history& history) const {
+  auto lacks = [&](directory_history::start seen) {
+    return seen.number != 0 && seen.number != history.current() && !history.contains(seen);
+  };
+  auto* known = find(node);
+  return known && (lacks(known->seen) || lacks(known->reported));
+}
+
+// -- learning -----------------------------------------------------------------
+
+void peer_identities::add_revision() {
+  ++revision_;
+  has_changed_ = true;
+}
+
+/// Returns null if the node is known with another token, or if the entry would be invalid.
+peer_identities::entry* peer_identities::find_or_add(node_id node, const std::string& name, uint64_t token) {
+  if (token == 0 || name.empty())
+    return nullptr;
+  auto [found, is_new] = peers_.try_emplace(node, entry{name, token});
+  if (is_new)
+    add_revision();
+  return found->second.token == token ? &found->second : nullptr;
+}
+
+void peer_identities::accept(node_id node, const std::string& name, uint64_t token, uint64_t start) {
+  if (auto* known = find_or_add(node, name, token); known && start > known->seen.number) {
+    known->seen = {start, 0};
+    add_revision();
+  }
+}
+
+bool peer_identities::add_report(node_id node, const entry& reported) {
+  auto* known = find_or_add(node, reported.name, reported.token);
+  if (!known)
     return false;
-  auto is_present = !history.starts.empty() && history.starts.back().number == found->second.latest.number;
-  return !is_present && !history.contains(found->second.latest);
+  if (reported.has_voted_as_copy)
+    note_voting_copy(node, reported.token);
+  note_record(node, reported.seen);
+  if (reported.seen.number == known->seen.number || reported.seen <= known->reported)
+    return false;
+  known->reported = reported.seen;
+  return has_changed_ = true;
 }
 
-bool peer_identities::has(const tokens& reported) const {
-  return std::all_of(reported.begin(), reported.end(), [&](auto& entry) {
-    auto found = peers_.find(entry.first);
-    return found != peers_.end() && found->second.is_durable && entry.second.start <= found->second.latest.number;
-  });
-}
-
-std::function<caf::error()> peer_identities::remember(disk& files, const tokens& reported) {
-  for (auto& [node, claim] : reported) {
-    auto& known = peers_.try_emplace(node, peer_entry{claim.token, {}, false}).first->second;
-    if (claim.start > known.latest.number)
-      known = {known.token, {claim.start, 0}, false};
-  }
-  return [&files, path = path_, content = content()] { return write_in_place(files, path, content); };
-}
-
-void peer_identities::remembered(const tokens& reported) {
-  for (auto& [node, claim] : reported)
-    if (auto& known = peers_.at(node); claim.start == known.latest.number)
-      known.is_durable = true;
-}
-
-caf::error peer_identities::remember_now(disk& files, const tokens& reported) {
-  if (has(reported))
-    return caf::none;
-  if (auto failure = remember(files, reported)())
-    return failure;
-  remembered(reported);
-  return caf::none;
-}
-
-void peer_identities::note_record(const std::string& node, directory_history::start latest) {
+void peer_identities::note_record(node_id node, directory_history::start latest) {
   auto found = peers_.find(node);
-  if (found == peers_.end() || found->second.latest.number != latest.number || latest.record <= found->second.latest.record)
+  if (found == peers_.end() || found->second.seen.number != latest.number || latest.record <= found->second.seen.record)
     return;
-  found->second.latest.record = latest.record;
-  has_new_records_ = true;
+  found->second.seen.record = latest.record;
+  has_changed_ = true;
 }
 
-std::function<caf::error()> peer_identities::remember_records(disk& files) {
-  return std::exchange(has_new_records_, false) ? remember(files, {}) : nullptr;
+void peer_identities::note_voting_copy(node_id node, uint64_t token) {
+  auto found = peers_.find(node);
+  if (found != peers_.end() && found->second.token == token && !std::exchange(found->second.has_voted_as_copy, true))
+    add_revision();
 }
 
-peer_identities::tokens peer_identities::all() const {
-  tokens reported;
-  for (auto& [node, known] : peers_)
-    reported.emplace(node, known.token);
-  return reported;
+// -- storing ------------------------------------------------------------------
+
+std::function<caf::error()> peer_identities::store(disk& files) {
+  has_changed_ = false;
+  builder<schema::KnownNodes> all;
+  write(*all);
+  return [&files, path = path_, content = all.finish().content()] { return write_in_place(files, path, content); };
+}
+
+caf::error peer_identities::store_now(disk& files) {
+  auto failure = store(files)();
+  if (!failure)
+    stored(revision_);
+  return failure;
 }
 
 void peer_identities::write(schema::KnownNodes::Builder to) const {
   auto list = to.initNodes(static_cast<unsigned>(peers_.size()));
   unsigned i = 0;
   for (auto& [node, known] : peers_) {
-    list[i].setNode(node);
-    list[i].setStart(known.latest.number);
-    list[i].setRecord(known.latest.record);
-    list[i++].setToken(known.token);
+    auto written = list[i++];
+    written.setId(node);
+    written.setNode(known.name);
+    written.setToken(known.token);
+    written.setStart(known.seen.number);
+    written.setRecord(known.seen.record);
+    written.initReported().setNumber(known.reported.number);
+    written.getReported().setRecord(known.reported.record);
+    written.setHasVotedAsCopy(known.has_voted_as_copy);
   }
 }
 
-block_ptr peer_identities::content() const {
-  builder<schema::KnownNodes> all;
-  write(*all);
-  return all.finish().content();
-}
-
-peer_identities::tokens tokens_of(schema::KnownNodes::Reader source) {
-  peer_identities::tokens all;
-  for (auto node : source.getNodes())
-    all.emplace(node.getNode().cStr(), peer_identities::directory{node.getToken(), node.getStart()});
+peer_identities::entries entries_of(schema::KnownNodes::Reader source, const configurations& members) {
+  peer_identities::entries all;
+  for (auto node : source.getNodes()) {
+    std::string name = node.getNode().cStr();
+    auto* named = node.getId() != 0 || members.empty() ? nullptr : members.latest().find(name);
+    if (auto id = named ? named->id : node.getId(); id != 0)
+      all[id] = {name,
+                 node.getToken(),
+                 {node.getStart(), node.getRecord()},
+                 {node.getReported().getNumber(), node.getReported().getRecord()},
+                 node.getHasVotedAsCopy()};
+  }
   return all;
 }
 
@@ -139,24 +166,27 @@ void write(const directory_history& source, capnp::List<schema::Start>::Builder 
   }
 }
 
-bool is_remembered(const node_description& described) {
-  return described.has("acceptor") || described.has("leader");
-}
-
-std::string replaced_directory_error(const peer_identities::difference& mismatch) {
-  return fmt::format(
-    "the data directory of node '{}' was wiped or replaced (token={:016x} expected={:016x}). The node has lost its "
-    "promises and votes, so acknowledged writes could be lost if it took part. Put its original data directory back "
-    "unchanged (not a backup), or replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} "
-    "NAME",
-    mismatch.node, mismatch.reported, mismatch.known, mismatch.node);
+std::string replaced_directory_error(const std::string& node, uint64_t found_token, uint64_t expected_token) {
+  return fmt::format("the data directory of node '{0}' was wiped or replaced (token={1:016x} expected={2:016x}). The node has "
+                     "lost its promises and votes, so acknowledged writes could be lost if it took part. Put its original data "
+                     "directory back unchanged (not a backup), or replace the node: start it with an empty directory and --join, "
+                     "then run synod-ctl replace-node {0}",
+                     node, found_token, expected_token);
 }
 
 std::string older_copy_error(const std::string& node) {
-  return fmt::format("the data directory of node '{}' is an older copy: the node has run with another copy since. Acknowledged "
-                     "writes could be lost if it took part. Put the latest directory back. If that is lost or also refused, "
-                     "replace the node: start a node with a new name and --join, then run synod-ctl replace-node {} NAME",
-                     node, node);
+  return fmt::format(
+    "the data directory of node '{0}' is an older copy: the node has run with another copy since. Acknowledged "
+    "writes could be lost if it took part. Put the latest directory back. If that is lost and a majority still "
+    "runs, start the node with an empty directory and --join, then run synod-ctl replace-node {0}. Without a "
+    "majority, keep all directories, stop all nodes, and run synod-ctl restore with the directories of all nodes",
+    node);
+}
+
+std::string voting_copy_error(const std::string& node) {
+  return fmt::format("node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "
+                     "lost; run synod-ctl compare-states, check the data, and replace the node (synod-ctl replace-node {0})",
+                     node);
 }
 
 } // namespace synod

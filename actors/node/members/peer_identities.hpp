@@ -4,14 +4,13 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/messages/log.capnp.h"
-#include "synod/messages/message.hpp"
 
-#include <cstdint>
+#include <compare>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 namespace synod {
 
@@ -21,102 +20,131 @@ struct directory_history {
     /// The incarnation in the upper half, so that later starts have higher numbers; random in the lower half.
     uint64_t number = 0;
     uint64_t record = 0; ///< the last record of the acceptor's log at this start
+
+    auto operator<=>(const start&) const = default;
   };
+
   static constexpr size_t max_starts = 1000;
 
   std::vector<start> starts; ///< the most recent starts, oldest first
   uint64_t record = 0;       ///< the last record of the log that is known to be durable
 
+  /// Returns the number of the latest start, or 0 if there is none.
+  uint64_t current() const { return starts.empty() ? 0 : starts.back().number; }
+
   /// Returns whether this history includes the start `seen.number`, and the log reached `seen.record` before the next start. Once
   /// `starts` is full, an unknown start may have been dropped. It is then accepted if `seen.record` is at most the oldest start's
   /// record.
   bool contains(start seen) const;
+
+  /// Returns whether the acceptor has certainly promised or voted after this history departed from the one that has `missing`.
+  bool has_written_without(start missing) const;
 };
 
-/// Durably remembers the token of each peer's data directory, as first learned from that peer or from a third node. A peer that
-/// later presents another token has lost its promises and votes. Such a peer must be refused, because otherwise a majority could
-/// decide a slot a second time.
+/// Durably remembers the data directories of other nodes, by node id. A peer that presents another token has lost its promises
+/// and votes. Such a peer must be refused, because otherwise a majority could decide a slot a second time.
 ///
-/// An older copy of a directory has the right token, and is detected by two other values. The peer's latest start is stored
-/// before any of its messages is accepted. The last durable record of its log is stored every second.
+/// An older copy of a directory has the right token, but its history lacks a start or a record that some node has seen. A peer's
+/// start is stored before any of its messages is accepted. The last durable record of its log is stored every second. Reports of
+/// third nodes are kept apart from this node's own evidence, because a third node may have accepted a copy.
 ///
-/// Two cases go undetected: a copy that lacks only the last second, and a wiped node while all nodes that knew it are down.
+/// Two cases go undetected: a copy that lacks only the last second, and a wiped or older directory while all nodes that know
+/// better are down.
 ///
 /// Stored in the file `nodes` of the data directory, as a durable message (schema::KnownNodes) that is written in place. The file
-/// has one entry for each peer with an acceptor or a leader.
+/// has one entry for each present or former member with an acceptor or a leader.
 class peer_identities {
 public:
   static constexpr const char* file_name = "nodes";
 
-  /// The token of a node's data directory and the number of the node's latest start that is known; 0 if none is.
-  struct directory {
-    directory(uint64_t of_token, uint64_t in_start = 0) : token{of_token}, start{in_start} {}
-    bool operator==(const directory&) const = default;
-    uint64_t token;
-    uint64_t start;
+  struct entry {
+    std::string name;
+    uint64_t token = 0;
+    directory_history::start seen{};     ///< the latest start that this node has accepted, with its last known durable record
+    directory_history::start reported{}; ///< the latest other start that a third node has accepted
+    bool has_voted_as_copy = false;      ///< an older copy has taken part, so acknowledged writes may have been lost
+
+    bool operator==(const entry&) const = default;
   };
-  using tokens = std::map<std::string, directory>; ///< by node name
 
-  /// Loads the file, or creates it if it does not exist. Blocks.
-  caf::error open(disk& files, const std::filesystem::path& directory);
+  using entries = std::map<node_id, entry>;
 
-  /// A node whose reported token differs from the remembered one.
-  struct difference {
-    std::string node;
-    uint64_t known;
-    uint64_t reported;
-  };
-  /// Returns the first node whose token differs from the remembered one, or `nullopt` if there is none.
-  std::optional<difference> differs(const tokens& reported) const;
-  /// Returns whether `history` lacks a start of that node that this node has seen, or a record of an earlier start. The peer
-  /// itself checks the records of its current start, because they may advance while a hello is in flight.
-  bool is_older_copy(const std::string& node, const directory_history& history) const;
-  /// Returns whether all these identities are stored durably. If not, `remember` them before any role talks to these nodes.
-  bool has(const tokens& reported) const;
+  /// Loads the file, or creates it if it does not exist. Entries without an id get it from `members`. Blocks.
+  caf::error open(disk& files, const std::filesystem::path& directory, const configurations& members = {});
 
-  /// Adds the identities and returns a disk job that stores them. A known token never changes. The job may outlive this object.
-  /// Run jobs in the order of their creation.
-  std::function<caf::error()> remember(disk& files, const tokens& reported);
-  /// Marks the identities as durable. Call it after the job from `remember` has succeeded.
-  void remembered(const tokens& reported);
-  /// Calls `remember`, runs its job and calls `remembered`. Blocks.
-  caf::error remember_now(disk& files, const tokens& reported);
-  /// Notes `latest.record` as the last durable record of the peer's log. Does nothing unless `latest.number` is the peer's latest
-  /// known start.
-  void note_record(const std::string& node, directory_history::start latest);
-  /// Returns a disk job that stores the noted records, or null if none has changed.
-  std::function<caf::error()> remember_records(disk& files);
+  const entries& all() const { return peers_; }
 
-  tokens all() const;
+  /// Returns the node's entry, or null if there is none.
+  const entry* find(node_id node) const;
+
+  /// Returns whether `history` lacks a known start of that node, or a record of an earlier start. The peer itself checks the
+  /// records of its current start, because they may advance while a hello is in flight.
+  bool is_older_copy(node_id node, const directory_history& history) const;
+
+  // -- learning: a known token never changes, and calls with another token do nothing ----------------------------------------
+
+  /// Notes a start that the node itself has presented. Requires that its history is no older copy.
+  void accept(node_id node, const std::string& name, uint64_t token, uint64_t start);
+
+  /// Notes a third node's entry. Returns whether it has a start or a record that the node must still be checked against.
+  bool add_report(node_id node, const entry& reported);
+
+  /// Notes the last durable record of the peer's log. Does nothing unless this node has accepted the start `latest.number`.
+  void note_record(node_id node, directory_history::start latest);
+
+  void note_voting_copy(node_id node, uint64_t token);
+
+  // -- storing --------------------------------------------------------------------
+
+  /// Counts the changes that must be durable before any role talks to the peer: all except records and reported starts.
+  uint64_t revision() const { return revision_; }
+  bool is_durable() const { return durable_revision_ == revision_; }
+
+  /// Returns whether anything has changed since the last call of `store`.
+  bool has_changed() const { return has_changed_; }
+
+  /// Returns a disk job that stores all entries. The job may outlive this object. Run jobs in the order of their creation.
+  std::function<caf::error()> store(disk& files);
+
+  /// Call it after a job from `store` has succeeded, with the revision at the job's creation.
+  void stored(uint64_t revision) { durable_revision_ = revision; }
+
+  /// Calls `store`, runs its job and calls `stored`. Blocks.
+  caf::error store_now(disk& files);
+
   void write(schema::KnownNodes::Builder to) const;
 
   directory_history own; ///< this node's own history, for its hellos
 
 private:
-  struct peer_entry {
-    uint64_t token = 0;
-    directory_history::start latest; // the latest known start, with its last known durable record
-    bool is_durable = false;
-  };
-
-  block_ptr content() const;
+  entry* find_or_add(node_id node, const std::string& name, uint64_t token);
+  void add_revision();
 
   std::filesystem::path path_;
-  std::map<std::string, peer_entry> peers_;
-  bool has_new_records_ = false;
+  entries peers_;
+  uint64_t revision_ = 0;
+  uint64_t durable_revision_ = 0;
+  bool has_changed_ = false;
 };
 
 /// Returns whether peers track this node's data directory. Only acceptors and leaders have state whose loss breaks safety.
-bool is_remembered(const node_description& described);
+bool is_remembered(const auto& node) {
+  return node.has("acceptor") || node.has("leader");
+}
 
-peer_identities::tokens tokens_of(schema::KnownNodes::Reader source);
+/// Returns the entries by id. Entries without an id get it from the latest configuration of `members`, or are dropped.
+peer_identities::entries entries_of(schema::KnownNodes::Reader source, const configurations& members = {});
 
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record);
 void write(const directory_history& source, capnp::List<schema::Start>::Builder to);
 
 /// The error text for a node whose data directory was wiped or replaced.
-std::string replaced_directory_error(const peer_identities::difference& mismatch);
+std::string replaced_directory_error(const std::string& node, uint64_t found_token, uint64_t expected_token);
+
 /// The error text for a node with an older copy of its data directory.
 std::string older_copy_error(const std::string& node);
+
+/// The problem text for a node that has taken part with an older copy of its data directory.
+std::string voting_copy_error(const std::string& node);
 
 } // namespace synod

@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <iomanip>
 #include <set>
 #include <sstream>
 #include <string_view>
@@ -78,6 +79,21 @@ std::string without_members(const std::string& shared_settings) {
   auto lines = lines_of(shared_settings);
   std::erase_if(lines, [](auto& line) { return line.starts_with(member_line_begin); });
   return joined(lines);
+}
+
+std::vector<member> members_in(const std::string& shared_settings) {
+  std::vector<member> all;
+  for (auto& line : lines_of(shared_settings)) {
+    std::istringstream words{line};
+    member node;
+    if (std::string word;
+        line.starts_with(member_line_begin) && words >> word >> node.id >> word >> std::quoted(node.name, '\'') >> word) {
+      while (words >> word)
+        node.roles.push_back(word);
+      all.push_back(std::move(node));
+    }
+  }
+  return all;
 }
 
 std::string origin_in(const std::string& shared_settings) {

@@ -22,6 +22,9 @@ std::string shared_settings_of(const cluster& config);
 /// - A restarted acceptor must honour every lease that it may have granted.
 std::string without_members(const std::string& shared_settings);
 
+/// Returns the members in these settings, with their Paxos roles and without addresses.
+std::vector<member> members_in(const std::string& shared_settings);
+
 /// Returns the origin (`cluster::origin`) in these settings, or an empty string if the cluster was not restored.
 std::string origin_in(const std::string& shared_settings);
 

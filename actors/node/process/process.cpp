@@ -79,37 +79,22 @@ uint64_t resident_bytes() {
 /// The real clocks, disk, sockets and log for the roles of one node.
 class process::local_environment : public environment {
 public:
-  local_environment(process& in, const node_description& self)
-    : process_{in}, self_{self}, log_{make_logger(self.name, in.options_.log_level, in.options_.log_json)} {}
+  local_environment(process& in, node_start prepared)
+    : start{std::move(prepared)},
+      process_{in},
+      self_{start.self()},
+      log_{make_logger(self_.name, in.options_.log_level, in.options_.log_json)} {}
 
-  caf::error open(const std::filesystem::path& path, const node_description& self, const membership& members) {
-    data_directory::owner whose{process_.config_->name, self.name, self.id, shared_settings_of(*process_.config_),
-                                members.overrides_file()};
-    if (auto problem = synod::data_directory{}.check(files_, path, whose))
+  caf::error open() {
+    if (auto problem = start.check(files_))
       return problem;
-    if (auto problem = lock_.acquire(path))
+    if (auto problem = lock_.acquire(start.path()))
       return problem;
     // Check the ports before changing the directory, because another process may still be running as this node.
-    if (auto problem = check_ports(self))
+    if (auto problem = check_ports(self_))
       return problem;
-    if (auto problem = directory_.open(files_, path, whose, random()))
-      return problem;
-    if (auto problem = known->open(files_, path))
-      return problem;
-    return members.needs_storing() ? members.remember(files_, path)() : caf::error{};
+    return start.open(files_, random());
   }
-  /// Call it after all roles have started.
-  caf::error seal(const std::vector<std::string>& roles, uint64_t record) {
-    if (auto problem = directory_.seal(files_, roles))
-      return problem;
-    if (auto problem = directory_.add_start(files_, random(), record))
-      return problem;
-    known->own = directory_.history();
-    return caf::none;
-  }
-  uint32_t incarnation() const { return directory_.incarnation(); }
-  uint64_t token() const { return directory_.token(); }
-  bool has_stored(const std::string& role) const { return directory_.has_stored(role); }
 
   caf::actor_system& system() override { return process_.system_; }
 
@@ -126,7 +111,7 @@ public:
 
   uint64_t random() override { return process_.random(); }
   disk& files() override { return files_; }
-  const std::filesystem::path& data_directory() const override { return directory_.path(); }
+  const std::filesystem::path& data_directory() const override { return start.path(); }
 
   caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override {
     auto& tables = process_.config_->role_options;
@@ -168,7 +153,7 @@ public:
     ::_exit(status);
   }
 
-  const std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
+  node_start start;
   std::optional<endpoint> clients_at;
   uint64_t open_files = 0; // this node's share of the limit
 
@@ -177,7 +162,6 @@ private:
   const node_description& self_;
   std::shared_ptr<spdlog::logger> log_;
   directory_lock lock_;
-  synod::data_directory directory_;
   local_disk files_{&loop_scheduler::of(process_.system_)};
 };
 
@@ -192,14 +176,11 @@ uint64_t process::random() {
   return random_();
 }
 
-caf::error process::start(const node_description& self, const std::filesystem::path& directory, bool connects,
-                          const membership& known_members, const std::shared_ptr<const cluster>& file) {
-  auto members = known_members;
-  if (members.empty())
-    members.begin(*config_);
+caf::error process::start(node_start prepared, bool connects) {
   auto& started = nodes_.emplace_back();
-  started.self = &self;
-  started.environment = std::make_shared<local_environment>(*this, self);
+  started.environment = std::make_shared<local_environment>(*this, std::move(prepared));
+  auto& start = started.environment->start;
+  auto& self = *(started.self = &start.self());
   started.environment->open_files = max_open_files() / (connects ? 1 : config_->nodes.size());
   auto& loop = loop_scheduler::of(system_);
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
@@ -212,41 +193,33 @@ caf::error process::start(const node_description& self, const std::filesystem::p
       return invalid_input(text_of(problem));
     credentials_->start_polling();
   }
-  if (auto problem = started.environment->open(directory, self, members))
+  if (auto problem = started.environment->open())
     return problem;
-  identity who{config_, self.id, started.environment->incarnation()};
+  identity who{config_, self.id, start.directory().incarnation()};
   started.roles.push_back({actor_directory_name, spawn_actor_directory(known_, started.environment, self.id)});
   remote_actors actors{started.roles.back().handle, self.id};
   for (auto& name : self.roles)
     if (auto problem = start_role(started, name, who, actors))
       return with_context(fmt::format("node {}: role {} failed to start", self.name, name), problem);
-  if (auto problem = started.environment->seal(self.roles, started.record))
+  if (auto problem = start.seal(started.environment->files(), random(), started.record))
     return problem;
   started.environment->log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}",
-                                  release_version, self.name, self.id, config_->name, started.environment->incarnation(),
-                                  fmt::join(self.roles, ","), directory.string());
+                                  release_version, self.name, self.id, config_->name, start.directory().incarnation(),
+                                  fmt::join(self.roles, ","), start.path().string());
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
     if (auto& why = loop.ring().problem())
       log->info("io_uring cannot be used here, so a thread writes the acceptor's log: {}", *why);
   }});
-  if (auto differs = members.contradiction(file ? *file : *config_))
-    started.environment->log().warn("{}; using the decided configuration instead of the cluster file", *differs);
-  for (auto& address_mismatch : members.address_mismatches(file ? *file : *config_, self.id))
-    started.environment->log().warn("{}", address_mismatch);
-  node::options options;
-  options.file = file ? file : config_;
-  options.members = members;
-  options.directory = directory;
+  for (auto& warning : start.warnings())
+    started.environment->log().warn("{}", warning);
+  auto options = start.node_options();
   options.leave = options_.leave;
   options.report_status = options_.report_status;
-  options.self = self.id;
   options.roles = started.roles;
   options.connects = connects;
-  options.token = started.environment->token();
-  options.make_connector = [this, &self](const std::string& peer) {
+  options.links.make_connector = [this, &self](const std::string& peer) {
     return spawn_connector(system_, credentials_->keys(), self.name, peer);
   };
-  options.known = started.environment->known;
   options.host = started.environment.get();
   options.files = &started.environment->files();
   options.seed = random();
@@ -270,7 +243,7 @@ caf::error process::start_role(hosted_node& of, const std::string& name, const i
   caf::expected<caf::actor> spawned{caf::sec::runtime_error};
   try {
     spawned = known_.role(name)->spawn(
-      {own_identity, config_->options_of(name), of.environment, of.environment->has_stored(name), actors});
+      {own_identity, config_->options_of(name), of.environment, of.environment->start.directory().has_stored(name), actors});
   } catch (...) {
     return caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
   }
@@ -335,17 +308,18 @@ caf::error process::introduce() {
 
 /// Checks and stores the identity of `other`, as the hello does between processes.
 caf::error process::check_identity(hosted_node& one, const hosted_node& other) {
-  auto& known = *one.environment->known;
   if (!is_remembered(*other.self))
     return caf::none;
-  auto& history = other.environment->known->own;
-  peer_identities::tokens reported{{other.self->name, {other.environment->token(), history.starts.back().number}}};
-  auto differs = known.differs(reported);
-  if (differs || known.is_older_copy(other.self->name, history))
-    return invalid_input(differs ? replaced_directory_error(*differs) : older_copy_error(other.self->name));
-  if (auto problem = known.remember_now(one.environment->files(), reported))
-    return runtime_failure(text_of(problem));
-  return caf::none;
+  auto& known = one.environment->start.known();
+  auto& history = other.environment->start.known().own;
+  auto token = other.environment->start.directory().token();
+  if (auto* entry = known.find(other.self->id); entry && entry->token != token)
+    return invalid_input(replaced_directory_error(other.self->name, token, entry->token));
+  if (known.is_older_copy(other.self->id, history))
+    return invalid_input(older_copy_error(other.self->name));
+  known.accept(other.self->id, other.self->name, token, history.current());
+  auto problem = known.store_now(one.environment->files());
+  return problem ? runtime_failure(text_of(problem)) : caf::error{};
 }
 
 std::optional<endpoint> process::clients_at(const node_description& node) const {

@@ -1,7 +1,7 @@
 // Hosts one node (synod-node) or several nodes (synod-dev) in an operating system process.
 #pragma once
 
-#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/members/node_start.hpp"
 #include "synod/actors/node/process/credentials.hpp"
 #include "synod/actors/node/transport/listener.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
@@ -35,10 +35,10 @@ public:
   process(const registry& known, std::shared_ptr<const cluster> config, options opts);
   ~process();
 
-  /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. `members` holds
-  /// the known configurations and `file` the unmodified cluster file; both default to the constructor's `config`.
-  caf::error start(const node_description& self, const std::filesystem::path& directory, bool connects,
-                   const membership& members = {}, const std::shared_ptr<const cluster>& file = nullptr);
+  /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. The node's
+  /// cluster must be the constructor's `config`.
+  caf::error start(node_start prepared, bool connects);
+
   /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
   caf::error publish();
   /// Gives the nodes of this process each other's role handles. Fails if a data directory was wiped or is an older copy.

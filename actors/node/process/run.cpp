@@ -228,16 +228,6 @@ void print_dev_banner(const process& running, const cluster& config, const std::
   std::cout << "Ctrl-C stops the cluster." << std::endl;
 }
 
-/// Returns whether the directory has a role's folder. Files do not count, because a failed start may have left them.
-bool has_run(const fs::path& directory) {
-  std::error_code missing;
-  fs::directory_iterator all{directory, missing};
-  return !missing && std::any_of(begin(all), end(all), [](auto& entry) {
-    std::error_code gone;
-    return entry.is_directory(gone) && entry.path().filename() != "lost+found";
-  });
-}
-
 /// Sets `config.origin` from the nodes' data directories. Returns an error text if their origins differ, or `nullopt`.
 std::optional<std::string> find_origin(cluster& config, const fs::path& all) {
   local_disk files;
@@ -255,9 +245,9 @@ std::optional<std::string> find_origin(cluster& config, const fs::path& all) {
 }
 
 /// Waits until a member answers. Meanwhile the service counts as started, because the boot would otherwise wait too.
-caf::expected<join_info> wait_to_join(const cluster& file, const std::string& name) {
+caf::expected<message<schema::Hello>> wait_to_join(const cluster& file, const std::string& name) {
   std::map<std::string, std::chrono::steady_clock::time_point> next_warnings; // by member
-  return fetch_join_info(file, name, [&](const node_description& member, const std::string& why) {
+  return wait_for_hello(file, name, [&](const node_description& member, const std::string& why) {
     auto text = fmt::format("waiting to join: cannot reach node {} at {}: {}", member.name, to_string(member.address), why);
     notify_service_manager("READY=1\nSTATUS=" + text);
     feed_watchdog();
@@ -271,8 +261,8 @@ caf::expected<join_info> wait_to_join(const cluster& file, const std::string& na
 /// Reports that a removed node cannot start. Returns the exit status. A service that stays enabled must not fail at each boot.
 int report_removed(const std::string& name, const fs::path& directory) {
   auto text =
-    fmt::format("{}: node '{}' was removed from the cluster and has left. To add this host again, start a node with a new "
-                "name, another data directory and --join",
+    fmt::format("{}: node '{}' was removed from the cluster and has left. To add this host again, start the node with an "
+                "empty data directory and --join",
                 directory.string(), name);
   if (!has_service_manager())
     return bad_arguments(text);
@@ -281,30 +271,13 @@ int report_removed(const std::string& name, const fs::path& directory) {
   return exit_status::clean;
 }
 
-/// Returns the configurations with which the node starts: the stored `members`, else a member's (--join), else the cluster
-/// file's. Also sets `file.origin`.
-caf::expected<membership> known_members(cluster& file, const node_program_options& options, membership members) {
+/// Reads the data directory. A node that joins then waits for a member.
+caf::error prepare(node_start& start, const node_program_options& options) {
   local_disk files;
-  auto& name = options.node;
-  file.origin = data_directory::origin_of(files, options.data_directory);
-  if (auto differs = members.role_mismatch(file, file.find(name)->id))
-    return caf::make_error(caf::sec::invalid_argument, *differs);
-  if (!members.empty())
-    return members;
-  auto is_initial_member = has_run(options.data_directory) || data_directory::is_sealed(files, options.data_directory);
-  if (options.joins && is_initial_member)
-    print_warning("--join is ignored, because the data directory belongs to an initial member of a cluster; data-dir="
-                  + options.data_directory);
-  if (!options.joins || is_initial_member) {
-    members.begin(file);
-    return members;
-  }
-  auto reported = wait_to_join(file, name);
-  if (!reported)
-    return reported.error();
-  file.origin = reported->origin;
-  members.join(std::move(reported->all));
-  return members;
+  if (auto problem = start.load(files, options.joins); problem || !start.must_join())
+    return problem;
+  auto hello = wait_to_join(*start.config(), options.node);
+  return hello ? start.join(**hello, std::random_device{}()) : hello.error();
 }
 
 } // namespace
@@ -337,11 +310,11 @@ int run_node(const registry& known, int argc, char** argv) {
     return bad_arguments("unknown node '" + name + "': " + options.config_file + " has " + names);
   }
   raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"));
-  auto members = known_members(*config, options, std::move(stored));
-  if (!members)
-    return bad_arguments(text_of(members.error()));
-  auto file = std::make_shared<const cluster>(std::move(*config));
-  auto shared = std::make_shared<const cluster>(members->now(*file, file->find(name)->id));
+  node_start start{std::make_shared<const cluster>(std::move(*config)), name, options.data_directory};
+  if (auto problem = prepare(start, options))
+    return bad_arguments(text_of(problem));
+  auto shared = start.config();
+  auto& self = start.self();
   auto& running = *new process{known,
                                shared,
                                {options.log_level,
@@ -350,13 +323,12 @@ int run_node(const registry& known, int argc, char** argv) {
                                 [](const std::string& text) { notify_service_manager("STATUS=" + text); },
                                 [] { ::kill(::getpid(), SIGTERM); },
                                 feed_watchdog}};
-  auto problem = running.start(*shared->find(name), options.data_directory, true, *members, file);
+  auto problem = running.start(std::move(start), true);
   if (!problem)
     problem = running.publish();
   if (problem)
     flush_and_exit(report_error(problem)); // Skip the shutdown: a role that failed to start may have left actors that never stop.
   signal.mark_started(running);
-  auto& self = *shared->find(name);
   std::cout << "ready node=" << self.name;
   if (auto clients = running.clients_at(self))
     std::cout << " resp=" << to_string(*clients);
@@ -398,7 +370,7 @@ int run_dev(const registry& known, int argc, char** argv) {
   auto& running = *new process{known, shared, {options.log_level, options.log_json, remove_temporary_directory}};
   caf::error problem;
   for (uint32_t i = 0; i < shared->nodes.size() && !problem; ++i)
-    problem = running.start(shared->nodes[i], fs::path{options.data_directory} / shared->nodes[i].name, false);
+    problem = running.start({shared, shared->nodes[i].name, fs::path{options.data_directory} / shared->nodes[i].name}, false);
   if (!problem)
     problem = running.introduce();
   if (!problem)

@@ -143,8 +143,8 @@ caf::error data_directory::check_identity(disk& files, const std::vector<std::st
   if (auto differs = change_since(original, now))
     return wrong_directory(
       "was created with \"" + differs->first + "\", but the cluster file says \"" + differs->second
-      + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. Only synod-ctl changes "
-        "members; a node that missed such a change must start with its previous member list");
+      + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. To change the "
+        "roles acceptor, leader or replica, replace the node (synod-ctl replace-node)");
   is_identity_current_ = known.getSharedSettings() == owner_.shared_settings.c_str();
   token_ = known.getToken();
   for (auto name : known.getRequiredEntries())

@@ -111,7 +111,7 @@ void invariants::leaves(uint32_t node) {
 }
 
 void invariants::fail(std::string invariant, std::string what) {
-  if (broken_)
+  if (broken_ || (is_suspended_ && invariant != "scenario"))
     return;
   trace_.record(timeline_.now(), "BROKEN: {}: {}", invariant, what);
   trace_.stop(); // Later events are only consequences of the violation.

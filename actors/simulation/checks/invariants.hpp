@@ -33,6 +33,7 @@ struct violation {
 /// - "truncated": acceptors truncate only slots that enough replicas hold durably.
 /// - "lease": a leader that holds a lease knows every chosen slot.
 /// - "members": each slot uses the configuration that applies to it, and a removed node stays while it is needed.
+/// - "identities": a wiped or copied data directory never takes part, and a node with its latest directory is never stopped.
 /// - "log time": log time follows the true time.
 /// - "one state": all replicas reach the same state.
 /// - "bounds": queues stay within their limits.
@@ -61,6 +62,10 @@ public:
   void check_end();
 
   void fail(std::string invariant, std::string text);
+
+  /// Ignores all further violations except false claims of a scenario. For stories in which an operator's mistake loses data.
+  void suspend() { is_suspended_ = true; }
+
   const std::optional<violation>& broken() const { return broken_; }
 
   const reference& expected() const { return reference_; }
@@ -179,6 +184,7 @@ private:
   int64_t last_proposed_ms_ = 0;   // the latest `proposed_ms` of a slot for which a leader sent a batch
   uint64_t max_message_bytes_ = 0; // bytes of the largest p2a or forwarded request
   uint64_t machine_count_ = 0;     // number of state machines observed so far
+  bool is_suspended_ = false;
   std::optional<violation> broken_;
 };
 

@@ -1,1 +1,7 @@
-synod_sources(synod_simulation nemesis.cpp)
+synod_sources(synod_simulation
+  change_command.cpp
+  clones.cpp
+  nemesis.cpp
+  nemesis_copies.cpp
+  nemesis_members.cpp
+)

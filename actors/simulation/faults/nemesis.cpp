@@ -1,7 +1,5 @@
 #include "synod/actors/simulation/faults/nemesis.hpp"
 
-#include "synod/actors/node/members/change.hpp"
-
 #include <algorithm>
 
 namespace synod::simulation {
@@ -25,8 +23,8 @@ nemesis::nemesis(run_context& context, std::vector<simulated_host*> hosts, size_
 
 void nemesis::start() {
   auto& drawn = context_.drawn;
-  for (uint32_t i = 0; i < participants_; ++i)
-    for (uint32_t j = 0; j < participants_; ++j) {
+  for (uint32_t i = 0; i < context_.net->participants(); ++i)
+    for (uint32_t j = 0; j < context_.net->participants(); ++j) {
       auto& link = context_.net->between(i, j);
       link.latency = drawn.latency;
       link.jitter = drawn.jitter;
@@ -38,11 +36,14 @@ void nemesis::start() {
   start_disk_faults();
   start_host_faults();
   start_membership_changes();
+  start_copies();
 }
 
 void nemesis::stop() {
   stopped_ = true;
   context_.tracer.record(context_.time.now(), "FAULTS STOP");
+  end_rollback();
+  stop_clones();
   for (auto& [from, to] : std::exchange(cuts_, {}))
     context_.net->repair(from, to);
   for (uint32_t i = 0; i < participants_; ++i)
@@ -364,9 +365,9 @@ bool nemesis::can_lose_disk(uint32_t node) const {
     return all.size() > (all.contains(context_.drawn.config->nodes[node].id) ? 1 : 0);
   };
   auto acceptors = context_.drawn.config->nodes_with("acceptor").size();
-  return acceptors >= 3 && rest_has("leader") && rest_has("replica") && (!hosts_[node]->has("gateway") || rest_has("gateway"))
-         && std::all_of(hosts_.begin(), hosts_.end(), [&](auto* host) {
-              return !host->has_lost_its_disk() && (host == hosts_[node] || host->knows(*hosts_[node]));
+  return !latest_directory_ && acceptors >= 3 && rest_has("leader") && rest_has("replica")
+         && (!hosts_[node]->has("gateway") || rest_has("gateway")) && std::all_of(hosts_.begin(), hosts_.end(), [&](auto* host) {
+              return !host->has_lost_its_disk() && (host == hosts_[node] || host->evidence_of(*hosts_[node]));
             });
 }
 
@@ -416,53 +417,6 @@ void nemesis::drift(uint32_t node, random_stream& random) {
   for (auto* host : hosts_)
     if (auto beyond = int64_t{context_.drawn.options.drift_beyond}; beyond > 0)
       host->set_rate(host->leads() ? true_rate / beyond : true_rate * beyond);
-}
-
-void nemesis::start_membership_changes() {
-  every(fault::members, stream(fault::members).of<seconds>({seconds{3}, seconds{8}}),
-        [this](auto& random) { change_members(random); });
-}
-
-/// Adds, removes or replaces a node as an operator would: a majority must be reachable, and a new node must have caught up.
-/// Changes may overlap.
-void nemesis::change_members(random_stream& random) {
-  auto* origin = hosts_[random.below(hosts_.size())];
-  auto out = origin->slot_out();
-  if (!origin->alive() || !origin->has_started() || !out)
-    return;
-  auto& now = origin->members().all().latest();
-  node_set reached;
-  for (auto* host : hosts_)
-    if (host->alive() && host->has_started())
-      reached.insert(host->id());
-  std::vector<member> joined;
-  for (uint32_t i = 0; i < hosts_.size(); ++i) {
-    auto& target = *hosts_[i];
-    if (context_.drawn.joins(i) && reached.contains(target.id()) && !origin->members().all().knows(target.id())
-        && !now.find(target.id()) && target.slot_out().value_or(0) + 256 > *out && random.below(4) > 0)
-      joined.push_back({target.id(), target.name(), "127.0.0.1", 1, context_.drawn.config->nodes[i].roles, now.number() + 1});
-  }
-  auto next = now.nodes();
-  auto kind = random.below(3);
-  auto removed = now.removed();
-  if (kind != 0 && !next.empty()) {
-    auto which = next.begin() + static_cast<long>(random.below(next.size()));
-    removed.insert(which->id);
-    next.erase(which);
-  }
-  if (kind != 1 && !joined.empty())
-    next.push_back(joined[random.below(joined.size())]);
-  configuration made{now.number() + 1, std::move(next), std::move(removed)};
-  auto serves = [](auto& description) { return description.has("gateway"); }; // Clients need a gateway.
-  if (std::any_of(now.nodes().begin(), now.nodes().end(), serves)
-      && std::none_of(made.nodes().begin(), made.nodes().end(), serves))
-    return;
-  if (has(fault::clock) && made.acceptors().size() < 3)
-    return; // A majority of the acceptors' clocks must be correct.
-  if (made.nodes() == now.nodes() || check_successor(made, now) || missing_quorum(made, reached))
-    return;
-  context_.tracer.record(context_.time.now(), "{} PROPOSES configuration {}", origin->name(), made.number());
-  origin->propose(made);
 }
 
 } // namespace synod::simulation

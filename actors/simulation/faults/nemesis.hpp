@@ -1,6 +1,7 @@
 // Fault injection.
 #pragma once
 
+#include "synod/actors/simulation/faults/change_command.hpp"
 #include "synod/actors/simulation/world/simulated_host.hpp"
 
 namespace synod::simulation {
@@ -17,6 +18,9 @@ public:
   void restart(const std::vector<uint32_t>& nodes);
   /// Starts all nodes that are down.
   void start_all();
+
+  /// Returns the progress report of an operator's command that has not ended, or `nullopt` if there is none.
+  std::optional<std::string> waiting_command() const;
 
   uint64_t faults() const { return faults_; }
 
@@ -40,9 +44,7 @@ private:
   bool is_only_acceptor(uint32_t node) const;
   bool can_lose_disk(uint32_t node) const;
   void start_host_faults();
-  void start_membership_changes();
   void drift(uint32_t node, random_stream& random);
-  void change_members(random_stream& random);
 
   void cut(const std::vector<std::pair<uint32_t, uint32_t>>& links, duration length, bool holds, const char* why);
   void partition(random_stream& random);
@@ -53,6 +55,22 @@ private:
   void stop_node(uint32_t node, simulated_host::stop_mode how, duration length);
   void start_node(uint32_t node);
 
+  // nemesis_members.cpp
+  void start_membership_changes();
+  void change_members(random_stream& random);
+  void reuse_name(random_stream& random);
+  void run_command(random_stream& random, const std::string& words, simulated_host* leaving);
+  bool can_do_without(const simulated_host& leaving, const simulated_host* successor) const;
+  bool is_settled() const;
+  simulated_host* host_of(const member& node) const;
+
+  // nemesis_copies.cpp
+  void start_copies();
+  void roll_back(random_stream& random, uint32_t node, const simulated_disk::image& copy, uint64_t copied_start);
+  void end_rollback();
+  void start_clones(random_stream& random);
+  void stop_clones();
+
   run_context& context_;
   std::vector<simulated_host*> hosts_;
   std::vector<uint32_t> victims_; // the nodes that are not spared
@@ -62,6 +80,8 @@ private:
   uint64_t faults_ = 0;
   uint64_t clock_turns_ = 0;
   std::vector<std::pair<uint32_t, uint32_t>> cuts_;
+  std::vector<std::shared_ptr<change_command>> commands_;
+  std::optional<std::pair<uint32_t, simulated_disk::image>> latest_directory_; // of the node that runs an older copy
 };
 
 } // namespace synod::simulation

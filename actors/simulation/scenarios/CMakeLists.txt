@@ -1,5 +1,7 @@
 synod_sources(synod_simulation
+  member_scenarios.cpp
   scenario.cpp
   scenarios.cpp
   scripted_cluster.cpp
+  scripted_operator.cpp
 )

@@ -7,17 +7,30 @@ namespace synod::simulation {
 
 namespace {
 
-/// Returns three nodes with all roles in one data center.
+/// Returns the scenario's cluster in one data center.
 plan plan_of_scenario(const run_options& options, const registry& known) {
   plan fixed;
   fixed.options = options;
-  fixed.cluster_file = "cluster = \"scenario\"\n[acceptor]\nsegment-size = \"64KiB\"\n";
-  for (int i = 0; i < 3; ++i)
-    fixed.cluster_file += fmt::format("[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\nresp = \"{}\"\n"
-                                      "roles = [\"replica\", \"leader\", \"acceptor\", \"gateway\"]\n",
-                                      static_cast<char>('a' + i), i + 1, 7301 + i, 7201 + i);
-  fixed.config = fixed.initial_config =
-    std::make_shared<const cluster>(parse_cluster(fixed.cluster_file, options.story->name, known).value());
+  fixed.idle_hosts = fixed.clones = 3;
+  auto& shape = options.story->cluster;
+  auto members = shape.full_nodes + shape.witnesses;
+  auto parse = [&] {
+    return std::make_shared<const cluster>(parse_cluster(fixed.cluster_file, options.story->name, known).value());
+  };
+  fixed.cluster_file = fmt::format("cluster = \"scenario\"\n[acceptor]\nsegment-size = \"64KiB\"\n{}\n", shape.options);
+  for (unsigned i = 0; i < members + fixed.idle_hosts; ++i) {
+    if (i == members)
+      fixed.initial_config = parse();
+    if (i >= members)
+      fixed.joiners.push_back(i);
+    fixed.cluster_file +=
+      fmt::format("[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\n", static_cast<char>('a' + i), i + 1, 7301 + i);
+    fixed.cluster_file +=
+      i >= shape.full_nodes && i < members
+        ? "roles = [\"acceptor\"]\n"
+        : fmt::format("resp = \"{}\"\nroles = [\"replica\", \"leader\", \"acceptor\", \"gateway\"]\n", 7201 + i);
+  }
+  fixed.config = parse();
   fixed.clients = 1;
   fixed.latency = std::chrono::microseconds{200};
   fixed.jitter = fixed.latency / 4;
@@ -31,12 +44,16 @@ run_result run_scenario(const run_options& options, const registry& known, traci
   simulated_cluster world{plan_of_scenario(options, known), known, traced};
   scripted_cluster cluster{world};
   cluster.play(options.story->play);
-  run_result result{
-    .broken = world.checks->broken(), .last = world.tracer.last(), .faults = {}, .clients = 1, .acceptors = 3, .numbers = {}};
+  run_result result{.broken = world.checks->broken(),
+                    .last = world.tracer.last(),
+                    .faults = {},
+                    .clients = 1,
+                    .acceptors = static_cast<unsigned>(world.drawn.initial_config->nodes.size()),
+                    .numbers = {}};
   result.numbers.runs = 1;
   result.numbers.max_wait_ms =
     static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(cluster.longest_wait()).count());
-  for (auto& host : world.hosts)
+  for (auto& host : world.context.hosts)
     host->stop(simulated_host::stop_mode::quiet);
   return result;
 }

@@ -9,15 +9,26 @@ namespace synod::simulation {
 
 class scripted_cluster;
 
+/// The initial members of a scenario, named a, b, c, ... Three idle hosts for new nodes follow them.
+struct scenario_cluster {
+  unsigned full_nodes = 3;  ///< with all roles
+  unsigned witnesses = 0;   ///< with only an acceptor
+  const char* options = ""; ///< tables of the cluster file; `[acceptor]` is open at the start
+};
+
 /// A script of commands and faults with exact limits. The seed varies only the order of steps and the small delays, so the claim
 /// must hold for every seed. All invariants are checked too.
 struct scenario {
   const char* name;
   const char* claim;
   void (*play)(scripted_cluster& cluster);
+  scenario_cluster cluster{};
 };
 
 std::span<const scenario> scenarios();
+
+/// The parts of `scenarios` that have a file of their own.
+std::span<const scenario> member_scenarios();
 
 /// Runs `options.story` with `options.seed`. A false claim is reported as a violation of "scenario".
 run_result run_scenario(const run_options& options, const registry& known, tracing traced);

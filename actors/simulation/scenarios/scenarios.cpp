@@ -137,7 +137,13 @@ constexpr scenario all_scenarios[] = {
 } // namespace
 
 std::span<const scenario> scenarios() {
-  return all_scenarios;
+  static const auto all = [] {
+    std::vector<scenario> found;
+    for (auto part : {std::span<const scenario>{all_scenarios}, member_scenarios()})
+      found.insert(found.end(), part.begin(), part.end());
+    return found;
+  }();
+  return all;
 }
 
 } // namespace synod::simulation

@@ -35,7 +35,8 @@ void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
   for (auto& started : world_.hosts)
     started->start();
   for (node i = 0; i < world_.hosts.size(); ++i)
-    expect(i, "SET started yes", "OK");
+    if (host(i).has("gateway"))
+      expect(i, "SET started yes", "OK");
   // Each seed meets the timers of the roles at another moment.
   wait(random_stream{world_.drawn.options.seed, "script"}.between(std::chrono::seconds{3}, std::chrono::seconds{4}));
   earlier_elections_ = ballots_.size();
@@ -43,6 +44,11 @@ void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
   world_.tracer.record(now(), "THE SCRIPT STARTS");
   script(*this);
 } catch (const script_ended&) { // The violation is recorded.
+}
+
+simulated_host& scripted_cluster::host(node index) {
+  auto& all = world_.context.hosts;
+  return **std::find_if(all.begin(), all.end(), [index](auto* host) { return host->index() == index; });
 }
 
 void scripted_cluster::on_send(node from, const caf::message& content) {
@@ -128,8 +134,8 @@ void scripted_cluster::repair(node a, node b) {
 }
 
 void scripted_cluster::set_latency(duration one_way) {
-  for (uint32_t from = 0; from <= world_.hosts.size(); ++from)
-    for (uint32_t to = 0; to <= world_.hosts.size(); ++to) {
+  for (uint32_t from = 0; from < world_.net->participants(); ++from)
+    for (uint32_t to = 0; to < world_.net->participants(); ++to) {
       world_.net->between(from, to).latency = one_way;
       world_.net->between(from, to).jitter = one_way / 4;
     }

@@ -1,6 +1,8 @@
 // The words in which scenarios are written.
 #pragma once
 
+#include "synod/actors/simulation/faults/change_command.hpp"
+#include "synod/actors/simulation/faults/clones.hpp"
 #include "synod/actors/simulation/world/simulated_cluster.hpp"
 
 #include <functional>
@@ -15,7 +17,7 @@ namespace synod::simulation {
 /// claim or a broken invariant ends the script at once.
 class scripted_cluster : private participant, private tcp::client_end {
 public:
-  using node = uint32_t;    ///< an index into the cluster file
+  using node = uint32_t;    ///< the index of a host; a is 0
   using request = uint64_t; ///< a command in flight
 
   /// For waits about which a scenario claims nothing.
@@ -58,7 +60,7 @@ public:
 
   // -- faults -------------------------------------------------------------------
 
-  simulated_host& host(node index) { return *world_.hosts[index]; }
+  simulated_host& host(node index);
   void kill(node victim) { host(victim).stop(simulated_host::stop_mode::kill); }
   void cut_power(node victim) { host(victim).stop(simulated_host::stop_mode::power); }
   /// Stops a node as SIGTERM does.
@@ -70,7 +72,39 @@ public:
   void repair(node a, node b);
   void set_latency(duration one_way);
 
+  // -- operating (scripted_operator.cpp) -----------------------------------------
+
+  /// Starts an idle host with --join. The node gets the host's name, or else the name of `predecessor`.
+  node join();
+  node join_as(node predecessor, bool takes_address);
+
+  /// Starts a command of synod-ctl (see `change_command::run`). Dropping the result interrupts the command.
+  std::shared_ptr<change_command> start_ctl(const std::string& words);
+
+  /// Runs a command of synod-ctl, and checks that it succeeds.
+  void ctl(const std::string& words, duration limit = patience);
+
+  /// Runs a command of synod-ctl, and checks that it fails with an error that contains `reason`.
+  void ctl_fails(const std::string& words, const std::string& reason);
+
+  /// Returns the node's reply to a status request.
+  message<schema::NodeStatus> status(node at);
+
+  /// Returns the node actor's problems, refusals and missing connections, one in each line.
+  std::string problems(node at);
+
+  /// Starts a further host on a copy of the node's disk.
+  node clone(node original, clone_file kind);
+
+  /// Kills the node and puts a copy of its disk back. The checks then require that the node never takes part.
+  void roll_back(node victim, const simulated_disk::image& copy);
+
+  /// Stops checking invariants, because the story breaks an assumption of Paxos.
+  void allow_lost_writes() { world_.checks->suspend(); }
+
 private:
+  simulated_host& idle_host(const std::vector<std::unique_ptr<simulated_host>>& among);
+
   struct script_ended {};
 
   struct pending_request {
@@ -84,7 +118,6 @@ private:
   const std::string& name() const override { return name_; }
   bool alive() const override { return true; }
   const std::vector<role>& roles() const override { return no_roles_; }
-  void on_peer(uint32_t, const std::string&, const caf::strong_actor_ptr&) override {}
 
   // tcp::client_end
   void on_connected(uint64_t connection) override {

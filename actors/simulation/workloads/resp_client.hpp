@@ -19,7 +19,6 @@ public:
   const std::string& name() const override { return name_; }
   bool alive() const override { return true; }
   const std::vector<role>& roles() const override { return no_roles_; }
-  void on_peer(uint32_t, const std::string&, const caf::strong_actor_ptr&) override {}
 
   // workload_client
   void start() override;

@@ -68,6 +68,13 @@ public:
 
   /// Returns the real actor, or null after `close`.
   const caf::strong_actor_ptr& target() const { return target_; }
+  void close_connection() {
+    if (target_ && connection_.ends[0] != connection_.ends[1])
+      network_.close(connection_, side_);
+  }
+
+  duration silence() const { return network_.silence(connection_, side_); }
+
   uint32_t process_of_target() const { return connection_.ends[1 - side_]; }
 
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override {
@@ -103,20 +110,21 @@ private:
   std::map<std::pair<caf::actor_id, uint64_t>, caf::strong_actor_ptr> requests_; // by sender and response id
 };
 
-network::network(timeline& time, trace& tracer, uint64_t seed, std::vector<participant*> all, size_t nodes)
+network::network(timeline& time, trace& tracer, uint64_t seed, std::vector<participant*> all, size_t nodes, size_t clones)
   : timeline_{time},
     trace_{tracer},
     random_{seed, "network"},
     sampling_{seed, "serialized messages"},
     all_{std::move(all)},
-    nodes_{nodes} {
+    nodes_{nodes},
+    clones_{clones} {
   links_.resize(all_.size() * all_.size());
-  connections_.reserve(all_.size() * nodes_);
-  for (uint32_t i = 0; i < nodes_; ++i)
-    for (uint32_t j = i + 1; j < all_.size(); ++j)
-      connections_.push_back({{i, j}, 0, {false, false}, false, {}, {}});
+  connections_.reserve(all_.size() * all_.size() / 2);
   for (uint32_t i = 0; i < all_.size(); ++i)
-    own_.push_back({{i, i}, 0, {false, false}, false, {}, {}});
+    for (uint32_t j = i + 1; j < all_.size(); ++j)
+      connections_.push_back({{i, j}, 0, {false, false}, false, {}, {}, {}});
+  for (uint32_t i = 0; i < all_.size(); ++i)
+    own_.push_back({{i, i}, 0, {false, false}, false, {}, {}, {}});
 }
 
 network::~network() = default;
@@ -124,8 +132,6 @@ network::~network() = default;
 network::connection& network::of(uint32_t a, uint32_t b) {
   if (a > b)
     std::swap(a, b);
-  if (a >= nodes_)
-    std::abort();                                                       // Clients have no connections to each other.
   return connections_[a * all_.size() - a * (a + 1) / 2 + (b - a - 1)]; // In the order of the constructor
 }
 
@@ -135,19 +141,56 @@ void network::on_start(uint32_t index) {
   auto& own = own_[index];
   ++own.number;
   own.up[0] = true;
-  create_role_proxies(own, 0);
-  for (size_t role = 0; role < own.proxies[0].size(); ++role)
-    all_[index]->on_peer(index, all_[index]->roles()[role].name, own.proxies[0][role]);
   for (auto& connection : connections_)
-    if (connection.ends[0] == index || connection.ends[1] == index)
+    if (serves_client(connection) && (connection.ends[0] == index || connection.ends[1] == index))
       reconnect_later(connection, random_.between(milliseconds{1}, milliseconds{100}));
+}
+
+network::handle network::local_handle(uint32_t index, const caf::actor& role) {
+  return proxy_for(own_[index], 0, caf::actor_cast<handle>(role));
+}
+
+network::handle network::connect(uint32_t from, uint32_t to, const caf::actor& published) {
+  auto& conn = of(from, to);
+  establish(conn);
+  return proxy_for(conn, conn.ends[0] == from ? 0 : 1, caf::actor_cast<handle>(published));
+}
+
+void network::close_of(const handle& actor) {
+  if (simulated_proxy::is_proxy(actor))
+    simulated_proxy::of(actor).close_connection();
+}
+
+bool network::is_gone(const handle& actor) {
+  return simulated_proxy::is_proxy(actor) && !simulated_proxy::of(actor).target();
+}
+
+milliseconds network::silence_of(const handle& actor) {
+  return simulated_proxy::is_proxy(actor) ? std::chrono::ceil<milliseconds>(simulated_proxy::of(actor).silence())
+                                          : milliseconds{0};
+}
+
+/// Heartbeats are not simulated. They would arrive while the other end runs and the link works.
+duration network::silence(const connection& conn, int side) {
+  auto other = conn.ends[1 - side];
+  auto has_heartbeats = conn.up[1 - side] && !all_[other]->is_paused() && between(other, conn.ends[side]).cuts == 0;
+  return has_heartbeats ? duration{0} : timeline_.now() - conn.last_arrival[side] + milliseconds{1};
+}
+
+/// Closes one end at once, and the other end after the messages in flight.
+void network::close(connection& conn, int side) {
+  disconnect(conn, side);
+  carry_bytes(conn.ends[side], conn.ends[1 - side], [this, &conn, side, number = conn.number] {
+    if (conn.number == number)
+      disconnect(conn, 1 - side);
+  });
 }
 
 void network::on_stop(uint32_t index, bool silently) {
   disconnect(own_[index], 0);
   for (auto& connection : connections_)
     for (auto side : {0, 1})
-      if (connection.ends[side] == index) {
+      if (connection.ends[side] == index && (connection.up[0] || connection.up[1])) {
         disconnect(connection, side);
         auto& back = between(index, connection.ends[1 - side]);
         // If the host is still up and the link works, its kernel closes the connection promptly.
@@ -159,16 +202,15 @@ void network::on_stop(uint32_t index, bool silently) {
 }
 
 void network::reconnect_later(connection& conn, duration pause) {
-  if (std::exchange(conn.reconnecting, true))
+  if (!serves_client(conn) || std::exchange(conn.reconnecting, true))
     return;
   timeline_.after(pause, [this, &conn] {
     conn.reconnecting = false;
     if (conn.up[0] && conn.up[1])
       return;
-    auto passes = between(conn.ends[0], conn.ends[1]).cuts == 0 && between(conn.ends[1], conn.ends[0]).cuts == 0;
     if (!all_[conn.ends[0]]->alive() || !all_[conn.ends[1]]->alive())
       return; // The next start of the process retries.
-    if (passes)
+    if (passes(conn.ends[0], conn.ends[1]))
       establish(conn);
     else
       reconnect_later(conn, random_.between(milliseconds{50}, milliseconds{1500}));
@@ -178,31 +220,22 @@ void network::reconnect_later(connection& conn, duration pause) {
 void network::establish(connection& conn) {
   for (auto side : {0, 1})
     disconnect(conn, side);
-  auto& one = *all_[conn.ends[0]];
-  auto& other = *all_[conn.ends[1]];
-  if (!one.admits(other) || !other.admits(one))
-    return reconnect_later(conn, random_.between(milliseconds{500}, milliseconds{1500}));
   ++conn.number;
   trace_.record(timeline_.now(), "{} and {} are connected", all_[conn.ends[0]]->name(), all_[conn.ends[1]]->name());
   for (auto side : {0, 1}) {
     conn.up[side] = true;
-    create_role_proxies(conn, side);
-    auto pause = between(conn.ends[1 - side], conn.ends[side]).latency + random_.between(duration{0}, milliseconds{2});
-    timeline_.after(pause, [this, &conn, side, number = conn.number] {
-      auto& to = *all_[conn.ends[side]];
-      if (conn.number != number || !conn.up[side])
-        return;
-      auto& names = all_[conn.ends[1 - side]]->roles();
-      for (size_t role = 0; role < names.size() && role < conn.proxies[side].size(); ++role)
-        to.on_peer(conn.ends[1 - side], conn.announced[side].emplace_back(names[role].name), conn.proxies[side][role]);
-    });
+    conn.last_arrival[side] = timeline_.now();
   }
-}
-
-/// Creates proxies for the roles at the other end.
-void network::create_role_proxies(connection& conn, int side) {
-  for (auto& role : all_[conn.ends[1 - side]]->roles())
-    proxy_for(conn, side, caf::actor_cast<handle>(role.handle));
+  if (!serves_client(conn))
+    return;
+  auto pause = between(conn.ends[0], conn.ends[1]).latency + random_.between(duration{0}, milliseconds{2});
+  timeline_.after(pause, [this, &conn, number = conn.number] {
+    if (conn.number != number || !conn.up[0] || !conn.up[1])
+      return;
+    for (auto& role : all_[conn.ends[0]]->roles())
+      all_[conn.ends[1]]->on_peer(conn.ends[0], conn.announced.emplace_back(role.name),
+                                  proxy_for(conn, 1, caf::actor_cast<handle>(role.handle)));
+  });
 }
 
 /// Returns the proxy at `side` for an actor at the other end, and creates it if necessary.
@@ -274,10 +307,11 @@ void network::disconnect(connection& conn, int side) {
     trace_.record(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
   for (auto& proxy : std::exchange(conn.proxies[side], {}))
     on_strand_of(conn.ends[side], [&] { simulated_proxy::of(proxy).close(); });
-  auto announced = std::exchange(conn.announced[side], {}); // Not `other.roles()`, which is empty if the peer has stopped.
-  if (self.alive())
-    for (auto& role : announced)
-      self.on_peer(conn.ends[1 - side], role, nullptr);
+  if (side == 1)
+    for (auto& role : std::exchange(conn.announced, {})) // Not `other.roles()`, which is empty if the peer has stopped.
+      self.on_peer(conn.ends[0], role, nullptr);
+  if (conn.up[1 - side]) // At the latest, the other end misses the heartbeats.
+    disconnect_later(conn, 1 - side, max_silence);
 }
 
 void network::reset(uint32_t a, uint32_t b) {
@@ -325,6 +359,12 @@ void network::carry(packet packet) {
   on_send(from, packet.content);
   if (from == to)
     return arrive(packet);
+  auto is_from_node_actor = [&] { return role_name(*all_[from], packet.sender) == "node"; };
+  if (all_[from]->is_impostor() != all_[to]->is_impostor() && packet.via->up[1 - packet.from] && is_host(from) && is_host(to)
+      && !is_from_node_actor())
+    on_impostor_admitted(from, to);
+  if (tamper && is_from_node_actor())
+    tamper(packet.content);
   auto is_protocol = is_protocol_message(packet.content);
   if (!serialize(packet, is_protocol))
     return;
@@ -344,7 +384,8 @@ void network::carry(packet packet) {
 
 /// Checks the types of every message, and serializes some (see the class comment). Returns false if a real link would refuse it.
 bool network::serialize(packet& packet, bool is_protocol) {
-  auto chosen = !is_protocol || sampling_.chance(10'000);
+  auto has_handles = packet.content.match_elements<message<schema::Hello>, std::vector<handle>>();
+  auto chosen = !is_protocol || has_handles || sampling_.chance(10'000);
   for (size_t i = 0; i < packet.content.size(); ++i)
     if (auto* type = packet.content.type(i).second; type && serialized_[type] < always_serialized) {
       ++serialized_[type];
@@ -399,6 +440,7 @@ void network::arrive(const packet& packet) {
   auto from = packet.via->ends[packet.from], to = packet.via->ends[1 - packet.from];
   if (from != to && (packet.via->number != packet.number || !packet.via->up[1 - packet.from] || !all_[to]->alive()))
     return;
+  packet.via->last_arrival[1 - packet.from] = timeline_.now();
   auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };
   auto content = packet.bytes ? packet.bytes->read(timeline_.system(), translate) : packet.content;
   if (trace_.on() && from == to)

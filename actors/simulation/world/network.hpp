@@ -27,15 +27,19 @@ public:
   /// Returns whether the process is running.
   virtual bool alive() const = 0;
   virtual const std::vector<role>& roles() const = 0;
-  /// Reports that role `name` of `other` is reachable at `handle`, or unreachable if `handle` is null.
-  virtual void on_peer(uint32_t other, const std::string& name, const caf::strong_actor_ptr& handle) = 0;
-  /// Returns whether this process accepts a connection with the given one.
-  virtual bool admits(participant&) { return true; }
+  /// Reports to a client that role `name` of `other` is reachable at `handle`, or unreachable if `handle` is null.
+  virtual void on_peer(uint32_t /* other */, const std::string& /* name */, const caf::strong_actor_ptr& /* handle */) {}
+
+  /// Returns whether the process is frozen, so that it sends no heartbeats.
+  virtual bool is_paused() const { return false; }
+
+  /// Returns whether the process runs on a wiped or copied data directory, so that the real nodes must refuse it.
+  virtual bool is_impostor() const { return false; }
 };
 
-/// Simulates the connections that node actors maintain. A connection breaks when a process stops or a link is silent for too
-/// long. Each end notices after its own delay, and the connection is reestablished with new handles. There are two kinds of
-/// messages:
+/// Simulates the connections between processes. A connection breaks when a process stops or a link is silent for too long, and
+/// each end notices after its own delay. Node actors then call `connect`; clients are reconnected automatically. Each connection
+/// has its own handles. There are two kinds of messages:
 /// - Messages between the paper's roles need only fair links. They may be lost, delayed, duplicated and reordered.
 /// - Messages of clients and of users' roles, and CAF's requests and responses, arrive in order and without loss while the
 ///   connection lasts. Pending requests fail when it breaks.
@@ -66,13 +70,33 @@ public:
     std::vector<std::function<void()>> held;
   };
 
-  network(timeline& time, trace& tracer, uint64_t seed, std::vector<participant*> all, size_t nodes);
+  using handle = caf::strong_actor_ptr;
+
+  /// `all` has `nodes` hosts, then the clients, then `clones` further hosts to which no client connects automatically.
+  network(timeline& time, trace& tracer, uint64_t seed, std::vector<participant*> all, size_t nodes, size_t clones = 0);
   ~network();
 
   link& between(uint32_t from, uint32_t to) { return links_[from * all_.size() + to]; }
 
-  /// Connects a participant whose process has started.
+  size_t participants() const { return all_.size(); }
+
+  /// Returns whether both directions work.
+  bool passes(uint32_t a, uint32_t b) { return between(a, b).cuts == 0 && between(b, a).cuts == 0; }
+
+  /// Connects a participant whose process has started with the clients, or a client with the nodes.
   void on_start(uint32_t index);
+
+  /// Returns the handle through which other actors of the same process reach a role, so that the checks see their messages.
+  handle local_handle(uint32_t index, const caf::actor& role);
+
+  /// Opens a connection between two running hosts, and returns the handle of `published` for `from`. As in the real transport,
+  /// the connection replaces an earlier one.
+  handle connect(uint32_t from, uint32_t to, const caf::actor& published);
+
+  /// These three functions correspond to those of `remote_link`.
+  static void close_of(const handle& actor);
+  static bool is_gone(const handle& actor);
+  static std::chrono::milliseconds silence_of(const handle& actor);
   /// Disconnects a stopped process. With `silently`, its host is down too, so peers notice only by a timeout.
   void on_stop(uint32_t index, bool silently);
   /// Blocks one direction. Cuts nest: each needs its own call of `repair`. See `link::holds`.
@@ -90,6 +114,12 @@ public:
   /// Called for every message of a role when it is sent and when it arrives.
   std::function<void(uint32_t from, const caf::message&)> on_send;
   std::function<void(uint32_t to, const caf::message&)> on_arrival;
+  /// Called if a role of an impostor and a role of a real node exchange a message.
+  std::function<void(uint32_t from, uint32_t to)> on_impostor_admitted;
+
+  /// Called for each message that a node actor sends to another host. Mutants change the message. May be empty.
+  std::function<void(caf::message&)> tamper;
+
   /// Called if a real link could not carry a message.
   std::function<void(const std::string& why)> on_unsendable;
 
@@ -101,11 +131,10 @@ private:
     uint64_t number = 0; // incremented each time the connection is established
     bool up[2] = {false, false};
     bool reconnecting = false;
-    std::vector<caf::strong_actor_ptr> proxies[2]; // at each end: for the peer's roles in order, then for other actors
-    std::vector<std::string> announced[2];         // at each end: the roles reported as reachable
+    duration last_arrival[2] = {};
+    std::vector<caf::strong_actor_ptr> proxies[2]; // at each end: for the actors of the other end
+    std::vector<std::string> announced;            // the roles that the client knows as reachable
   };
-
-  using handle = caf::strong_actor_ptr;
 
   /// A message in flight.
   struct packet {
@@ -121,11 +150,14 @@ private:
   };
 
   connection& of(uint32_t a, uint32_t b);
+  bool is_host(uint32_t index) const { return index < nodes_ || index >= all_.size() - clones_; }
+  bool serves_client(const connection& conn) const { return conn.ends[0] < nodes_ && !is_host(conn.ends[1]); }
   void reconnect_later(connection& conn, duration pause);
   void establish(connection& conn);
-  void create_role_proxies(connection& conn, int side);
   void disconnect_later(connection& conn, int side, duration after);
   void disconnect(connection& conn, int side);
+  void close(connection& conn, int side);
+  duration silence(const connection& conn, int side);
   handle proxy_for(connection& conn, int side, const handle& actor);
   handle as_seen_by(uint32_t viewer, uint32_t holder, handle actor);
   void report_exit(connection& conn, int side, const handle& actor, const handle& substitute);
@@ -142,8 +174,9 @@ private:
   std::unordered_map<const std::type_info*, unsigned> serialized_; // by type, up to `always_serialized`
   std::vector<participant*> all_;
   size_t nodes_;
+  size_t clones_;
   std::vector<link> links_;
-  std::vector<connection> connections_; // one for each pair i < j, where i is a node
+  std::vector<connection> connections_; // one for each pair i < j
   std::vector<connection> own_;         // a fault-free connection of each participant with itself
   uint64_t messages_ = 0;
   uint64_t lost_ = 0;

@@ -30,8 +30,11 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
     checks->fail(std::string{invariant}, "detected by a role: " + seen);
     throw role_aborted{std::string{invariant}};
   });
-  for (uint32_t i = 0; i < config.nodes.size(); ++i)
-    hosts.push_back(std::make_unique<simulated_host>(context, i));
+  for (uint32_t i = 0; i < config.nodes.size(); ++i) {
+    context.hosts.push_back(hosts.emplace_back(std::make_unique<simulated_host>(context, i, config.nodes[i].name)).get());
+    if (i < config.nodes.size() - drawn.idle_hosts)
+      hosts.back()->assign(drawn.joins(i) ? drawn.config : drawn.initial_config, config.nodes[i].name, drawn.joins(i));
+  }
 }
 
 simulated_cluster::~simulated_cluster() {
@@ -43,18 +46,32 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   for (auto& host : hosts)
     all.push_back(host.get());
   all.insert(all.end(), clients.begin(), clients.end());
-  net = std::make_unique<network>(time, tracer, drawn.options.seed, all, hosts.size());
+  while (clones.size() < drawn.clones) {
+    auto index = static_cast<uint32_t>(all.size());
+    clones.push_back(std::make_unique<simulated_host>(context, index, fmt::format("clone-{}", clones.size() + 1)));
+    clones.back()->runs_copy = true;
+    all.push_back(context.hosts.emplace_back(clones.back().get()));
+  }
+  net = std::make_unique<network>(time, tracer, drawn.options.seed, all, hosts.size(), clones.size());
+  net->tamper = drawn.options.tamper;
+  net->on_impostor_admitted = [this, all](uint32_t from, uint32_t to) {
+    checks->fail("identities",
+                 fmt::format("a role of {} sent a message to {}, although {} has a wiped or copied data directory",
+                             all[from]->name(), all[to]->name(), all[all[from]->is_impostor() ? from : to]->name()));
+  };
   context.net = net.get();
   connections = std::make_unique<tcp>(time, *net, drawn.socket_buffer_bytes);
   context.connections = connections.get();
   net->on_send = [this](uint32_t from, const caf::message& content) {
+    if (from >= hosts.size() || hosts[from]->runs_copy)
+      return;
     auto is_leased = content.match_elements<message<schema::Leased>>();
     if (!is_leased || drawn.options.drift_beyond == 0) // Excessive drift must be detected in the clients' histories instead.
       checks->on_send(from, content);
   };
   net->on_unsendable = [this](const std::string& why) { checks->fail("messages", why); };
   net->on_arrival = [this](uint32_t to, const caf::message& content) {
-    if (to < hosts.size())
+    if (to < hosts.size() && !hosts[to]->runs_copy)
       checks->on_arrival(to, content);
   };
   time.on_step([this](strand& on) {

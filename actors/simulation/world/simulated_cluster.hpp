@@ -18,7 +18,7 @@ public:
   simulated_cluster(const simulated_cluster&) = delete;
   simulated_cluster& operator=(const simulated_cluster&) = delete;
 
-  /// Creates the network. The participants are the hosts, followed by `clients`. Call it once, before any host starts.
+  /// Creates the network. The participants are the hosts, `clients`, and the clones. Call it once, before any host starts.
   void connect(const std::vector<participant*>& clients);
 
   /// Runs until `done` returns true or an invariant is broken. Returns false if the time `end` came first.
@@ -37,7 +37,8 @@ public:
   std::unique_ptr<invariants> checks;
   std::unique_ptr<network> net;
   std::unique_ptr<tcp> connections;
-  std::vector<std::unique_ptr<simulated_host>> hosts;
+  std::vector<std::unique_ptr<simulated_host>> hosts;  ///< one for each node of the plan
+  std::vector<std::unique_ptr<simulated_host>> clones; ///< idle hosts for copies of data directories; created by `connect`
 
 private:
   bool step(duration end);

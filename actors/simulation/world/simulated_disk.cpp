@@ -278,6 +278,21 @@ void simulated_disk::erase() {
   stored_names_.clear();
 }
 
+simulated_disk::image simulated_disk::copy() const {
+  image files;
+  for (auto& [path, file] : cached_names_)
+    files[path] = file->cached;
+  return files;
+}
+
+void simulated_disk::put_back(const image& files) {
+  erase();
+  for (auto& [path, bytes] : files)
+    cached_names_[path] =
+      std::make_shared<content>(content{bytes, bytes, {}, std::vector<bool>(bytes.size() / sector_bytes + 1)});
+  stored_names_ = cached_names_;
+}
+
 void simulated_disk::cut_power() {
   auto surviving = random_.below(not_synced_.size() + 1);
   for (size_t i = 0; i < not_synced_.size(); ++i)

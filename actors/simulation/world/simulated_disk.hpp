@@ -54,6 +54,15 @@ public:
   /// Deletes all files.
   void erase();
 
+  /// The contents of all files, by path.
+  using image = std::map<std::string, std::vector<std::byte>>;
+
+  /// Returns the files as processes see them now, like a volume snapshot of a frozen file system.
+  image copy() const;
+
+  /// Replaces all files durably. No process may use the disk.
+  void put_back(const image& files);
+
   /// Limits the disk's size so that `left_bytes` are free now. `nullopt` removes the limit.
   void fill(std::optional<uint64_t> left_bytes);
   bool is_filled() const { return size_bytes_.has_value(); }

@@ -3,6 +3,9 @@
 #include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
+#include "synod/actors/simulation/workloads/client_endpoint.hpp"
+#include "synod/actors/simulation/world/simulated_transport.hpp"
+#include "synod/messages/status.hpp"
 
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
@@ -32,13 +35,13 @@ private:
 
 } // namespace
 
-simulated_host::simulated_host(run_context& context, uint32_t index)
+simulated_host::simulated_host(run_context& context, uint32_t index, std::string name)
   : context_{context},
     index_{index},
-    description_{context.drawn.config->nodes[index]},
+    name_{std::move(name)},
     disk_{context.drawn.options.seed, index},
     random_{context.drawn.options.seed, "host", index},
-    log_{std::make_shared<spdlog::logger>(description_.name, std::make_shared<trace_sink>(context.time, context.tracer))},
+    log_{std::make_shared<spdlog::logger>(name_, std::make_shared<trace_sink>(context.time, context.tracer))},
     disk_times_{context.drawn.options.seed, "disk times", index} {
   log_->set_level(context.tracer.on() ? spdlog::level::debug : spdlog::level::off);
 }
@@ -72,17 +75,32 @@ duration simulated_host::boot_clock() const {
   return boot_clock_ + duration{passed_us * rate_per_million_ / 1000};
 }
 
-void simulated_host::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
-  auto& nodes = context_.drawn.config->nodes;
-  auto id = other < nodes.size() ? nodes[other].id : node_id{0}; // Clients have no node id.
-  for (auto& role : roles_)
-    context_.time.as(*role.on, [&] { caf::anon_send(role.handle, peer{id, role_name, handle}); });
+void simulated_host::assign(std::shared_ptr<const cluster> file, std::string node_name, bool joins) {
+  file_ = std::move(file);
+  node_name_ = std::move(node_name);
+  joins_ = joins;
+}
+
+void simulated_host::assign_successor_of(const simulated_host& old, bool takes_address) {
+  auto file = *context_.drawn.config;
+  auto own = file.nodes[index_];
+  own.name = old.node_name();
+  if (takes_address)
+    own.address = old.description().address;
+  std::erase_if(file.nodes, [&](auto& node) { return node.name == own.name || node.name == name_; });
+  file.nodes.push_back(own);
+  context_.tracer.record(context_.time.now(), "{} TAKES THE NAME {}", name(), own.name);
+  assign(std::make_shared<const cluster>(std::move(file)), own.name, true);
+}
+
+bool simulated_host::listens_at(const endpoint& where) const {
+  return alive_ && !is_hidden && description().address.port == where.port && description().address.host == where.host;
 }
 
 /// The environment of one process. Roles of a dead process may still hold it.
 class simulated_host::simulated_environment : public environment {
 public:
-  explicit simulated_environment(simulated_host& on) : host_{on}, directory_{"/" + on.name()} {
+  explicit simulated_environment(simulated_host& on) : host_{on}, directory_{directory} {
     files_ = on.disk_.plug([&on](disk::lane where, std::function<caf::error()> work, disk::completion done) {
       on.submit(where, {std::move(work), std::move(done)});
     });
@@ -98,11 +116,11 @@ public:
     return host_.context_.connections->listen(host_.index_, host_.main_);
   }
   std::unique_ptr<state_machine> make_state_machine() override {
-    auto& config = *host_.config_;
+    auto& config = *host_.start_->config();
     auto made = host_.context_.known.machine(config.state_machine)->make(config.machine_options, random());
     // A replica also creates state machines after it was spawned, to restore snapshots.
     auto is_replica = host_.spawning_ == "replica" || host_.spawning_.empty();
-    return is_replica ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
+    return is_replica && !host_.runs_copy ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
   spdlog::logger& log() override { return *host_.log_; }
   void report(const event& reported) override { log().debug(to_string(reported, host_.context_.drawn.config.get())); }
@@ -116,18 +134,19 @@ private:
 
 caf::expected<caf::actor> simulated_host::spawn(const std::string& role_name) {
   spawning_ = role_name;
-  return context_.known.role(role_name)->spawn({{config_, description_.id, directory_.incarnation()},
-                                                config_->options_of(role_name),
+  return context_.known.role(role_name)->spawn({{start_->config(), start_->self().id, start_->directory().incarnation()},
+                                                start_->config()->options_of(role_name),
                                                 environment_,
-                                                directory_.has_stored(role_name),
+                                                start_->directory().has_stored(role_name),
                                                 actors_});
 }
 
 void simulated_host::start(std::optional<uint64_t> operations) {
   auto& time = context_.time;
-  if (has_left())
+  if (has_left() || is_idle())
     return;
   alive_ = true;
+  exit_reason_.clear();
   context_.tracer.record(time.now(), "{} STARTS (start {})", name(), ++starts_);
   environment_ = std::make_shared<simulated_environment>(*this);
   if (operations)
@@ -145,33 +164,23 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   disk_.cancel_unplug();
   auto* found = find<acceptor>();
   cuts_ += found && found->repaired_torn_write();
-  context_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
+  if (!runs_copy)
+    context_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
   context_.net->on_start(index_);
+  spawn_node();
 }
 
-/// Follows the startup of a real process (actors/node/process/process.hpp). Stops at the first error.
+/// Stops at the first error.
 void simulated_host::start_roles() {
-  auto& files = environment_->files();
-  directory_ = {};
-  known_ = std::make_shared<peer_identities>();
-  hello_.reset();
-  if (stops_on(load_members()))
+  if (stops_on(prepare_start()))
     return;
-  auto failure =
-    directory_.open(files, environment_->data_directory(), {config_->name, name(), description_.id, {}}, random_.next());
-  if (stops_on(failure))
+  if (start_->members().has_left())
+    return leave();
+  if (stops_on(start_->open(environment_->files(), random_.next())))
     return;
-  auto problem = known_->open(files, environment_->data_directory());
-  if (stops_on(problem))
-    return;
-  problem = members_.needs_storing() ? members_.remember(files, environment_->data_directory())() : caf::error{};
-  if (stops_on(problem))
-    return;
-  hello_.emplace(config_, description_.id, directory_.token(), known_);
-  spawn_node_stub();
   if (context_.drawn.options.user_workload) // Only users' roles need the actor directory.
     spawn_directory();
-  for (auto& role_name : description_.roles) {
+  for (auto& role_name : start_->self().roles) {
     context_.time.as(main_, [&] {
       auto spawned = spawn(role_name);
       if (spawned) {
@@ -186,115 +195,92 @@ void simulated_host::start_roles() {
     if (!alive_ || !disk_.plugged())
       return;
   }
-  failure = directory_.seal(files, description_.roles);
-  has_started_ |= !stops_on(failure);
+  if (stops_on(start_->seal(environment_->files(), random_.next(), durable_record())))
+    return;
+  has_started_ = true;
+  start_number_ = start_->known().own.current();
 }
 
-/// Loads the configurations from the disk, the initial cluster file or a member.
-caf::error simulated_host::load_members() {
-  members_ = {};
-  if (auto problem = members_.read(environment_->files(), environment_->data_directory()))
+/// Reads the data directory. A node that joins asks a random running node.
+caf::error simulated_host::prepare_start() {
+  start_.emplace(file_, node_name_, directory);
+  if (auto problem = start_->load(environment_->files(), joins_); problem || !start_->must_join())
     return problem;
-  auto joins = context_.drawn.joins(index_);
-  auto file = joins ? context_.drawn.config : context_.drawn.initial_config;
-  if (members_.empty() && !joins)
-    members_.begin(*file);
-  if (members_.empty()) {
-    auto received = context_.ask_member(index_);
-    if (!received)
-      return runtime_failure("cannot join: no member is running (simulated)");
-    members_.join(*received);
-  }
-  config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
-  return caf::none;
+  auto running = context_.hosts;
+  std::erase_if(running, [](auto* host) { return !host->alive_ || !host->node_ || host->is_impostor(); });
+  if (running.empty())
+    return runtime_failure("cannot join: no member is running (simulated)");
+  return start_->join(*running[random_.below(running.size())]->node_->opening(), id());
 }
 
-/// Replaces the node actor (actors/node/members/node_members.cpp): handles progress reports of the local replica and other nodes.
-class simulated_host::node_stub : public caf::event_based_actor {
-public:
-  node_stub(caf::actor_config& config, simulated_host* of) : caf::event_based_actor{config}, host_{of} {}
+uint64_t simulated_host::durable_record() {
+  auto record = std::make_shared<uint64_t>(0);
+  for (auto& role : roles_)
+    if (role.name == "acceptor")
+      ask(role.handle, caf::make_message(status_atom_v), [record](const caf::message& reply) {
+        if (reply.match_elements<message<schema::RoleStatus>>())
+          *record = static_cast<uint64_t>(number_in(*reply.get_as<message<schema::RoleStatus>>(0), durable_record_entry));
+      });
+  context_.time.settle({&main_});
+  return *record;
+}
 
-  caf::behavior make_behavior() override {
-    return {
-      [this](const peer& change) {
-        if (change.role == "node" && change.handle)
-          others_[change.node] = change.handle;
-        else if (change.role == "node")
-          others_.erase(change.node);
-      },
-      [this](const message<schema::Performed>& report) { host_->learn(configurations_of(report->getConfigurations())); },
-      [this](const message<schema::Durable>& report) { host_->on_durable(report, others_); },
-    };
-  }
-  void on_exit() override { others_.clear(); }
-  const char* name() const override { return "node"; }
-
-private:
-  simulated_host* host_;
-  std::map<node_id, caf::strong_actor_ptr> others_;
-};
-
-void simulated_host::spawn_node_stub() {
-  auto& time = context_.time;
-  time.as(main_, [&] {
-    auto actor = caf::actor_cast<caf::actor>(time.system().spawn<node_stub>(this));
-    time.pin(actor, main_);
+void simulated_host::spawn_node() {
+  auto options = start_->node_options();
+  for (auto& role : roles_)
+    options.roles.push_back({role.name, caf::actor_cast<caf::actor>(context_.net->local_handle(index_, role.handle))});
+  options.links = transport_of(context_, *this);
+  options.seed = random_.next();
+  options.host = environment_.get();
+  options.files = &environment_->files();
+  options.log = log_;
+  options.fatal = [this](const std::string& why) { die(why); };
+  options.refuse_directory = [this](const std::string& why) {
+    if (alive_ && !runs_copy)
+      context_.checks->fail("identities", fmt::format("node {} exited although its directory is the latest: {}", name(), why));
+    exit(why);
+  };
+  options.leave = [this] { leave(); };
+  context_.time.as(main_, [&] {
+    auto actor = caf::actor_cast<caf::actor>(context_.time.system().spawn<node>(std::move(options)));
+    context_.time.pin(actor, main_);
     roles_.push_back({"node", actor, &main_});
   });
-  time.settle({&main_});
+  node_ = find<node>();
+}
+
+void simulated_host::ask(caf::message request, std::function<void(const caf::message&)> on_reply) {
+  if (alive_ && node_)
+    ask(roles_.back().handle, std::move(request), std::move(on_reply));
+}
+
+void simulated_host::ask(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply) {
+  auto asker = make_client_endpoint(context_.time, [on_reply](uint64_t, const caf::message& reply) { on_reply(reply); });
+  context_.time.as(main_, [&] {
+    to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(asker), caf::make_message_id(), std::move(request), nullptr);
+  });
+}
+
+const peer_identities::entry* simulated_host::evidence_of(const simulated_host& other) const {
+  return start_ && start_->known().is_durable() ? start_->known().find(other.id()) : nullptr;
 }
 
 void simulated_host::spawn_directory() {
   context_.time.as(main_, [&] {
-    roles_.push_back({actor_directory_name, spawn_actor_directory(context_.known, environment_, id()), &main_});
+    roles_.push_back({actor_directory_name, spawn_actor_directory(context_.known, environment_, start_->self().id), &main_});
     context_.time.pin(roles_.back().handle, main_);
   });
-  actors_ = {roles_.back().handle, id()};
-}
-
-void simulated_host::learn(const configurations& received) {
-  if (!alive_ || !members_.learn(received))
-    return;
-  context_.tracer.record(context_.time.now(), "{} knows configuration {}", name(), members_.number());
-  auto file = context_.drawn.joins(index_) ? context_.drawn.config : context_.drawn.initial_config;
-  config_ = std::make_shared<const cluster>(members_.now(*file, description_.id));
-  hello_.emplace(config_, description_.id, directory_.token(), known_);
-  submit(disk::lane::background,
-         {members_.remember(environment_->files(), environment_->data_directory())}); // May fail on a full disk.
-}
-
-void simulated_host::on_durable(const message<schema::Durable>& report, const std::map<node_id, caf::strong_actor_ptr>& others) {
-  if (report->getNode() == description_.id) {
-    for (auto& [node, handle] : others)
-      if (node != description_.id && members_.was_removed(node))
-        caf::anon_send(caf::actor_cast<caf::actor>(handle), report);
-    return;
-  }
-  learn(configurations_of(report->getConfigurations()));
-  members_.note_durable(report->getNode(), report->getLatest());
-  if (alive_ && members_.may_leave(description_.id))
-    leave();
+  actors_ = {roles_.back().handle, start_->self().id};
 }
 
 void simulated_host::leave() {
-  context_.tracer.record(context_.time.now(), "{} LEAVES", name());
-  context_.checks->leaves(index_);
-  members_.leave();
-  static_cast<void>(members_.remember(environment_->files(), environment_->data_directory())());
-  alive_ = false;
-  context_.checks->on_stop(index_);
-  context_.time.after(duration{0}, [this, process = main_.process] {
-    if (main_.process == process)
-      stop(stop_mode::kill);
-  });
-}
-
-void simulated_host::propose(const configuration& next) {
-  builder<schema::Request> request{4096};
-  write(next, request->initConfiguration());
-  for (auto& role : roles_)
-    if (role.name == "replica")
-      context_.time.as(main_, [&] { caf::anon_send(caf::actor_cast<replica_actor>(role.handle), request.finish()); });
+  if (!alive_)
+    return;
+  if (!runs_copy) {
+    context_.checks->leaves(index_);
+    has_left_ = true;
+  }
+  exit("it was removed and is no longer needed");
 }
 
 /// Stops the process if `problem` is an error. Returns whether the process has stopped or lost power.
@@ -304,22 +290,10 @@ bool simulated_host::stops_on(const caf::error& problem) {
   return !disk_.plugged() || !alive_;
 }
 
-/// Checks the peer's hello as a node actor does (actors/node/members/node.hpp).
-bool simulated_host::admits(participant& other) {
-  auto* node = dynamic_cast<simulated_host*>(&other);
-  if (!node)
-    return true; // A client.
-  auto peer_hello = node->hello_->opening();
-  if (auto why = hello_->check(*peer_hello)) {
-    context_.tracer.record(context_.time.now(), "{} refuses {}: {}", name(), node->name(), *why);
-    return false;
-  }
-  learn(configurations_of(peer_hello->getConfigurations()));
-  auto identities = hello_->directories_in(*peer_hello);
-  if (known_->has(identities))
-    return true;
-  auto failure = known_->remember_now(environment_->files(), identities);
-  return !stops_on(failure);
+void simulated_host::destroy() {
+  stop(stop_mode::power);
+  has_left_ = true;
+  lose_disk();
 }
 
 void simulated_host::lose_disk() {
@@ -408,11 +382,18 @@ uint64_t simulated_host::leased_since_start() const {
 void simulated_host::die(const std::string& why) {
   if (!alive_)
     return;
-  context_.tracer.record(context_.time.now(), "{} EXITS: {}", name(), why);
   if (why.find("(simulated)") == std::string::npos)
     context_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
   if (has_started_ && why.find("No space left") != std::string::npos)
     context_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
+  exit(why);
+}
+
+void simulated_host::exit(const std::string& why) {
+  if (!alive_)
+    return;
+  context_.tracer.record(context_.time.now(), "{} EXITS: {}", name(), why);
+  exit_reason_ = why;
   alive_ = false; // Discards everything that the process still sends or writes.
   interrupt_disk_jobs();
   context_.time.after(duration{0}, [this, process = main_.process] {
@@ -437,7 +418,10 @@ void simulated_host::stop(stop_mode how) {
   interrupt_disk_jobs();
   if (how == stop_mode::power)
     disk_.cut_power();
-  context_.checks->on_stop(index_);
+  if (node_)
+    last_members_ = std::exchange(node_, nullptr)->members();
+  if (!runs_copy)
+    context_.checks->on_stop(index_);
   context_.net->on_stop(index_, how == stop_mode::power);
   context_.connections->on_stop(index_, how == stop_mode::power);
   for (auto& role : roles_)

@@ -1,10 +1,7 @@
 // A simulated host with its disk, its clocks and a restartable node process.
 #pragma once
 
-#include "synod/actors/node/members/hello.hpp"
-#include "synod/actors/node/members/membership.hpp"
-#include "synod/actors/node/members/peer_identities.hpp"
-#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/members/node_start.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/simulation/checks/invariants.hpp"
 #include "synod/actors/simulation/plan.hpp"
@@ -20,6 +17,8 @@
 
 namespace synod::simulation {
 
+class simulated_host;
+
 /// The objects shared by all parts of a run.
 struct run_context {
   timeline& time;
@@ -29,22 +28,50 @@ struct run_context {
   network* net = nullptr;
   tcp* connections = nullptr;
   invariants* checks = nullptr;
-  uint64_t processes = 0; ///< number of node and client processes started so far
-  /// Returns the configurations known to a random node other than the joining `asker`, or `nullopt` if none is running.
-  std::function<std::optional<configurations>(uint32_t asker)> ask_member{};
+  uint64_t processes = 0;               ///< number of node and client processes started so far
+  std::vector<simulated_host*> hosts{}; ///< including those for clones
 };
 
-/// A node of the cluster, running the real roles. Its process can be killed and restarted; its disk and clocks persist.
+/// A host that runs the real roles and the real node actor. Its process can be killed and restarted; its disk and clocks persist.
 class simulated_host : public participant {
 public:
-  simulated_host(run_context& context, uint32_t index);
+  static constexpr const char* directory = "/data";
+
+  /// `index` is the host's position among the participants. The host is idle until `assign` is called.
+  simulated_host(run_context& context, uint32_t index, std::string name);
   ~simulated_host() override;
 
-  const std::string& name() const override { return description_.name; }
+  /// Returns the host's name in traces, which is normally that of its node.
+  const std::string& name() const override { return name_; }
   bool alive() const override { return alive_; }
+
+  /// Returns the roles of the running process. The node actor is last.
   const std::vector<role>& roles() const override { return roles_; }
-  void on_peer(uint32_t other, const std::string& name, const caf::strong_actor_ptr& handle) override;
-  bool admits(participant& other) override;
+  bool is_paused() const override { return main_.held; }
+  bool is_impostor() const override { return runs_copy || lost_its_disk_; }
+  uint32_t index() const { return index_; }
+
+  /// Sets the cluster file and the options of the following starts. A node that joins draws the id that the plan has for this
+  /// host.
+  void assign(std::shared_ptr<const cluster> file, std::string node_name, bool joins = false);
+
+  /// Lets the host join under the name of another node, and at its address if `takes_address` is set.
+  void assign_successor_of(const simulated_host& old, bool takes_address);
+
+  bool is_idle() const { return !file_; }
+  const std::shared_ptr<const cluster>& file() const { return file_; }
+  const std::string& node_name() const { return node_name_; }
+  const node_description& description() const { return *file_->find(node_name_); }
+
+  /// Returns whether a connection to this address reaches the running process.
+  bool listens_at(const endpoint& where) const;
+
+  /// Whether the disk holds a copy that must not take part. The checks then ignore the roles. Change it only while no process
+  /// runs.
+  bool runs_copy = false;
+
+  /// Whether the process announces the address of its cluster file although that address leads to another host.
+  bool is_hidden = false;
 
   enum class stop_mode {
     kill,  ///< only the process dies; written data survives
@@ -65,16 +92,29 @@ public:
   /// Erases the disk. The process must be stopped.
   void lose_disk();
   bool has_lost_its_disk() const { return lost_its_disk_; }
-  /// Returns whether the node was removed and has stopped permanently.
-  bool has_left() const { return members_.has_left(); }
-  const membership& members() const { return members_; }
-  node_id id() const { return description_.id; }
-  /// Returns whether the latest start has loaded the node's identity and membership.
-  bool has_started() const { return hello_.has_value() && !members_.empty(); }
-  /// Asks the local replica to propose a configuration.
-  void propose(const configuration& next);
-  /// Returns whether this node has recorded the identity of `other`, and would detect a replaced data directory.
-  bool knows(const simulated_host& other) const { return known_->has({{other.description_.name, other.directory_.token()}}); }
+  /// Cuts the power and erases the disk. The host never starts again.
+  void destroy();
+
+  /// Returns whether the host has stopped permanently, because it was destroyed or its removed node has left.
+  bool has_left() const { return has_left_; }
+
+  /// Returns the members as the node knows them, or knew them when it stopped.
+  const membership& members() const { return node_ ? node_->members() : last_members_; }
+
+  /// Returns the id that the plan has for this host. Not for clones.
+  node_id id() const { return context_.drawn.config->nodes[index_].id; }
+
+  /// Returns why the latest process has exited by itself, or an empty string.
+  const std::string& exit_reason() const { return exit_reason_; }
+
+  /// Sends a request to the node actor as synod-ctl does, but without a network. A process that stops does not reply.
+  void ask(caf::message request, std::function<void(const caf::message&)> on_reply);
+
+  /// Returns what this node durably knows about the data directory of `other`, or null.
+  const peer_identities::entry* evidence_of(const simulated_host& other) const;
+
+  /// Returns the number of the latest completed start, as peers know it.
+  uint64_t start_number() const { return start_number_; }
 
   simulated_disk& disk() { return disk_; }
   /// The approximate duration of a stalled disk job; 0: no stalls.
@@ -87,7 +127,7 @@ public:
   duration boot_clock() const;
   /// Returns the correct wall-clock time at the start of a run, in milliseconds since 1970.
   static int64_t start_time_ms();
-  bool has(const std::string& role) const { return description_.has(role); }
+  bool has(const std::string& role) const { return !is_idle() && description().has(role); }
 
   /// Called once, during the next durable write.
   std::function<void()> on_next_write;
@@ -110,7 +150,6 @@ public:
 
 private:
   class simulated_environment;
-  class node_stub;
 
   template <class Role>
   const Role* find() const;
@@ -126,33 +165,38 @@ private:
   };
 
   void start_roles();
-  caf::error load_members();
-  void spawn_node_stub();
+  caf::error prepare_start();
+  uint64_t durable_record();
   void spawn_directory();
-  void learn(const configurations& received);
-  void on_durable(const message<schema::Durable>& report, const std::map<node_id, caf::strong_actor_ptr>& others);
+  void spawn_node();
+  void ask(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply);
   void leave();
   bool stops_on(const caf::error& problem);
   caf::expected<caf::actor> spawn(const std::string& role);
   void die(const std::string& why);
+  void exit(const std::string& why);
   void submit(disk::lane where, lane::job job);
   void finish_one(lane& from);
   void interrupt_disk_jobs();
 
   run_context& context_;
   uint32_t index_;
-  const node_description& description_;
+  std::string name_;
+  std::shared_ptr<const cluster> file_;
+  std::string node_name_;
+  bool joins_ = false;
   simulated_disk disk_;
   environment_ptr environment_; // of the current process
   remote_actors actors_;
   std::string spawning_; // name of the role being spawned
   random_stream random_;
   std::shared_ptr<spdlog::logger> log_;
-  data_directory directory_; // of the current process
-  std::shared_ptr<peer_identities> known_;
-  std::optional<hello_exchange> hello_;
-  membership members_;
-  std::shared_ptr<const cluster> config_; // the process's current view of the cluster
+  std::optional<node_start> start_; // of the latest process
+  const node* node_ = nullptr;
+  membership last_members_;
+  uint64_t start_number_ = 0;
+  std::string exit_reason_;
+  bool has_left_ = false;
   bool lost_its_disk_ = false;
   bool has_started_ = false; // a start with this disk has succeeded, so a full disk must not stop the node
   uint32_t starts_ = 0;

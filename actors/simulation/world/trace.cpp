@@ -166,6 +166,12 @@ std::string describe(const caf::message& content) {
                                      lease.getFreeSlot(), lease.getConfiguration())
                        : std::string{"not leased"};
             })
+      || is(std::type_identity<Hello>{},
+            [](Hello::Reader hello) {
+              return hello.getRefusal().size() > 0 ? fmt::format("hello, refuses: {}", hello.getRefusal().cStr())
+                                                   : fmt::format("hello{}", hello.getAccepts() ? ", accepts" : "");
+            })
+      || is(std::type_identity<RoleStatus>{}, [](RoleStatus::Reader) { return std::string{"reply to status"}; })
       || is(std::type_identity<Ping>{},
             [](Ping::Reader ping) {
               return fmt::format("ping ballot {}{}", to_string(ballot_of(ping.getBallot())),
@@ -182,6 +188,9 @@ std::string describe(const caf::message& content) {
                               replies.getRefused() ? ", refused" : "");
          }))
     return text;
+  if (content.match_elements<peer>())
+    return fmt::format("peer: {} of node {} is {}", content.get_as<peer>(0).role, content.get_as<peer>(0).node,
+                       content.get_as<peer>(0).handle ? "connected" : "disconnected");
   if (content.size() == 0 || !content.match_element<caf::atom_value>(0))
     return caf::to_string(content);
   auto named = caf::to_string(content.get_as<caf::atom_value>(0));

@@ -15,9 +15,11 @@ struct fixture {
     builder<schema::Change> request;
     what(*request);
     auto built = request.finish();
-    return change(now, *built, [this](const std::string& name) { return joiner.name == name ? &joiner : nullptr; });
+    return change(now, *built,
+                  [this](const std::string& name) { return std::vector<member>(joiner.name == name ? joiners : 0, joiner); });
   }
 
+  size_t joiners = 1;
   configuration now = nodes_of({0, 1, 2}, 4);
   member joiner{9, "new", "host", 7309, {"acceptor", "leader", "replica"}, 0};
 };
@@ -45,6 +47,9 @@ TEST_CASE_FIXTURE(fixture, "an invalid change is refused with the reason") {
   CHECK(has(ask([](schema::Change::Builder change) { change.setRemoveNode("new"); }).refusal,
             "unknown node 'new'; members are: node-0, node-1, node-2"));
   CHECK(has(ask([](schema::Change::Builder change) { change.setMoveLeader(); }).refusal, "not a configuration change"));
+  joiners = 2;
+  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("new"); }).refusal, "2 nodes named 'new' have joined"));
+  joiners = 1;
   joiner.id = 2;
   CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("new"); }).refusal, "has id 2, like node 'node-2'"));
 }
@@ -99,7 +104,8 @@ TEST_CASE("the last acceptor cannot be removed") {
   builder<schema::Change> request;
   request->setRemoveNode("a");
   auto built = request.finish();
-  CHECK(has(change(one, *built, [](auto&) { return nullptr; }).refusal, "a replica, a leader and an acceptor must be left"));
+  CHECK(has(change(one, *built, [](auto&) { return std::vector<member>{}; }).refusal,
+            "a replica, a leader and an acceptor must be left"));
 }
 
 TEST_CASE("missing_quorum names the role of which too few are reachable") {

@@ -24,6 +24,10 @@ std::shared_ptr<cluster> three_and_a_gateway() {
   return config;
 }
 
+node_id id_of(const std::string& name) {
+  return three_and_a_gateway()->find(name)->id;
+}
+
 /// A node with a data directory of its own.
 struct side {
   side(const std::string& name, uint64_t token, std::shared_ptr<const cluster> config = three_and_a_gateway())
@@ -32,7 +36,7 @@ struct side {
     subject = std::make_unique<hello_exchange>(config, config->find(name)->id, token, known);
   }
 
-  void met(const peer_identities::tokens& reported) { REQUIRE(!known->remember_now(*files_, reported)); }
+  void met(const std::string& name, uint64_t token, node_id id = 0) { known->accept(id != 0 ? id : id_of(name), name, token, 1); }
   /// Returns why this node refuses `other`, or an empty string.
   std::optional<std::string> refusal_for(const side& other) const { return subject->check(*other.subject->opening()); }
 
@@ -55,8 +59,8 @@ TEST_CASE("new nodes accept each other and report the data directories that they
   side a{"a", 5}, b{"b", 7};
   CHECK_FALSE(a.refusal_for(b));
   CHECK_FALSE(b.refusal_for(a));
-  b.met({{"c", 9}});
-  CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}, {"c", 9}});
+  b.met("c", 9);
+  CHECK(a.subject->reports_in(*b.subject->opening()) == peer_identities::entries{{id_of("c"), {"c", 9, {1, 0}}}});
 }
 
 TEST_CASE("only an accepting hello is marked as carrying roles") {
@@ -69,7 +73,7 @@ TEST_CASE("only an accepting hello is marked as carrying roles") {
 
 TEST_CASE("a wiped node and a node that knew its old directory refuse each other") {
   side a{"a", 5}, emptied{"b", 8};
-  a.met({{"b", 7}});
+  a.met("b", 7);
   CHECK(has(a.refusal_for(emptied),
             "data directory of node 'b' was wiped or replaced (token=0000000000000008 expected=0000000000000007)"));
   CHECK(has(emptied.refusal_for(a),
@@ -78,17 +82,35 @@ TEST_CASE("a wiped node and a node that knew its old directory refuse each other
 
 TEST_CASE("nodes that disagree on a third node's directory refuse each other") {
   side a{"a", 5}, b{"b", 7};
-  a.met({{"c", 9}});
-  b.met({{"c", 10}});
+  a.met("c", 9);
+  b.met("c", 10);
   CHECK(has(a.refusal_for(b), "the peer knows node 'c' with a different data directory"));
   CHECK(has(b.refusal_for(a), "the peer knows node 'c' with a different data directory"));
 }
 
-TEST_CASE("a node without acceptor and leader may start with a new directory") {
-  side a{"a", 5}, g{"g", 1}, again{"g", 2};
-  CHECK(a.subject->directories_in(*g.subject->opening()).empty());
-  CHECK_FALSE(a.refusal_for(g));
-  CHECK_FALSE(a.refusal_for(again));
+TEST_CASE("a disagreement about a third node counts while either node knows it as a member") {
+  auto later = three_and_a_gateway();
+  auto nodes = later->members().latest().nodes();
+  std::find_if(nodes.begin(), nodes.end(), [](auto& node) { return node.name == "c"; })->id = 99;
+  later->decided = later->members();
+  later->decided.add({1, nodes, {id_of("c")}}, 300);
+  side a{"a", 5, later}, b{"b", 7, later}, lagging{"b", 7};
+  a.met("c", 9);
+  a.met("c", 11, 99);
+  b.met("c", 10);
+  lagging.met("c", 10);
+  CHECK_FALSE(a.refusal_for(b));
+  CHECK(has(a.refusal_for(lagging), "node a has worked with token=0000000000000009, and node b with token=000000000000000a"));
+  CHECK(has(lagging.refusal_for(a), "synod-ctl restore"));
+}
+
+TEST_CASE("a member must announce its stored address or the one in the receiver's cluster file") {
+  auto moved = three_and_a_gateway();
+  moved->nodes[1].address.port = 9;
+  side a{"a", 5}, b{"b", 7}, clone{"b", 7, moved};
+  CHECK_FALSE(a.subject->check_address(*b.subject->opening(), *moved));
+  CHECK_FALSE(a.subject->check_address(*clone.subject->opening(), *moved));
+  CHECK(has(a.subject->check_address(*clone.subject->opening(), *three_and_a_gateway()), "synod-ctl set-address b 127.0.0.1:9"));
 }
 
 TEST_CASE("a node with another cluster name, other members or an unlisted name is refused") {
@@ -108,15 +130,12 @@ TEST_CASE("a node with another cluster name, other members or an unlisted name i
   CHECK(has(a.refusal_for(a), "'a' is not listed as a peer"));
 }
 
-TEST_CASE("a refused node reports the peer's reason") {
-  side a{"a", 5}, b{"b", 7};
-  CHECK(a.subject->check(*b.subject->refusing("no")) == "refused by the peer: no");
-}
-
 TEST_CASE("directories of unknown nodes, gateways and the receiver are not remembered from a hello") {
   side a{"a", 5}, b{"b", 7};
-  b.met({{"unknown", 9}, {"a", 5}, {"g", 3}});
-  CHECK(a.subject->directories_in(*b.subject->opening()) == peer_identities::tokens{{"b", 7}});
+  b.met("unknown", 9, 99);
+  b.met("a", 5);
+  b.met("g", 3);
+  CHECK(a.subject->reports_in(*b.subject->opening()).empty());
 }
 
 TEST_CASE("nodes with later configurations, joining nodes and removed nodes are accepted; unknown nodes are not") {
@@ -136,7 +155,7 @@ TEST_CASE("nodes with later configurations, joining nodes and removed nodes are 
   CHECK_FALSE(b.refusal_for(a));
   CHECK_FALSE(a.refusal_for(d)); // d knows a configuration that contains d.
   CHECK_FALSE(b.refusal_for(c)); // c has not learned of its removal.
-  b.met({{"c", 10}});
+  b.met("c", 10);
   CHECK(has(b.refusal_for(c), "data directory of node 'c' was wiped or replaced"));
   auto joining = std::make_shared<cluster>(*initial);
   joining->decided = initial->members();

@@ -40,7 +40,7 @@ struct fixture {
     options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};
     options.describe_process = [](schema::NodeStatus::Builder status) { status.setResidentBytes(12345); };
     options.token = 9;
-    options.make_connector =
+    options.links.make_connector =
       [this](const std::string&) { // The real one has a thread, which would race with the test's scheduler.
         return in.system.spawn([]() -> connector_actor::behavior_type {
           return {[](caf::connect_atom, const std::string&, uint16_t) -> caf::result<caf::strong_actor_ptr> {
@@ -65,9 +65,11 @@ struct fixture {
 
   /// Builds the hellos of a peer.
   struct other {
-    other(const fixture& of, const char* name, uint64_t token, const peer_identities::tokens& met = {}) : files{on.plug()} {
+    other(const fixture& of, const char* name, uint64_t token, uint64_t token_of_a = 0, uint64_t start = 1) : files{on.plug()} {
       REQUIRE(!tokens->open(*files, "/data"));
-      REQUIRE(!tokens->remember_now(*files, met));
+      tokens->accept(of.config->find("a")->id, "a", token_of_a, 1);
+      for (uint64_t number = 1; number <= start; ++number)
+        tokens->own.starts.push_back({number, 0});
       hellos = std::make_unique<hello_exchange>(of.config, of.config->find(name)->id, token, tokens);
     }
 
@@ -153,7 +155,8 @@ TEST_CASE_FIXTURE(fixture, "a peer's identity is stored durably before its hello
   CHECK(host->reported("node delayed hello: new peer identities must be stored first"));
   run_jobs();
   CHECK(b->has<message<schema::Hello>, handles>());
-  CHECK(tokens->has({{"b", 7}}));
+  CHECK(tokens->is_durable());
+  CHECK(tokens->find(config->find("b")->id));
 }
 
 TEST_CASE_FIXTURE(fixture, "a node with a wiped directory gets no handles and does not disturb the real node's link") {
@@ -191,26 +194,52 @@ TEST_CASE_FIXTURE(fixture, "a new identity is passed on to connected peers, and 
   in.run();
   run_jobs();
   auto [request, none] = b->take<message<schema::Hello>, handles>();
-  CHECK(tokens_of(request->getKnown()) == peer_identities::tokens{{"a", 5}, {"b", 7}});
+  CHECK(entries_of(request->getKnown()).at(config->find("a")->id).token == 5);
   CHECK(none.empty());
   // b first agrees on a's token, then disagrees.
-  send_hello(b, other{*this, "b", 7, {{"a", 5}}}.hellos->opening());
+  send_hello(b, other{*this, "b", 7, 5}.hellos->opening());
   CHECK(role->count<peer>() == 0);
-  send_hello(b, other{*this, "b", 7, {{"a", 6}}}.hellos->opening());
+  send_hello(b, other{*this, "b", 7, 6}.hellos->opening());
   CHECK(role->count<peer>() == 1);
   CHECK_FALSE(last_peer_handle());
 }
 
-TEST_CASE_FIXTURE(fixture, "a connected process is notified when another process connects under its name") {
-  other of_b{*this, "b", 7};
+TEST_CASE_FIXTURE(fixture, "a second process replaces a connected one only if that one is silent for a second") {
+  other of_b{*this, "b", 7}, restarted{*this, "b", 7, 0, 2};
   connect(b, of_b);
-  probe copy{in};
-  send_hello(copy, of_b.hellos->opening());
+  last_peer_handle();
   b->inbox.clear();
-  send_hello(copy, of_b.hellos->accepting({"leader"}), {copy.ptr()});
-  auto [refusal, none] = b->take<message<schema::Hello>, handles>();
-  CHECK(has(refusal->getRefusal().cStr(), "another process"));
-  CHECK(has(logged.str(), "lost connection to node b: another process has connected as that node"));
+  probe second{in};
+  CHECK_FALSE(send_hello(second, restarted.hellos->opening()).first);
+  CHECK(b->has<caf::get_atom>());
+  in.pass(std::chrono::milliseconds{990});
+  CHECK(role->count<peer>() == 0);
+  CHECK(tokens->find(config->find("b")->id)->seen.number == 1); // Evidence of the second start would stop the first process.
+  in.pass(std::chrono::milliseconds{20});
+  run_jobs();
+  CHECK(std::get<0>(second->take<message<schema::Hello>, handles>())->getRefusal().size() == 0);
+  CHECK(has(std::get<0>(b->take<message<schema::Hello>, handles>())->getRefusal().cStr(), "another process"));
+  CHECK(has(logged.str(), "lost connection to node b: it does not answer, and another process has connected as that node"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a node exits as an older copy only on the word of a member that it accepts") {
+  connect(b, {*this, "b", 7});
+  auto accuse = [this](other witness) {
+    witness.tokens->accept(config->find("c")->id, "c", 9, 4711);
+    send_hello(b, witness.hellos->opening());
+    in.pass(std::chrono::seconds{2});
+  };
+  accuse({*this, "b", 8});
+  auto real = std::exchange(config, [&] {
+    auto staging = std::make_shared<cluster>(*config);
+    staging->nodes[0].address.port = 9;
+    return staging;
+  }());
+  accuse({*this, "a", 5});
+  CHECK(ended.empty());
+  config = real;
+  accuse({*this, "a", 5});
+  CHECK(has(ended, "the data directory of node 'c' is an older copy"));
 }
 
 TEST_CASE_FIXTURE(fixture, "an unknown node is logged once") {

@@ -1,6 +1,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/node/members/peer_identities.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
@@ -9,7 +10,7 @@ namespace synod::peer_identities_test {
 
 namespace {
 
-using tokens = peer_identities::tokens;
+constexpr node_id b = 2;
 
 struct fixture {
   fixture() { start(); }
@@ -20,7 +21,10 @@ struct fixture {
     REQUIRE(!subject.open(*files, "/data"));
   }
 
-  void remember(const tokens& reported) { REQUIRE(!subject.remember_now(*files, reported)); }
+  void restart() {
+    REQUIRE(!subject.store_now(*files));
+    start();
+  }
 
   simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files;
@@ -29,45 +33,47 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a peer's token is remembered across restarts") {
-  CHECK_FALSE(subject.has({{"b", 77}}));
-  CHECK_FALSE(subject.differs({{"b", 77}}));
-  remember({{"b", 77}});
-  for (auto restart : {false, true}) {
-    if (restart)
-      start();
-    CHECK(subject.has({{"b", 77}}));
-    CHECK_FALSE(subject.differs({{"b", 77}}));
-    auto wrong = subject.differs({{"a", 5}, {"b", 78}});
-    REQUIRE(wrong);
-    CHECK(wrong->node == "b");
-    CHECK(wrong->known == 77);
-    CHECK(wrong->reported == 78);
-  }
+TEST_CASE_FIXTURE(fixture, "a peer's first token is remembered across restarts, and never replaced") {
+  CHECK_FALSE(subject.find(b));
+  subject.accept(b, "b", 77, 5);
+  restart();
+  subject.accept(b, "b", 78, 6);
+  subject.add_report(b, {"b", 79, {7, 0}});
+  CHECK(subject.all() == peer_identities::entries{{b, {"b", 77, {5, 0}}}});
 }
 
-TEST_CASE_FIXTURE(fixture, "an identity counts as stored only when it is durable") {
-  auto work = subject.remember(*files, {{"b", 77}});
-  CHECK_FALSE(subject.has({{"b", 77}}));
-  CHECK(subject.differs({{"b", 78}}));
-  on.cut_power();
-  start();
-  CHECK_FALSE(subject.differs({{"b", 78}}));
+TEST_CASE_FIXTURE(fixture, "nodes with the same name have separate identities") {
+  subject.accept(b, "b", 77, 5);
+  subject.accept(9, "b", 78, 1);
+  restart();
+  CHECK(subject.find(b)->token == 77);
+  CHECK(subject.find(9)->token == 78);
 }
 
-TEST_CASE_FIXTURE(fixture, "disk jobs that run in order store all identities") {
-  auto first = subject.remember(*files, {{"b", 77}});
-  auto second = subject.remember(*files, {{"c", 88}, {"d", 99}});
+TEST_CASE_FIXTURE(fixture, "an identity counts as durable only when its own job has run") {
+  subject.accept(b, "b", 77, 5);
+  auto first = subject.store(*files);
+  auto revision = subject.revision();
+  subject.accept(3, "c", 88, 1);
   REQUIRE(!first());
-  REQUIRE(!second());
+  subject.stored(revision);
+  CHECK_FALSE(subject.is_durable());
   start();
-  CHECK(subject.all() == tokens{{"b", 77}, {"c", 88}, {"d", 99}});
+  CHECK(subject.is_durable());
+  CHECK(subject.find(b));
+  CHECK_FALSE(subject.find(3));
 }
 
-TEST_CASE_FIXTURE(fixture, "the first token of a peer is never replaced") {
-  remember({{"b", 77}});
-  remember({{"b", 78}, {"c", 88}});
-  CHECK(subject.all() == tokens{{"b", 77}, {"c", 88}});
+TEST_CASE_FIXTURE(fixture, "entries of a file without ids are assigned to the members of their names") {
+  builder<schema::KnownNodes> old;
+  auto list = old->initNodes(2);
+  for (unsigned i : {0u, 1u}) {
+    list[i].setNode(i == 0 ? "b" : "removed");
+    list[i].setToken(77);
+  }
+  REQUIRE(!write_in_place(*files, "/data/nodes", old.finish().content()));
+  REQUIRE(!subject.open(*files, "/data", configurations{configuration{0, {{b, "b", "h", 1, {"acceptor"}}}}}));
+  CHECK(subject.all() == peer_identities::entries{{b, {"b", 77}}});
 }
 
 TEST_CASE("a history contains its own starts and records, but no later ones") {
@@ -85,27 +91,42 @@ TEST_CASE("a history contains its own starts and records, but no later ones") {
   CHECK_FALSE(x.contains({5, 1001}));
 }
 
+TEST_CASE("a copy has voted if its log grew in a start that cannot precede the missing one") {
+  auto number = [](uint64_t incarnation, uint64_t random) { return incarnation << 32 | random; };
+  directory_history copy{{{number(1, 5), 0}, {number(2, 5), 100}, {number(3, 5), 110}}, 110};
+  CHECK(copy.has_written_without({number(1, 5), 150}));
+  CHECK(copy.has_written_without({number(2, 9), 0}));
+  CHECK_FALSE(copy.has_written_without({number(2, 5), 150}));
+  CHECK_FALSE(copy.has_written_without({number(7, 5), 0}));
+  copy.record = 111;
+  CHECK(copy.has_written_without({number(7, 5), 0}));
+}
+
 TEST_CASE_FIXTURE(fixture, "a peer's latest start and last durable record are remembered") {
-  remember({{"b", {77, 5}}});
-  CHECK_FALSE(subject.remember_records(*files));
-  subject.note_record("b", {4, 99});
-  CHECK_FALSE(subject.remember_records(*files));
-  subject.note_record("b", {5, 30});
-  auto work = subject.remember_records(*files);
-  REQUIRE(work);
-  REQUIRE(!work());
-  for (auto restart : {false, true}) {
-    if (restart)
-      start();
-    CHECK(subject.has({{"b", {77, 5}}}));
-    CHECK_FALSE(subject.has({{"b", {77, 6}}}));
-    CHECK_FALSE(subject.is_older_copy("b", {{{5, 0}, {6, 30}}, 40}));
-    CHECK(subject.is_older_copy("b", {{{5, 0}, {6, 29}}, 40}));
-    CHECK_FALSE(subject.is_older_copy("b", {{{5, 0}}, 29})); // The peer itself checks its current start.
-    CHECK(subject.is_older_copy("b", {{{4, 0}}, 99}));
-  }
-  remember({{"b", {77, 6}}});
-  CHECK(subject.is_older_copy("b", {{{5, 0}}, 30}));
+  subject.accept(b, "b", 77, 5);
+  restart();
+  subject.note_record(b, {4, 99});
+  CHECK_FALSE(subject.has_changed());
+  subject.note_record(b, {5, 30});
+  CHECK(subject.has_changed());
+  restart();
+  CHECK_FALSE(subject.is_older_copy(b, {{{5, 0}, {6, 30}}, 40}));
+  CHECK(subject.is_older_copy(b, {{{5, 0}, {6, 29}}, 40}));
+  CHECK_FALSE(subject.is_older_copy(b, {{{5, 0}}, 29})); // The peer itself checks its current start.
+  CHECK(subject.is_older_copy(b, {{{4, 0}}, 99}));
+  subject.accept(b, "b", 77, 6);
+  CHECK(subject.is_older_copy(b, {{{5, 0}}, 30}));
+}
+
+TEST_CASE_FIXTURE(fixture, "a third node's report adds to this node's own evidence and never replaces it") {
+  subject.accept(b, "b", 77, 5);
+  subject.note_record(b, {5, 30});
+  CHECK(subject.add_report(b, {"b", 77, {6, 25}})); // The third node has accepted a copy from before record 30.
+  CHECK_FALSE(subject.add_report(b, {"b", 77, {6, 25}}));
+  restart();
+  CHECK(subject.is_older_copy(b, {{{5, 0}, {6, 20}}, 25}));
+  CHECK(subject.is_older_copy(b, {{{5, 0}, {7, 30}}, 30}));
+  CHECK_FALSE(subject.is_older_copy(b, {{{5, 0}, {6, 30}, {7, 40}}, 40}));
 }
 
 } // namespace synod::peer_identities_test

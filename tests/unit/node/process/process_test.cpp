@@ -33,7 +33,7 @@ roles = ["replica", "leader", "acceptor", "broken"]
     auto shared = std::make_shared<const cluster>(*config);
     process subject{known, shared, {"off", false}};
     auto* before = std::cerr.rdbuf(errors.rdbuf());
-    auto status = report_error(subject.start(*shared->find("a"), directory.path() / "a", false));
+    auto status = report_error(subject.start({shared, "a", directory.path() / "a"}, false));
     std::cerr.rdbuf(before);
     subject.stop();
     return status;

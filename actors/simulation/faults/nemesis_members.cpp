@@ -1,0 +1,107 @@
+// Part of class nemesis: an operator who changes the members with synod-ctl.
+#include "synod/actors/simulation/faults/nemesis.hpp"
+
+namespace synod::simulation {
+
+void nemesis::start_membership_changes() {
+  using std::chrono::seconds;
+  every(fault::members, stream(fault::members).of<seconds>({seconds{3}, seconds{8}}),
+        [this](auto& random) { change_members(random); });
+  if (has(fault::members))
+    every(fault::reused_name, seconds{6}, [this](auto& random) { reuse_name(random); });
+}
+
+std::optional<std::string> nemesis::waiting_command() const {
+  auto found = std::find_if(commands_.begin(), commands_.end(), [](auto& command) { return command->is_waiting(); });
+  return found == commands_.end() ? std::nullopt : std::optional{(*found)->text()};
+}
+
+simulated_host* nemesis::host_of(const member& node) const {
+  return *std::find_if(hosts_.begin(), hosts_.end(), [&](auto* host) { return host->id() == node.id; });
+}
+
+/// Adds, removes or replaces a node. Up to two commands overlap. A lost member is replaced before anything else is changed.
+void nemesis::change_members(random_stream& random) {
+  std::erase_if(commands_, [](auto& command) { return !command->is_waiting(); });
+  auto& members = context_.checks->expected().latest();
+  for (auto& node : members.nodes())
+    if (host_of(node)->has_lost_its_disk())
+      return commands_.empty() ? run_command(random, "replace-node " + node.name, nullptr) : void();
+  if (commands_.size() >= 2)
+    return;
+  auto joiners = hosts_;
+  std::erase_if(joiners, [&](auto* host) {
+    return !host->alive() || members.find(host->node_name()) || members.removed().contains(host->id());
+  });
+  auto* joiner = joiners.empty() ? nullptr : joiners[random.below(joiners.size())];
+  auto* leaving = host_of(members.nodes()[random.below(members.nodes().size())]);
+  auto kind = joiner ? random.below(3) : 0;
+  if (kind == 0 && can_do_without(*leaving, nullptr))
+    run_command(random, "remove-node " + leaving->node_name(), leaving);
+  else if (kind == 1 && can_do_without(*leaving, joiner))
+    run_command(random, fmt::format("replace-node {} {}", leaving->node_name(), joiner->node_name()), leaving);
+  else if (kind == 2)
+    run_command(random, "add-node " + joiner->node_name(), nullptr);
+}
+
+/// Runs the command at a random node. When it succeeds, checks that `leaving` is no longer needed, and may destroy that host.
+void nemesis::run_command(random_stream& random, const std::string& words, simulated_host* leaving) {
+  auto* first = hosts_[random_node(random)];
+  auto on_done = [this, leaving, destroys = random.below(2) == 0] {
+    if (!leaving || leaving->has_left())
+      return;
+    context_.checks->leaves(leaving->index());
+    if (destroys)
+      leaving->destroy();
+  };
+  commands_.push_back(change_command::run(context_, words, first->has("replica") ? first : nullptr, on_done));
+}
+
+/// Returns whether the workload and the other faults can go on without the node, even if all waiting commands succeed too.
+bool nemesis::can_do_without(const simulated_host& leaving, const simulated_host* successor) const {
+  auto& members = context_.checks->expected().latest().nodes();
+  auto count = [&](const char* role, bool after) {
+    auto stays = [&](auto& node) {
+      auto removes = [&](auto& command) { return command->leaving() == node.name; };
+      return node.id != leaving.id() && std::none_of(commands_.begin(), commands_.end(), removes);
+    };
+    return std::count_if(members.begin(), members.end(), [&](auto& node) { return node.has(role) && (!after || stays(node)); })
+           + (after && successor && successor->has(role));
+  };
+  auto min_acceptors = has(fault::clock) ? 3 : 1; // A majority of the acceptors' clocks must be correct.
+  return (count("gateway", true) > 0 || count("gateway", false) == 0) && count("acceptor", true) >= min_acceptors;
+}
+
+/// Returns whether no change is in progress, and the current replicas hold all slots of earlier configurations.
+bool nemesis::is_settled() const {
+  auto& expected = context_.checks->expected();
+  return !waiting_command() && std::all_of(expected.latest().nodes().begin(), expected.latest().nodes().end(), [&](auto& node) {
+    auto& host = *host_of(node);
+    return !host.has_lost_its_disk() && host.members().number() == expected.latest().number()
+           && (host.members().number() == 0 || host.members().is_self_sufficient());
+  });
+}
+
+/// Starts an idle host under the name of a removed node, or destroys a member and starts the idle host in its place.
+void nemesis::reuse_name(random_stream& random) {
+  auto idle = std::find_if(hosts_.begin(), hosts_.end(), [](auto* host) { return host->is_idle(); });
+  auto& old = *hosts_[random_node(random)];
+  auto is_namesake = [&](auto* host) { return host != &old && !host->has_left() && host->node_name() == old.node_name(); };
+  if (idle == hosts_.end() || old.is_idle() || std::any_of(hosts_.begin(), hosts_.end(), is_namesake))
+    return;
+  auto& members = context_.checks->expected().latest();
+  if (!old.has_left()) {
+    auto others_have = [&](const char* role, long needed) {
+      auto has_it = [&](auto& node) { return node.id != old.id() && node.has(role); };
+      return !old.has(role) || std::count_if(members.nodes().begin(), members.nodes().end(), has_it) >= needed;
+    };
+    if (!members.find(old.id()) || !is_settled() || members.acceptors().size() < 3 || !others_have("replica", 2)
+        || !others_have("leader", 1) || !others_have("gateway", 1))
+      return;
+    old.destroy();
+  }
+  (*idle)->assign_successor_of(old, random.below(2) == 0);
+  start_node((*idle)->index());
+}
+
+} // namespace synod::simulation

@@ -1,0 +1,201 @@
+// Scenarios about clones, older copies and changes of members. In all of them, the check "identities" fails if a role of a copy
+// reaches a real node, or if a real node exits.
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace member_stories {
+
+using namespace std::chrono_literals;
+
+constexpr scripted_cluster::node a = 0, b = 1, c = 2;
+
+bool contains(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
+
+// -- clones ---------------------------------------------------------------------
+
+void staging_clone(scripted_cluster& cluster) {
+  auto d = cluster.join();
+  cluster.ctl("replace-node c d"); // From now on, the directories contain the addresses.
+  cluster.expect(a, "SET key production", "OK");
+  cluster.wait(2s);
+  auto staging = cluster.clone(a, clone_file::staging);
+  cluster.clone(b, clone_file::staging);
+  cluster.wait(10s); // Staging looks for d in vain.
+  cluster.clone(d, clone_file::staging);
+  cluster.expect(staging, "FLUSHALL", "OK");
+  for (int i = 0; i < 100; ++i) {
+    cluster.expect(d, "GET key", "production", 5ms);
+    cluster.expect(i % 2 == 0 ? b : staging, "SET busy yes", "OK", 30ms);
+    cluster.wait(100ms);
+  }
+  cluster.expect(staging, "GET key", "(nil)");
+}
+
+void clone_of_running_node(scripted_cluster& cluster) {
+  auto copy = cluster.clone(a, clone_file::same);
+  cluster.wait(10s);
+  cluster.check(contains(cluster.problems(copy), "another process runs as node 'a' and answers"), "the clone reports why");
+  cluster.check(cluster.problems(a).empty() && cluster.elections() == 0, "the real node is not disturbed");
+  cluster.kill(copy);
+  cluster.kill(b);
+  cluster.expect(a, "SET key value", "OK", 100ms);
+}
+
+void clone_of_stopped_node(scripted_cluster& cluster) {
+  cluster.kill(a);
+  cluster.clone(a, clone_file::moved);
+  cluster.wait(10s);
+  cluster.check(contains(cluster.problems(b), "a process at 127.0.0.2:7301 claims to be node 'a'"), "status names the clone");
+  cluster.start(a);
+  cluster.kill(b);
+  cluster.expect(a, "SET key value", "OK", 2s);
+}
+
+void all_nodes_move(scripted_cluster& cluster) {
+  auto d = cluster.join();
+  cluster.ctl("replace-node c d");
+  auto file = *cluster.host(d).file();
+  for (auto& node : file.nodes)
+    node.address.host = "127.0.0.3";
+  for (auto moved : {a, b, d})
+    cluster.kill(moved);
+  for (auto moved : {a, b, d}) {
+    cluster.host(moved).assign(std::make_shared<const synod::cluster>(file), cluster.host(moved).node_name());
+    cluster.start(moved);
+  }
+  cluster.expect(d, "SET key value", "OK", 2s);
+}
+
+// -- older copies ---------------------------------------------------------------
+
+/// Returns a copy of b's directory that lacks an acknowledged write. Only a knows that, and only a is still running.
+simulated_disk::image copy_that_lacks_a_write(scripted_cluster& cluster) {
+  cluster.kill(c);
+  auto copy = cluster.host(b).disk().copy();
+  cluster.expect(a, "SET key acknowledged", "OK");
+  cluster.wait(2100ms); // b reports its last record within a second, and a stores it within another one.
+  cluster.kill(b);
+  return copy;
+}
+
+void older_copy_is_refused(scripted_cluster& cluster) {
+  cluster.roll_back(b, copy_that_lacks_a_write(cluster));
+  cluster.cut(a, b);
+  cluster.start(c);
+  cluster.expect(c, "GET key", "acknowledged");
+  cluster.start(b);
+  cluster.wait_until("b exits", 100ms, [&] { return !cluster.host(b).alive(); });
+  cluster.check(contains(cluster.host(b).exit_reason(), "is an older copy"), "b reports why");
+  cluster.check(!contains(cluster.problems(c), "older-copy-voted"), "there is no false alarm");
+}
+
+void older_copy_is_noticed_late(scripted_cluster& cluster) {
+  cluster.allow_lost_writes();
+  cluster.roll_back(b, copy_that_lacks_a_write(cluster));
+  cluster.cut(a, b);
+  cluster.cut(a, c);
+  cluster.start(b);
+  cluster.start(c);
+  cluster.expect(c, "GET key", "(nil)");
+  cluster.repair(a, c); // c reports the copy's start to a, which must keep its own evidence.
+  cluster.wait_until("b exits", 6s, [&] { return !cluster.host(b).alive(); });
+  cluster.wait(100ms);
+  for (auto informed : {a, c})
+    cluster.check(contains(cluster.problems(informed), "acknowledged writes may have been lost"), "status reports the loss");
+}
+
+// -- names ----------------------------------------------------------------------
+
+void name_is_used_again(scripted_cluster& cluster) {
+  cluster.ctl("remove-node c");
+  auto d = cluster.join();
+  cluster.ctl("add-node d");
+  cluster.wait_until("c leaves", 2s, [&] { return cluster.host(c).has_left(); });
+  auto new_c = cluster.join_as(c, true);
+  cluster.ctl("add-node c");
+  cluster.wait(7s); // The new gateway returns to its own replica.
+  for (auto member : {a, b, d, new_c})
+    cluster.check(cluster.problems(member).empty(), "all members are connected");
+  cluster.kill(a);
+  cluster.expect(new_c, "SET key value", "OK", 1s);
+}
+
+void lost_disk_is_replaced(scripted_cluster& cluster) {
+  auto stray = cluster.join_as(c, false);
+  cluster.ctl_fails("replace-node c", "still answers");
+  cluster.host(c).destroy();
+  auto new_c = cluster.join_as(c, true);
+  cluster.wait(5s);
+  cluster.ctl_fails("replace-node c", "2 nodes named 'c' have joined");
+  cluster.host(stray).destroy();
+  cluster.wait(5s);
+  cluster.ctl("replace-node c");
+  cluster.ctl("replace-node c", 1s); // The same command changes nothing.
+  cluster.check(cluster.host(a).members().number() == 1, "there is one change");
+  for (auto stopped : {a, new_c})
+    cluster.kill(stopped);
+  cluster.start(new_c);
+  cluster.expect(new_c, "GET started", "yes", 2s);
+}
+
+// -- changes --------------------------------------------------------------------
+
+void replaced_host_is_destroyed(scripted_cluster& cluster) {
+  for (int i = 0; i < 100; ++i)
+    cluster.expect(a, fmt::format("SET key{} {}", i, std::string(1000, 'x')), "OK");
+  cluster.join();
+  auto interrupted = cluster.start_ctl("replace-node a b");
+  cluster.wait_until("the change is decided", 10s, [&] { return cluster.host(a).members().number() == 1; });
+  interrupted.reset();
+  cluster.ctl("replace-node a b");
+  cluster.host(a).destroy();
+  cluster.cut_power(b);
+  cluster.start(b);
+  cluster.expect(b, "DBSIZE", "101", 2s);
+  cluster.expect(b, "SET key value", "OK", 2s);
+}
+
+void node_misses_first_change(scripted_cluster& cluster) {
+  cluster.kill(b);
+  auto d = cluster.join();
+  cluster.ctl("replace-node c d");
+  auto updated = *cluster.host(d).file();
+  std::erase_if(updated.nodes, [](auto& node) { return node.name == "c" || node.name > "d"; });
+  cluster.host(b).assign(std::make_shared<const synod::cluster>(updated), "b");
+  cluster.start(b);
+  cluster.expect(b, "GET started", "yes", 2s);
+  cluster.wait(2s);
+  cluster.kill(a);
+  cluster.expect(b, "SET key value", "OK", 1s);
+}
+
+constexpr scenario all[] = {
+  {"staging-clone", "a cluster on copies of the data directories never meets the real one", staging_clone},
+  {"clone-of-running-node", "a second process with a member's directory and address does not replace the first",
+   clone_of_running_node},
+  {"clone-of-stopped-node", "a copy at another address is refused, and the real node can return", clone_of_stopped_node},
+  {"all-nodes-move", "nodes that have all moved find each other through their cluster files", all_nodes_move},
+  {"older-copy-is-refused", "a node refuses an older copy on the evidence of a third node", older_copy_is_refused},
+  {"older-copy-is-noticed-late", "an older copy that has voted exits, and status reports that writes may have been lost",
+   older_copy_is_noticed_late},
+  {"name-is-used-again", "a new node may have the name of a removed one", name_is_used_again},
+  {"lost-disk-is-replaced", "a lost node is replaced under its name, without editing a cluster file", lost_disk_is_replaced},
+  {"replaced-host-is-destroyed",
+   "the old host may be destroyed as soon as replace-node succeeds",
+   replaced_host_is_destroyed,
+   {.full_nodes = 1, .options = "[replica]\nsnapshot-rate = \"64KiB\""}},
+  {"node-misses-first-change", "a node that was down during the first change starts with the updated cluster file",
+   node_misses_first_change},
+};
+
+} // namespace member_stories
+
+std::span<const scenario> member_scenarios() {
+  return member_stories::all;
+}
+
+} // namespace synod::simulation

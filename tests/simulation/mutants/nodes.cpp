@@ -1,0 +1,62 @@
+// Node actors with bugs. The registry cannot replace a node actor, so each mutant changes what node actors send to each other.
+#include "simulation/mutants.hpp"
+#include "synod/actors/node/members/membership.hpp"
+
+namespace synod::test {
+
+namespace {
+
+template <class Schema, class Edit>
+void edit_first_part(caf::message& content, Edit edit) {
+  if (content.empty() || !content.match_element<message<Schema>>(0))
+    return;
+  builder<Schema> copy{4096};
+  copy.setRoot(*content.get_as<message<Schema>>(0));
+  edit(copy.template getRoot<Schema>());
+  content.get_mutable_as<message<Schema>>(0) = copy.finish();
+}
+
+/// Every process announces its stored address, so the check of addresses has no effect.
+void ignore_addresses(caf::message& content) {
+  edit_first_part<schema::Hello>(content, [](schema::Hello::Builder hello) {
+    if (hello.getHost() == "127.0.0.2")
+      hello.setHost("127.0.0.1");
+  });
+}
+
+/// A node reports the tokens of its peers, but none of their starts.
+void keep_evidence_private(caf::message& content) {
+  edit_first_part<schema::Hello>(content, [](schema::Hello::Builder hello) {
+    for (auto known : hello.getKnown().getNodes())
+      known.setStart(0);
+  });
+}
+
+/// A node reports a snapshot of all slots as soon as its replica knows the change.
+void claim_snapshot(caf::message& content) {
+  edit_first_part<schema::Durable>(content, [](schema::Durable::Builder report) {
+    if (auto members = configurations_of(report.asReader().getConfigurations()); !members.empty())
+      report.setLatest(members.latest_from());
+  });
+}
+
+} // namespace
+
+std::vector<mutant> wrong_nodes() {
+  return {
+    {"admits-clones", "a node admits a member whatever address it announces", {}, nullptr, ignore_addresses},
+    {"keeps-evidence-private",
+     "a node does not pass on the starts and records that it has seen",
+     {},
+     nullptr,
+     keep_evidence_private,
+     "older-copy-is-refused"},
+    {"replaces-too-early",
+     "replace-node and remove-node succeed before the remaining replicas have snapshots",
+     {},
+     nullptr,
+     claim_snapshot},
+  };
+}
+
+} // namespace synod::test
