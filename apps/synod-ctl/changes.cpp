@@ -3,6 +3,7 @@
 #include "node_connection.hpp"
 #include "status_request.hpp"
 
+#include "synod/actors/node/members/change.hpp"
 #include "synod/actors/node/members/join.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
@@ -59,46 +60,12 @@ void note_interruption() {
 
 /// Reports why the command stops waiting, and whether the change may still be decided. `missed`: a reply was lost.
 int stop_waiting(std::string why, uint64_t configuration, bool missed, bool json) {
-  why += configuration > 0 ? fmt::format(
-           "; the change was proposed as configuration {}, and may still be decided; check synod-ctl status", configuration)
-         : missed ? "; the change may have been proposed, and may still be decided; check synod-ctl status"
-                  : "; nothing was proposed";
+  why +=
+    configuration > 0 ? fmt::format(
+      "; the change was proposed as configuration {}, and may still be decided; repeat the command to wait for it", configuration)
+    : missed ? "; the change may have been proposed, and may still be decided; check synod-ctl status"
+             : "; nothing was proposed";
   return print_outcome(schema::ChangeState::Outcome::WAITS, why, json);
-}
-
-/// Repeats the request until the change is done or refused. Returns the exit status.
-int await_change(caf::scoped_actor& self, const cluster& file, const endpoint& where, builder<schema::Change>& change,
-                 bool json) {
-  std::string shown;
-  auto last_reply = clock::now();
-  note_interruption();
-  auto missed = false;
-  std::optional<node_connection> to{std::in_place, self, file, where};
-  auto ask = [&] {
-    builder<schema::Change> what{1024};
-    what.setRoot(change->asReader());
-    return to->ask(what.finish());
-  };
-  while (clock::now() - last_reply < change_silence_limit) {
-    if (interrupted != 0)
-      return stop_waiting("interrupted", change->getConfiguration(), missed, json);
-    if (auto state = to->problem() ? message<schema::ChangeState>{} : ask()) {
-      last_reply = clock::now();
-      change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));
-      std::string reply_text = state->getText().cStr();
-      if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED && change->getConfiguration() == 0)
-        reply_text += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
-      if (state->getOutcome() != schema::ChangeState::Outcome::WAITS)
-        return print_outcome(state->getOutcome(), reply_text, json);
-      if (std::string text = state->getText().cStr(); std::exchange(shown, text) != text)
-        std::cerr << text << std::endl;
-    } else {
-      missed = true;
-      to.emplace(self, file, where);
-    }
-    self->receive([] {}, caf::after(change_poll_interval) >> [] {});
-  }
-  return stop_waiting("node at " + to_string(where) + " does not answer", change->getConfiguration(), missed, json);
 }
 
 /// Returns the address of a reachable member with a replica, or `nullopt` if there is none. Prefers a node other than `leaving`.
@@ -124,17 +91,50 @@ std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& fi
   return last;
 }
 
+/// Repeats the request until the change is done or refused. Returns the exit status. Once the change is proposed, any member can
+/// report its progress.
+int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, builder<schema::Change>& change, bool json) {
+  std::string shown;
+  auto last_reply = clock::now();
+  note_interruption();
+  auto missed = false;
+  std::optional<node_connection> to{std::in_place, self, file, where};
+  auto ask = [&] {
+    builder<schema::Change> what{1024};
+    what.setRoot(change->asReader());
+    return to->ask(what.finish());
+  };
+  while (clock::now() - last_reply < change_silence_limit) {
+    if (interrupted != 0)
+      return stop_waiting("interrupted", change->getConfiguration(), missed, json);
+    if (auto state = to->problem() ? message<schema::ChangeState>{} : ask()) {
+      last_reply = clock::now();
+      change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));
+      std::string reply_text = state->getText().cStr();
+      if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED && change->getConfiguration() == 0)
+        reply_text += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
+      if (state->getOutcome() != schema::ChangeState::Outcome::WAITS)
+        return print_outcome(state->getOutcome(), reply_text, json);
+      if (std::string text = state->getText().cStr(); std::exchange(shown, text) != text)
+        std::cerr << text << std::endl;
+    } else {
+      missed = true;
+      if (change->getConfiguration() > 0)
+        where = find_proposer(self, file, "", leaving_node(change->asReader())).value_or(where);
+      to.emplace(self, file, where);
+    }
+    self->receive([] {}, caf::after(change_poll_interval) >> [] {});
+  }
+  return stop_waiting("node at " + to_string(where) + " does not answer", change->getConfiguration(), missed, json);
+}
+
 } // namespace
 
 int change_members(const cluster& file, const std::string& only, builder<schema::Change>& what, bool json) {
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
-  auto built = what->asReader();
-  std::string leaving = built.isRemoveNode() ? built.getRemoveNode().cStr() : "";
-  if (built.isReplaceNode())
-    leaving = built.getReplaceNode().getNode().cStr();
-  auto where = find_proposer(self, file, only, leaving);
+  auto where = find_proposer(self, file, only, leaving_node(what->asReader()));
   if (!where)
     return print_outcome(schema::ChangeState::Outcome::REFUSED,
                          only.empty() ? "no member with a replica is reachable; check the addresses in the cluster file"

@@ -146,13 +146,14 @@ int run(int argc, char** argv) {
     ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT"));
   auto* add =
     app.add_subcommand("add-node", "Adds a node that was started with --join; the node catches up before it becomes a member");
-  auto* remove = app.add_subcommand("remove-node", "Removes a member; the node exits when the cluster no longer needs it");
-  auto* replace = app.add_subcommand("replace-node", "Removes the member NAME and adds the node BY in one step");
+  auto* remove = app.add_subcommand("remove-node", "Removes a member, and waits until its host may be destroyed");
+  auto* replace =
+    app.add_subcommand("replace-node", "Replaces a member with a joined node, and waits until the old host may be destroyed");
   auto* move = app.add_subcommand("set-address", "Changes the address at which other nodes connect to a member");
   auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
   for (auto* subcommand : {add, remove, replace, move, lead})
     subcommand->add_option("NAME", name, "The name of the node")->required();
-  replace->add_option("BY", by, "The name of the new node, which was started with --join")->required();
+  replace->add_option("BY", by, "The name of the new node, which was started with --join (default: NAME)");
   move->add_option("ADDRESS", address, "HOST:PORT")->required();
   auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
   auto* hash = app.add_subcommand("hash-password", "Prints a random password for a client, and its hash for the users-file");
@@ -200,7 +201,7 @@ int run(int argc, char** argv) {
     change->setRemoveNode(name);
   if (replace->parsed()) {
     change->initReplaceNode().setNode(name);
-    change->getReplaceNode().setBy(by);
+    change->getReplaceNode().setBy(by.empty() ? name : by);
   }
   if (move->parsed()) {
     auto where = synod::parse_endpoint(address);

@@ -246,6 +246,8 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
     for (auto& role : silent_roles(node_status))
       report("role-silent",
              fmt::format("role {} of node {} is not running or does not answer; check the node's log", role, name));
+    for (auto known : node_status.status->getProblems())
+      report(known.getCode().cStr(), known.getText().cStr());
     for (auto link : node_status.status->getConnections())
       if (link.getProblem().size() > 0)
         report("node-refused", fmt::format("node {} refuses node {}: {}; check the logs of both nodes", name,
@@ -291,6 +293,12 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
   for (auto* option : {"secret-file", "users-file", "resp-tls"})
     if (auto difference = difference_in(reports, option))
       all.push_back(std::move(*difference));
+  if (auto kept = highest(reports, "acceptor", "first kept slot"); covers_all_nodes && max_value && kept > max_value)
+    all.push_back(
+      {"state-lost", "",
+       fmt::format("the slots below {} were truncated, but no reachable replica has performed slot {}; start a replica "
+                   "that has its data directory, or restore a backup",
+                   *kept, *max_value)});
   auto has_leader =
     std::any_of(reports.begin(), reports.end(), [](auto& report) { return role_of(report, "leader").has_value(); });
   if (covers_all_nodes && has_leader && std::none_of(reports.begin(), reports.end(), leads))

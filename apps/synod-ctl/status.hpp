@@ -12,7 +12,7 @@ namespace synod::ctl {
 
 /// A condition that needs an operator's attention.
 struct problem {
-  const char* code; ///< for alerts: it stays the same from version to version
+  std::string code; ///< for alerts: it stays the same from version to version
   std::string node; ///< empty: the whole cluster
   std::string text; ///< states the problem and what to do
 };

@@ -1,5 +1,6 @@
 #include "status_request.hpp"
 
+#include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
@@ -8,10 +9,13 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 namespace synod::ctl {
 
 namespace {
+
+constexpr node_id any_id = 0; // in a `node_description`: only the name is checked
 
 /// Sends requests to several nodes in parallel, and keeps the connections between requests.
 class node_group {
@@ -34,8 +38,10 @@ public:
     selected_.clear();
     for (auto& node : nodes) {
       selected_.push_back(find(node));
-      if (selected_.back() < targets_.size())
+      if (selected_.back() < targets_.size()) {
+        targets_[selected_.back()].node = node;
         continue;
+      }
       targets_.push_back({node, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}), {}, {}});
       request.emplace_back(targets_.size() - 1, ask(targets_.back()));
     }
@@ -69,6 +75,12 @@ public:
         all.push_back({target.node, {}, target.problem});
       else if (std::string name = found->second->getNode().cStr(); name != target.node.name)
         all.push_back({target.node, {}, "its address is used by node " + name});
+      else if (target.node.id != any_id && target.node.id != found->second->getId())
+        all.push_back({target.node,
+                       {},
+                       fmt::format("its address is used by another node of that name; if that node was started "
+                                   "with --join, run synod-ctl replace-node {}",
+                                   name)});
       else
         all.push_back({target.node, found->second, {}});
     }
@@ -104,21 +116,37 @@ private:
 std::vector<node_description> nodes_to_ask(node_group& group, const cluster& file, const std::string& only) {
   group.select(file.nodes);
   membership latest;
-  std::vector<node_description> others;
+  std::vector<node_description> running;
+  std::set<std::string> joining;
+  auto any_has_moved = false;
   group.ask<message<schema::Hello>>(
     [&](const node_description& from, const message<schema::Hello>& reported) {
-      latest.learn(configurations_of(reported->getConfigurations()));
-      others.push_back(from);
-      others.back().name = reported->getNode().cStr(); // The file may be older than the node.
+      auto members = configurations_of(reported->getConfigurations());
+      latest.learn(members);
+      any_has_moved |= has_moved(members, reported->getId(), address_of(*reported));
+      running.push_back(from);
+      running.back().name = reported->getNode().cStr(); // The file may be older than the node.
+      running.back().id = reported->getId();
+      if (reported->getJoins())
+        joining.insert(running.back().name);
     },
     caf::get_atom_v);
   auto nodes = latest.number() == 0 ? file.nodes : std::vector<node_description>{};
+  for (auto& node : nodes) {
+    auto* replaced = joining.contains(node.name) && !latest.empty() ? latest.all().latest().find(node.name) : nullptr;
+    node.id = replaced ? replaced->id : any_id;
+  }
   if (latest.number() > 0) {
-    for (auto& node : latest.all().latest().nodes())
-      nodes.push_back({node.name, node.id, {node.host, node.port}, {}, node.roles});
+    for (auto& node : latest.all().latest().nodes()) {
+      // Like a node that has moved, prefer the file: the stored addresses may be those of the cluster from which this one was
+      // copied.
+      auto found = std::find_if(running.begin(), running.end(), [&](auto& other) { return other.id == node.id; });
+      auto* listed = found != running.end() ? &*found : any_has_moved ? file.find(node.name) : nullptr;
+      nodes.push_back({node.name, node.id, listed ? listed->address : endpoint{node.host, node.port}, {}, node.roles});
+    }
     if (auto* named = file.find(only))
-      others.push_back(*named);
-    for (auto& other : others)
+      running.emplace_back(*named).id = any_id;
+    for (auto& other : running)
       if (std::none_of(nodes.begin(), nodes.end(), [&](auto& node) { return node.name == other.name; }))
         nodes.push_back(other);
   }
