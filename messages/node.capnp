@@ -27,6 +27,12 @@ struct Hello {
   record @15 :UInt64;        # the last record of the sender's log that is known to be durable
   rules @16 :UInt16;         # the newest version of the rules that the sender supports
   hasVotedAsCopy @17 :Bool;  # the sender exits because its directory is an older copy, and has already taken part with it
+  machineVersion @18 :UInt16; # the newest version of the state machine that the sender supports
+  commands @19 :List(Command); # of the sender's state machine
+  struct Command {
+    description @0 :Text;    # name, arity and kind
+    since @1 :UInt16;        # the version of the state machine that introduced the command
+  }
 }
 
 struct Change {
@@ -45,6 +51,7 @@ struct Change {
       port @7 :UInt16;
     }
     moveLeader @8 :Void;     # make the receiver's leader active; does not change the configuration
+    raiseVersion @10 :Void;  # use the newest version that all replicas support; does not change the configuration
   }
   configuration @9 :UInt64;  # copied from the last ChangeState, so that a restarted node can resume the change
 }

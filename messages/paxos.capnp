@@ -19,6 +19,13 @@ struct Batch {
   rules @2 :UInt16;          # version of the rules for performing commands (versions.hpp); 0 in a leader's no-op
   lost @3 :Bool;             # no surviving log had a value for this slot (synod-ctl restore --past-gaps)
   failed @4 :Bool;           # all commands count as failed (synod-ctl restore --fail-slot)
+  machineVersion @5 :UInt16; # version of the state machine; 0 means 1. A version above the one in use raises that one.
+  comparison @6 :Comparison; # replicas take a snapshot after this batch, and compare digests of it
+  enum Comparison {
+    none @0;
+    routine @1;
+    requested @2;            # by synod-ctl compare-states
+  }
 }
 
 struct Pvalue {

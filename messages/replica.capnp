@@ -39,6 +39,29 @@ struct Performed {
   below @1 :UInt64;          # the replica has performed all lower slots
   configurations @2 :Configurations; # covers at least the slots [below, below + WINDOW)
   missing @3 :UInt64;        # number of further slots that are known to be decided
+  rules @4 :UInt16;          # the version in use (versions.hpp); both parts are 0 while the replica knows none
+  machineVersion @5 :UInt16;
+}
+
+struct Raise {
+  # Node to its replica, which forwards it to the proposing replica: give the next batch this version.
+  rules @0 :UInt16;
+  machineVersion @1 :UInt16;
+  configuration @2 :UInt64;  # number of the configuration whose replicas all support the version
+}
+
+struct Compare {
+  # synod-ctl to a replica, through its node, and on to the proposing replica: mark the next batch for a comparison of states.
+  above @0 :UInt64;          # a comparison at a higher slot_out makes another one unnecessary
+}
+
+struct StateDigest {
+  # Replica to all replicas: the digest of its state at its latest comparison. Also the content of the file replica/digest.
+  node @0 :UInt32;           # of the replica
+  slotOut @1 :UInt64;        # the digest covers all lower slots; 0: the replica has no digest
+  format @2 :UInt64;         # of the snapshot; only digests of the same format are compared
+  digest @3 :UInt64;
+  quarantined @4 :Bool;      # a majority of all replicas had another digest
 }
 
 struct AskHighest {

@@ -26,7 +26,7 @@ struct peer {
   node_id node = 0;
   std::string role;
   caf::strong_actor_ptr handle;
-  uint16_t rules = rules_versions.newest; ///< the newest version of the rules that the node supports
+  cluster_version newest{}; ///< the newest version that the node supports; not set for a node of this process
 };
 
 /// For each slot, the pvalue with the highest ballot (pmax).
@@ -89,6 +89,9 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Received>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::HigherBallot>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::DecideAgain>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Performed>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Raise>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Compare>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::StateDigest>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::AskHighest>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Highest>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Leased>) )
@@ -184,6 +187,9 @@ using replica_actor =
                      caf::reacts_to<message<schema::Learned>>,       // from an acceptor
                      caf::reacts_to<message<schema::AskSnapshot>>,   // from a lagging replica
                      caf::reacts_to<message<schema::SnapshotChunk>>, // from the replica that it asked
+                     caf::reacts_to<message<schema::Raise>>,         // from its node or another replica
+                     caf::reacts_to<message<schema::Compare>>,       // from synod-ctl or another replica
+                     caf::reacts_to<message<schema::StateDigest>>,   // from another replica
                      caf::reacts_to<io_completed>,                   // from the disk, for snapshots
                      caf::reacts_to<wake_atom>,                      // from itself
                      caf::reacts_to<follow_atom, uint64_t>,          // from a follower, with its limit of unacknowledged bytes
@@ -223,6 +229,7 @@ using node_actor =
                    caf::replies_to<message<schema::Change>>::with<message<schema::ChangeState>>, // from synod-ctl
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
                    caf::reacts_to<message<schema::AskSnapshot>>, // from synod-ctl, to its replica: a backup
+                   caf::reacts_to<message<schema::Compare>>,     // from synod-ctl, to its replica
                    caf::reacts_to<tick_atom, uint32_t>,          // from itself: connect to that node; own id: timer
                    caf::reacts_to<io_completed>,                 // from the disk
                    caf::replies_to<status_atom>::with<message<schema::NodeStatus>>,            // from synod-ctl

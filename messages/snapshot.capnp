@@ -17,6 +17,8 @@ struct SnapshotHead {
   sessionsExpiredAt @6 :Int64; # log time of the last check for expired sessions
   configurations @7 :Configurations; # the latest configurations
   commandsFailed @8 :UInt64; # number of commands for which the state machine threw an exception
+  rules @9 :UInt16 = 1;      # the version in use (versions.hpp); both parts are 0 before the cluster's first batch
+  machineVersion @10 :UInt16 = 1;
 }
 
 struct SnapshotSessions {

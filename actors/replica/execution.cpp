@@ -28,6 +28,22 @@ message<schema::Reply> compact_copy(schema::Reply::Reader result) {
 
 } // namespace
 
+std::optional<std::string> replicated_state::cannot_use(cluster_version wanted) const {
+  if (!newest_version().includes(wanted))
+    return fmt::format("needs version {}, and this program supports up to version {}; upgrade this node", to_string(wanted),
+                       to_string(newest_version()));
+  if (cluster_version oldest{rules_versions.oldest, machine->supported_versions().oldest}; !wanted.includes(oldest))
+    return fmt::format("has version {}, and this program supports version {} and later; keep the data directory, and use it "
+                       "with the program that wrote it",
+                       to_string(wanted), to_string(oldest));
+  return std::nullopt;
+}
+
+void replicated_state::use(cluster_version in_use) {
+  version = in_use;
+  machine->use_version(in_use.machine);
+}
+
 execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine->commands()} {}
 
 replicated_state execution::install(replicated_state later) {
@@ -36,21 +52,14 @@ replicated_state execution::install(replicated_state later) {
 }
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
-  auto& [machine, sessions, log_time, slot_out, members, window, commands_failed] = state_;
+  auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version] = state_;
   check_invariant(decided->getSlot() == slot_out, "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
                   slot_out);
   auto batch = decided->getValue();
-  check_invariant(batch.getRules() <= rules_versions.newest, "rules",
-                  "slot {} needs version {} of the rules, and this program supports up to {}; upgrade this node", slot_out,
-                  batch.getRules(), rules_versions.newest);
-  check_invariant(batch.getRules() >= rules_versions.oldest || batch.getRequests().size() == 0, "rules",
-                  "slot {} has version {} of the rules, and this program supports {} and later; keep the data directory, and "
-                  "use it with the program that wrote it",
-                  slot_out, batch.getRules(), rules_versions.oldest);
+  adopt_version(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
-  rules_ = batch.getRules();
   fails_ = batch.getFailed();
   auto requests = batch.getRequests();
   check_invariant(requests.size() <= max_requests, "batch", "slot {} has {} requests", slot_out, requests.size());
@@ -70,6 +79,29 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   }
   ++slot_out; // R4
   return outcomes;
+}
+
+/// Stops the process if this release cannot perform the batch, because other replicas would get another result.
+void execution::adopt_version(schema::Batch::Reader batch) {
+  if (batch.getRules() == 0 && batch.getRequests().size() == 0)
+    return; // A leader's no-op has no version.
+  auto needed = cluster_version::higher(state_.version, {batch.getRules(), std::max<uint16_t>(1, batch.getMachineVersion())});
+  if (needed == state_.version)
+    return;
+  auto obstacle = state_.cannot_use(needed);
+  check_invariant(!obstacle, "version", "slot {} {}", slot_out(), obstacle.value_or(""));
+  state_.use(needed);
+}
+
+/// Returns the error reply if the command is unknown in the version in use or has a wrong number of arguments, or `nullopt`.
+/// Sessions keep the reply, so it must not depend on the commands of later versions. Gateways do not know the version in use.
+std::optional<std::string> execution::check(arguments command) const {
+  auto found = commands_.look_up(command);
+  auto in_use = state_.version;
+  if (found.command && (found.command->since <= in_use.machine || !in_use.is_set())) // A new cluster may be read at once.
+    return found.error;
+  return fmt::format("{} in version {} of the state machine; a command of a later version needs synod-ctl raise-version",
+                     unknown_command_error(command.empty() ? "" : command[0]), std::max<uint16_t>(1, in_use.machine));
 }
 
 /// The configuration applies from slot + WINDOW on (section 2.1). It is skipped if the previous configuration does not apply yet,
@@ -200,8 +232,11 @@ void execution::write_versions(arguments keys, reply result) const {
     result.element(i).integer(static_cast<int64_t>(state_.machine->version(keys[i])));
 }
 
-/// Applies all commands of the transaction, or none if a watched key has changed.
+/// Applies all commands of the transaction, or none if one of them is unknown or a watched key has changed.
 void execution::apply_transaction(const operation& requested, reply result) {
+  for (size_t i = 0; i < requested.commands() && state_.version.rules >= 2; ++i)
+    if (auto error = check(requested.command(i)))
+      return result.error("EXECABORT Transaction discarded because of: " + *error);
   for (auto& [key, version] : requested.watched())
     if (state_.machine->version(key) != version)
       return result.no_array();
@@ -215,7 +250,7 @@ void execution::apply_command(arguments command, reply result) {
     ++state_.commands_failed;
     return result.error(command_failed_error);
   }
-  if (auto error = commands_.look_up(command).error) // Gateways check this too, but other clients may not.
+  if (auto error = check(command))
     return result.error(*error);
   if (!succeeds(command, result, [&] { state_.machine->apply(command, result); }))
     ++state_.commands_failed;
@@ -270,7 +305,7 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
 
 void execution::answer_operation(const operation& requested, reply result) const {
   if (requested.what() == operation::kind::command) {
-    if (auto error = commands_.look_up(requested.texts()).error)
+    if (auto error = check(requested.texts()))
       result.error(*error);
     else
       succeeds(requested.texts(), result, [&] { state_.machine->query(requested.texts(), result); });

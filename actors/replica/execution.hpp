@@ -29,12 +29,23 @@ struct replicated_state {
   configurations members = {}; ///< the decided configurations; empty in a joining replica until it installs a snapshot
   uint64_t window = 1;         ///< WINDOW: a configuration that is decided in slot s applies from s + WINDOW on
   uint64_t commands_failed = 0;
+  cluster_version version = {}; ///< the version in use: the highest of any performed batch
+
+  /// Returns the newest version that this release can perform.
+  cluster_version newest_version() const { return {rules_versions.newest, machine->supported_versions().newest}; }
+  /// Returns why this release cannot perform batches under `wanted`, and what to do, or `nullopt` if it can.
+  std::optional<std::string> cannot_use(cluster_version wanted) const;
+  /// Makes `in_use` the version of this state and of its state machine.
+  void use(cluster_version in_use);
 };
 
 /// Applies decided batches to the replicated state in slot order, and answers reads from that state. A new session gets the id
 /// slot * max_requests + the index of its request in the batch, so ids are never reused.
 ///
 /// Every replica applies every command, but builds the reply only if a client waits for it or the session keeps results.
+///
+/// A batch is performed under its own version or the version in use, whichever is higher. A command of a later version counts as
+/// unknown, so that the releases with and without that command have the same state and keep the same results.
 ///
 /// A command whose `apply` throws has failed: every replica returns the same error, and the command's earlier changes remain.
 /// `std::bad_alloc`, `std::system_error` and non-standard exceptions propagate instead, because they may occur on one host only.
@@ -74,9 +85,6 @@ public:
   /// state.
   unsigned answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink);
 
-  /// Returns the version of the rules of the last batch, or 0 after a start or a leader's no-op.
-  uint16_t rules() const { return rules_; }
-
   /// Replaces the state by that of a snapshot. Returns the previous state.
   replicated_state install(replicated_state later);
 
@@ -98,6 +106,8 @@ public:
   uint64_t reads() const { return reads_; }
 
 private:
+  void adopt_version(schema::Batch::Reader batch);
+  std::optional<std::string> check(arguments command) const;
   void perform_configuration(schema::Configuration::Reader proposed);
   void open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes);
   void perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes);
@@ -114,7 +124,6 @@ private:
 
   replicated_state state_;
   command_table<> commands_;                                   // of the state machine
-  uint16_t rules_ = 0;                                         // of the current batch
   bool fails_ = false;                                         // the batch is marked as failed
   std::array<operation, state_machine::max_prefetched> ahead_; // operations that were read ahead
   std::vector<arguments> prefetched_;

@@ -50,6 +50,9 @@ message<schema::Pvalue> proposer::propose(const replica_view& current, bool even
     ++slot_in_;
   if (slot_in_ >= slot_out + limits_.window)
     return {};
+  // An earlier slot may have set a lower version, which the version for a new cluster must not raise.
+  if (!current.performed.state().version.is_set() && slot_in_ != slot_out)
+    return {};
   auto batch = take_batch(current.now);
   if (batch.empty() && !even_empty)
     return {};
@@ -89,7 +92,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
   pvalue->setProposer(current.self);
   auto value = pvalue->initValue();
   value.setTime(current.time);
-  value.setRules(current.rules);
+  current.version.write(value);
   auto list = value.initRequests(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     list.setWithCaveats(i, *batch[i]);

@@ -41,8 +41,8 @@ public:
     const execution& performed;
     int64_t time; ///< log time of the batch
     time_point now;
-    node_id self = 0;                       ///< the node of this replica
-    uint16_t rules = rules_versions.oldest; ///< version of the rules for the batch
+    node_id self = 0;                 ///< the node of this replica
+    cluster_version version = {1, 1}; ///< of the batch
   };
 
   /// `requests` must outlive the proposer.

@@ -17,6 +17,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     execution_{std::move(before.performed)},
     requests_{*execution_, opts.waiting_limit_bytes},
     proposer_{opts, requests_},
+    versions_{execution_->state().newest_version()},
     decisions_{opts.decision_limits()},
     leaders_{opts.peer_limit_bytes},
     environment_{std::move(environment)},
@@ -61,6 +62,9 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::Learned>& learned) { on_learned(learned); },
     [this](const message<schema::AskSnapshot>& request) { on_ask_snapshot(request); },
     [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
+    [this](const message<schema::Raise>& raise) { on_raise(raise); },
+    [](const message<schema::Compare>&) {},
+    [](const message<schema::StateDigest>&) {},
     [](const io_completed& completion) { completion.then(completion.failure); },
     [this](wake_atom) {
       propose();
@@ -126,14 +130,15 @@ void replica::propose() {
   if (!log_time)
     return; // The leader's heartbeat will bring cluster time.
   auto deadline = execution_->state().machine->next_deadline();
-  auto rules = rules_.choose(execution_->members().latest().replicas(), execution_->rules());
-  const proposer::replica_view current{
-    *active_, catch_up_.decided_below(), decisions_.all(), *execution_, *log_time, now, options_.node, rules};
+  proposer::replica_view current{*active_,     catch_up_.decided_below(), decisions_.all(), *execution_, *log_time, now,
+                                 options_.node};
   while (true) {
+    current.version = versions_.next(execution_->state().version);
     auto time_is_due = deadline && *deadline <= *log_time && proposer_.in_flight() == 0;
-    auto pvalue = proposer_.propose(current, time_is_due);
+    auto pvalue = proposer_.propose(current, time_is_due || versions_.is_raising());
     if (!pvalue)
       break;
+    versions_.forget_raise();
     send_proposals({pvalue});
   }
   if (auto next = proposer_.next_proposal_time())
@@ -169,7 +174,10 @@ void replica::perform_decided() {
 // perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
 void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
   command_sink to{*this};
+  auto version_before = execution_->state().version;
   update_requests(execution_->perform(decided, to), decided->getSlot());
+  if (auto version = execution_->state().version; version != version_before && version_before.is_set())
+    environment_->log().info("replica: version {} is in use from slot {}", to_string(version), decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
   snapshots_.performed(decided.size_bytes());
@@ -358,6 +366,7 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
   if (active.round > max_round)
     return events_.ignored("ballot", "its round exceeds the limit", {{"ballot", active}});
   active_ = active;
+  versions_.forget_raise();
   proposer_.restart(std::max(slot_out(), free_slot));
   events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",
                   {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});

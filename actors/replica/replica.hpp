@@ -3,7 +3,6 @@
 
 #include "synod/actors/replica/catch_up.hpp"
 #include "synod/actors/replica/clients.hpp"
-#include "synod/actors/replica/common_rules.hpp"
 #include "synod/actors/replica/decisions.hpp"
 #include "synod/actors/replica/execution.hpp"
 #include "synod/actors/replica/followers.hpp"
@@ -16,6 +15,7 @@
 #include "synod/actors/replica/snapshots/snapshot_copy.hpp"
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/replica/version_choice.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/log_throttle.hpp"
@@ -43,7 +43,7 @@ namespace synod {
 ///                   execution          `state`, `slot_out`; applies batches to the state machine
 ///                   session_table      performs each command once and in order (sessions.hpp)
 ///     batches       log_clock          the log time of a new batch
-///                   common_rules       the version of the rules for a new batch
+///                   version_choice     the version of a new batch
 ///     reads         read_rounds        linearizable reads without a slot, by quorum or lease (section 4.5)
 ///     catching up   catch_up, learner  obtain missed decisions from the acceptors or the leader
 ///     snapshots     snapshots          writes and keeps local snapshots (section 4.2); the format is in snapshot_file.hpp
@@ -58,7 +58,7 @@ namespace synod {
 /// The source files of the actor:
 ///
 ///     replica.cpp            start here: figure 1, then proposals, decisions, log time, reconfiguration, the active leader
-///     replica_requests.cpp   repeated, refused and forwarded requests
+///     replica_requests.cpp   repeated, refused and forwarded requests; Raise
 ///     replica_reads.cpp      Query, AskHighest, Highest, Leased
 ///     replica_catch_up.cpp   Learn, Learned, DecideAgain
 ///     replica_snapshots.cpp  taking, serving, fetching and installing snapshots; Durable
@@ -169,6 +169,16 @@ private:
 
   void on_configuration(const request& request);
   void on_forward(const request& request);
+  void on_raise(const message<schema::Raise>& raise);
+  /// Passes an operator's request on to the proposing replica. The operator's side repeats the request, so it may be dropped.
+  template <class Schema>
+  void send_to_proposer(const char* subject, const message<Schema>& content) {
+    auto* to = active_ && !replicas_.has(current_sender()) ? replicas_.find(active_->leader) : nullptr;
+    if (to)
+      send(to->handle, content);
+    else
+      events_.ignored(subject, "this replica does not propose, and cannot forward it");
+  }
   /// Returns why a new request must be refused, or `nullopt`. The reasons are full disks, an oversized request, and a client with
   /// too many unacknowledged replies. `request_table` has further limits.
   std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client);
@@ -250,7 +260,7 @@ private:
   std::unique_ptr<execution> execution_;
   request_table requests_;
   proposer proposer_;
-  common_rules rules_;
+  version_choice versions_;
   decisions decisions_;
   peers<leader_actor> leaders_;
 

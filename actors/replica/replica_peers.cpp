@@ -9,7 +9,7 @@ namespace synod {
 
 void replica::on_peer(const peer& change) {
   if (change.role == "replica")
-    change.handle ? rules_.on_connected(change.node, change.rules) : rules_.on_disconnected(change.node);
+    versions_.on_peer(change.node, change.newest);
   if (change.role == "leader") {
     leaders_.renew(change);
     reported_slot_out_ = 0; // Force a report to the new peer.
@@ -131,6 +131,7 @@ void replica::report_performed() {
   performed->setNode(options_.node);
   performed->setBelow(slot_out());
   performed->setMissing(missing);
+  execution_->state().version.write(*performed);
   write(members, performed->initConfigurations());
   auto report = performed.finish();
   // Every leader gets a new configuration, because its local replica may be lagging.
@@ -158,11 +159,16 @@ message<schema::RoleStatus> replica::status() const {
   auto number = [](uint64_t value) { return static_cast<int64_t>(value); };
   auto performed = execution_->commands_performed();
   auto collisions = proposer_.collisions();
+  auto in_use = execution_->state().version, newest = execution_->state().newest_version();
   return role_status("replica",
                      {{"slot_in", number(proposer_.slot_in())},
                       {"slot_out", number(slot_out())},
                       {"missing slots", number(missing_slots())},
                       {"configuration", number(configured_.value_or(0))},
+                      {"state machine version", number(in_use.machine)},
+                      {"newest state machine version", number(newest.machine)},
+                      {"rules version", number(in_use.rules)},
+                      {"newest rules version", number(newest.rules)},
                       {"active ballot", active_ ? to_string(*active_) : std::string{"-"}},
                       {"active leader", active_ ? name_of(active_->leader) : "-"},
                       {"commands performed", number(performed)},

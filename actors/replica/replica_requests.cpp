@@ -156,6 +156,20 @@ void replica::on_forward(const request& request) {
   propose();
 }
 
+// Raise: the sender's node has checked that all replicas of the configuration support the version.
+void replica::on_raise(const message<schema::Raise>& raise) {
+  if (!proposes())
+    return send_to_proposer("Raise", raise);
+  auto version = cluster_version::of(*raise);
+  if (execution_->state().version.includes(version))
+    return events_.ignored("Raise", "the version is already in use");
+  if (raise->getConfiguration() != execution_->members().latest().number())
+    return events_.ignored("Raise", "it was checked for another configuration");
+  if (!versions_.raise(version))
+    return events_.ignored("Raise", "this release does not support the version");
+  propose();
+}
+
 /// Returns false while slots are missing here or other replicas have proposals in flight. Those slots may contain a session's
 /// next commands.
 bool replica::next_cids_known() const {
@@ -186,6 +200,8 @@ std::optional<std::string_view> replica::cannot_send_requests_now() const {
     return "the leader has not reported cluster time";
   if (proposer_.slot_in() >= slot_out() + options_.window)
     return "the window is full";
+  if (!execution_->state().version.is_set())
+    return "the version in use is not known";
   return std::nullopt;
 }
 

@@ -1,5 +1,7 @@
 #include "synod/actors/role/state_machine.hpp"
 
+#include <xxhash.h>
+
 #include <deque>
 #include <utility>
 
@@ -22,15 +24,30 @@ public:
       return {};
     current_ = std::move(chunks_.front());
     chunks_.pop_front();
+    digest_ = hash_for_digest(current_, digest_);
     return current_;
   }
+
+  uint64_t digest() const override { return digest_; }
 
 private:
   std::deque<std::string> chunks_;
   std::string current_;
+  uint64_t digest_ = 0;
 };
 
 } // namespace
+
+uint64_t hash_for_digest(std::string_view bytes, uint64_t seed) {
+  return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
+
+version_range state_machine::supported_versions() const {
+  version_range versions{1, 1};
+  for (auto& command : commands())
+    versions.newest = std::max(versions.newest, command.since);
+  return versions;
+}
 
 std::unique_ptr<snapshot_source> state_machine::begin_snapshot() {
   return std::make_unique<buffered_snapshot>(*this);

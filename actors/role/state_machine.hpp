@@ -4,6 +4,7 @@
 #include "synod/messages/client.capnp.h"
 #include "synod/messages/message.hpp"
 #include "synod/messages/operations.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -126,6 +127,9 @@ struct command_spec {
   int first_key = 0; ///< index of the first key argument; 0 if there is none
   int last_key = 0;  ///< index of the last key argument; negative counts from the end
   int key_step = 0;  ///< distance between key arguments
+  /// The version of the state machine that introduced the command. Replicas refuse the command while an earlier version is in
+  /// use. After a release, `name`, `arity`, `access` and `since` must never change.
+  uint16_t since = 1;
 
   /// Returns whether `arity` allows this number of arguments, including the name.
   bool accepts_count(size_t arguments) const {
@@ -145,13 +149,21 @@ public:
   /// Returns the memory used to preserve data that has changed since the snapshot started. The replica abandons the snapshot if
   /// this grows too large.
   virtual size_t held_bytes() const { return 0; }
+  /// Returns a hash of the whole state, after `next` has reached the end. Replicas compare these hashes, so equal states must
+  /// give equal results, whatever the order and the sizes of the chunks were. Compute it in `next`, with `hash_for_digest`.
+  virtual uint64_t digest() const = 0;
 };
+
+/// Returns a hash that is the same on every host and in every release. For a sequence, pass the previous result as `seed`. For a
+/// set, add the hashes of its elements.
+uint64_t hash_for_digest(std::string_view bytes, uint64_t seed = 0);
 
 /// The recommended size of a snapshot chunk. Commands wait while a chunk is produced.
 constexpr size_t snapshot_chunk_bytes = 256u << 10;
 
-/// The replicated application state. It must be deterministic: the outcome of `apply` may depend only on the state, the arguments
-/// and the log time. Clocks, addresses and hash table order differ between hosts. One thread at a time uses the object.
+/// The replicated application state. It must be deterministic: the outcome of `apply` may depend only on the state, the
+/// arguments, the log time and `version_in_use`. Clocks, addresses, hash table order and releases differ between hosts. One
+/// thread at a time uses the object.
 ///
 /// Batches are atomic: queries and snapshots never see a partly performed batch.
 class state_machine {
@@ -160,6 +172,16 @@ public:
 
   /// Returns the supported commands. The list must stay valid and unchanged while the state machine lives.
   virtual std::span<const command_spec> commands() const = 0;
+
+  /// Returns the versions of the state machine that this release can perform. By default, they range from 1 to the highest
+  /// `command_spec::since`. Override this function for a version that changes behaviour without adding a command.
+  virtual version_range supported_versions() const;
+
+  /// Returns the version that the cluster uses. It is equal on all replicas, and rises only between batches.
+  uint16_t version_in_use() const { return version_in_use_; }
+  /// Sets `version_in_use`. Called before `restore`, and before `begin_batch` if the version has risen. An override must call
+  /// this function, and may then convert the state.
+  virtual void use_version(uint16_t in_use) { version_in_use_ = in_use; }
 
   /// Called before each batch. `now` is the log time in milliseconds since 1970, which never decreases. `sequence` is the batch's
   /// slot.
@@ -197,17 +219,24 @@ public:
   virtual std::optional<int64_t> next_deadline() const { return std::nullopt; }
 
   /// Writes the whole state in chunks of the state machine's own format. Equal states must produce equal output regardless of
-  /// their history, because the simulator compares states this way.
+  /// their history, because replicas and the simulator compare states this way.
   virtual void snapshot(const std::function<void(std::string_view chunk)>& write) const = 0;
 
   /// Starts a snapshot of the current state. At most one `snapshot_source` exists at a time. The default copies the whole output
   /// of `snapshot` into memory, and commands wait meanwhile. Override it if the state is large.
   virtual std::unique_ptr<snapshot_source> begin_snapshot();
 
+  /// Identifies the format of the snapshots and digests that this release produces now. Replicas compare their states only if
+  /// they return the same number. Return a new number whenever equal states may get another digest than before.
+  virtual uint32_t snapshot_format() const { return 1; }
+
   /// Replaces the state with the output of `snapshot` or a `snapshot_source`. `read` returns the chunks in order, and an empty
   /// string at the end. Returns an error message, or `nullopt` on success. May run in another thread, before the state machine is
   /// used.
   virtual std::optional<std::string> restore(const std::function<std::string()>& read) = 0;
+
+private:
+  uint16_t version_in_use_ = 1;
 };
 
 } // namespace synod

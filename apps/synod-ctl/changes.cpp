@@ -106,7 +106,7 @@ int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, b
   };
   while (clock::now() - last_reply < change_silence_limit) {
     if (interrupted != 0)
-      return stop_waiting("interrupted", change->getConfiguration(), missed, json);
+      return stop_waiting("interrupted", change->getConfiguration(), missed || change->isRaiseVersion(), json);
     if (auto state = to->problem() ? message<schema::ChangeState>{} : ask()) {
       last_reply = clock::now();
       change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));

@@ -155,12 +155,14 @@ int run(int argc, char** argv) {
     subcommand->add_option("NAME", name, "The name of the node")->required();
   replace->add_option("BY", by, "The name of the new node, which was started with --join (default: NAME)");
   move->add_option("ADDRESS", address, "HOST:PORT")->required();
+  auto* raise = app.add_subcommand("raise-version", "Starts to use the newest version that all replicas support; afterwards no "
+                                                    "node can go back to a release without that version");
   auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
   auto* hash = app.add_subcommand("hash-password", "Prints a random password for a client, and its hash for the users-file");
   bool own_password = false;
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
-  for (auto* subcommand : {status, explain, verify, backup, restore, add, remove, replace, move, lead, secret, hash})
+  for (auto* subcommand : {status, explain, verify, backup, restore, add, remove, replace, move, lead, raise, secret, hash})
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
@@ -197,6 +199,8 @@ int run(int argc, char** argv) {
   synod::builder<synod::schema::Change> change{1024};
   if (add->parsed())
     change->setAddNode(name);
+  if (raise->parsed())
+    change->setRaiseVersion();
   if (remove->parsed())
     change->setRemoveNode(name);
   if (replace->parsed()) {

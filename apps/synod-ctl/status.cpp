@@ -2,6 +2,8 @@
 
 #include "table.hpp"
 
+#include "synod/messages/versions.hpp"
+
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
 
@@ -99,6 +101,36 @@ std::string leaders_table(reports_ref reports) {
                 cell(number_of(report, "leader", "decided below")), cell(number_of(report, "leader", "proposals")),
                 cell(text_of(report, "leader", "watched ballot"))});
   return rows.empty() ? "" : "\n" + rows.text();
+}
+
+/// Returns the version that a replica uses, or with the prefix "newest " the newest one that it supports.
+cluster_version version_of(const node_report& from, const std::string& prefix = "") {
+  auto part = [&](const char* entry) { return static_cast<uint16_t>(number_of(from, "replica", prefix + entry).value_or(0)); };
+  return {part("rules version"), part("state machine version")};
+}
+
+cluster_version version_in_use(reports_ref reports) {
+  cluster_version in_use;
+  for (auto& report : reports)
+    in_use = cluster_version::higher(in_use, version_of(report));
+  return in_use;
+}
+
+/// A later version is no problem, because operators wait for a status without problems during an upgrade.
+std::string versions_text(reports_ref reports) {
+  auto in_use = version_in_use(reports);
+  if (!in_use.is_set())
+    return "";
+  std::string later;
+  for (auto& report : reports)
+    if (auto newest = version_of(report, "newest "); !in_use.includes(newest))
+      later += fmt::format("{}node {} supports {}", later.empty() ? "" : ", ", report.node.name, to_string(newest));
+  auto text = fmt::format("\nVersion {} of the state machine is in use", to_string(in_use));
+  if (later.empty())
+    return text + ".\n";
+  return text + "; " + later
+         + ".\nAfter all nodes are upgraded, run synod-ctl raise-version. Until then, new commands are refused and nodes can go "
+           "back.\n";
 }
 
 std::string replicas_table(reports_ref reports) {
@@ -277,6 +309,9 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
              fmt::format(
                "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",
                name, *lag));
+    if (auto newest = version_of(node_status, "newest "); newest.is_set() && !newest.includes(version_in_use(reports)))
+      report("release-too-old", fmt::format("node {} supports up to version {}, but version {} is in use; upgrade that node",
+                                            name, to_string(newest), to_string(version_in_use(reports))));
     if (auto count = number_of(node_status, "replica", "repeated snapshot installs"); count && *count >= 3)
       report("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots without catching up; raise "
                                               "snapshot-rate of [replica], or spare-limit of [acceptor]",
@@ -322,7 +357,8 @@ nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all
 
 std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto text = active_leaders_text(reports) + nodes_table(reports) + leaders_table(reports) + replicas_table(reports)
-              + acceptors_table(reports) + gateways_table(reports) + credentials_table(reports) + other_roles(reports) + legend;
+              + acceptors_table(reports) + gateways_table(reports) + credentials_table(reports) + other_roles(reports)
+              + versions_text(reports) + legend;
   auto problems = problems_of(reports, window, covers_all_nodes);
   text += problems.empty() ? "" : "\n";
   for (auto& problem : problems)

@@ -8,6 +8,8 @@ synod_sources(synod
   node_hello.cpp
   node_members.cpp
   node_start.cpp
+  node_versions.cpp
   peer_identities.cpp
+  release.cpp
   shared_settings.cpp
 )

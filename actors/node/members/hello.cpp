@@ -8,13 +8,14 @@
 namespace synod {
 
 hello_exchange::hello_exchange(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
-                               std::shared_ptr<const peer_identities> known)
+                               std::shared_ptr<const peer_identities> known, release own_release)
   : config_{std::move(config)},
     self_{self},
     token_{token},
     known_{std::move(known)},
     shared_settings_{shared_settings_of(*config_)},
-    members_{config_->members()} {}
+    members_{config_->members()},
+    release_{std::move(own_release)} {}
 
 message<schema::Hello> hello_exchange::opening() const {
   return make(nullptr, {});
@@ -32,7 +33,7 @@ message<schema::Hello> hello_exchange::make(const std::vector<std::string>* role
                                             bool has_voted_as_copy) const {
   builder<schema::Hello> built;
   built->setVersion(protocol_versions.newest);
-  built->setRules(rules_versions.newest);
+  release_.write(*built);
   built->setCluster(config_->name);
   built->setNode(self().name);
   built->setToken(token_);
@@ -84,6 +85,8 @@ std::optional<std::string> hello_exchange::check(schema::Hello::Reader hello) co
   if (hello.getCluster() != config_->name.c_str())
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), config_->name);
   if (auto problem = check_members(hello))
+    return problem;
+  if (auto problem = release_.conflict_with(hello))
     return problem;
   return check_directories(hello);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/members/peer_identities.hpp"
+#include "synod/actors/node/members/release.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"
@@ -16,9 +17,9 @@ namespace synod {
 
 /// Builds this node's hellos (schema::Hello) and checks those of its peers. Sends and stores nothing.
 ///
-/// A peer is accepted if it has the same shared settings (shared_settings.hpp) and its original data directory
-/// (peer_identities.hpp). Both nodes must also agree on the data directory of every member. Nodes are identified by their ids,
-/// because a name may be used again.
+/// A peer is accepted if it has the same shared settings (shared_settings.hpp), the same commands (release.hpp) and its original
+/// data directory (peer_identities.hpp). Both nodes must also agree on the data directory of every member. Nodes are identified
+/// by their ids, because a name may be used again.
 ///
 /// Members are compared only between nodes that know the same configuration; otherwise the lagging node first learns the later
 /// one. Joining nodes, and removed nodes that have not left, are also accepted although they are not members.
@@ -26,7 +27,7 @@ class hello_exchange {
 public:
   /// `config` is the cluster as this node currently knows it. `token` identifies this node's data directory.
   hello_exchange(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
-                 std::shared_ptr<const peer_identities> known);
+                 std::shared_ptr<const peer_identities> known, release own_release = {});
 
   /// Returns the hello of step 1, which describes this node and comes without role handles.
   message<schema::Hello> opening() const;
@@ -68,6 +69,7 @@ private:
   std::shared_ptr<const peer_identities> known_;
   std::string shared_settings_;
   configurations members_;
+  release release_;
 };
 
 /// Returns the address that the sender announces.

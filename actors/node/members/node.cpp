@@ -25,7 +25,7 @@ node::node(caf::actor_config& config, options opts)
     options_{std::move(opts)},
     events_{*options_.host, "node"},
     config_{std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self))},
-    hello_{config_, options_.self, options_.token, options_.known},
+    hello_{config_, options_.self, options_.token, options_.known, options_.own_release},
     random_{static_cast<std::minstd_rand::result_type>(options_.seed | 1)} {
   // Each connector needs a thread. Create them in the constructor, so that a failure prevents the node from starting.
   if (options_.connects)
@@ -68,6 +68,7 @@ node::behavior_type node::make_behavior() {
     [this](const message<schema::Change>& requested) { return on_change(requested); },
     [this](const message<schema::Query>& query) { forward_to_replica(caf::make_message(query)); },
     [this](const message<schema::AskSnapshot>& request) { forward_to_replica(caf::make_message(request)); },
+    [this](const message<schema::Compare>& request) { forward_to_replica(caf::make_message(request)); },
     [this](caf::get_atom) { return hello_.opening(); },
     [this](status_atom) { return ask_roles([](auto& item) { return item.name != actor_directory_name; }, status_atom_v); },
     [this](explain_atom, uint64_t slot) { return ask_roles([](auto& item) { return item.explains; }, explain_atom_v, slot); },
@@ -152,7 +153,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
     send(caf::actor_cast<node_actor>(link.other), last_report_);
   for (unsigned i = 0; i < names.size() && i < roles.size(); ++i) {
     link.roles.emplace_back(names[i].cStr());
-    notify_roles({other, link.roles.back(), roles[i], hello_of_other.getRules()});
+    notify_roles({other, link.roles.back(), roles[i], link.newest});
   }
   return true;
 }

@@ -73,6 +73,7 @@ public:
     uint64_t token = 0;   ///< identifies this node's data directory
     transport links;
     std::shared_ptr<peer_identities> known;
+    release own_release;         ///< the versions and commands of this program
     environment* host = nullptr; ///< receives the events; required, must outlive the node
     disk* files = nullptr;       ///< stores `known` and `members`; must outlive the node
     std::shared_ptr<spdlog::logger> log;
@@ -108,6 +109,7 @@ private:
     uint64_t start = 0;           // number of the peer's current start; from its hello
     uint64_t trusted_start = 0;   // a start of the peer whose address needs no check, because this node has reached it
     endpoint announced;           // the peer's address; from its hello
+    cluster_version newest;       // the newest version that the peer supports; from its hello
     caf::strong_actor_ptr other;  // the peer's node actor; null while disconnected
     std::vector<std::string> roles;
     std::optional<std::string> problem;     // why the peer was refused
@@ -189,6 +191,7 @@ private:
     caf::actor_clock::time_point polled_at{}; // when synod-ctl last asked for the state
     schema::ChangeState::Outcome outcome = schema::ChangeState::Outcome::WAITS;
     std::string text{};
+    cluster_version raised_to{}; // the version that was proposed
   };
   message<schema::ChangeState> on_change(const message<schema::Change>& requested);
   static message<schema::ChangeState> state_of(const pending_change& pending);
@@ -208,6 +211,12 @@ private:
   node_set reachable(caf::actor_clock::time_point active_since = {}) const;
   caf::actor role(const std::string& name) const;
 
+  // versions (node_versions.cpp)
+  cluster_version version_in_use() const;
+  std::optional<std::string> outdated_replica(const configuration& next) const;
+  void raise_version(pending_change& pending);
+
+  static constexpr std::chrono::seconds change_grace_period{5}; // Time for a node that has just started to connect or catch up.
   static constexpr size_t max_strangers = 64;
   static constexpr size_t max_joiners = 64;
 

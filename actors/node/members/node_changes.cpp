@@ -10,7 +10,6 @@ namespace {
 
 constexpr std::chrono::seconds change_poll_timeout{10}; // A change that is not polled for this long counts as abandoned.
 constexpr std::chrono::milliseconds change_retry_interval{500};
-constexpr std::chrono::seconds change_grace_period{5}; // Time for a node that has just started to connect or catch up.
 
 std::string another_was_decided(uint64_t number) {
   return fmt::format("another change was decided first, as configuration {}: check synod-ctl status and try again", number);
@@ -64,6 +63,8 @@ void node::advance(pending_change& pending) {
     return;
   if (pending.requested->isMoveLeader())
     move_leader(pending);
+  else if (pending.requested->isRaiseVersion())
+    raise_version(pending);
   else if (pending.proposed)
     await_decision(pending);
   else
@@ -122,6 +123,8 @@ void node::propose(pending_change& pending) {
     }
   }
   if (auto why = exposed_address(made.next))
+    return refuse(*why);
+  if (auto why = outdated_replica(made.next))
     return refuse(*why);
   if (auto why = quorum_problem(made.next, reachable()))
     return refuse(*why);
@@ -215,6 +218,7 @@ std::optional<std::string> node::lagging_replica(const configuration& next) cons
 /// Returns why the change must not be proposed again now, or `nullopt`.
 std::optional<std::string> node::cannot_propose_now(const configuration& next) const {
   auto why = quorum_problem(next, reachable(clock().now() - change_grace_period));
+  why = why ? why : outdated_replica(next);
   return why ? why : lagging_replica(next);
 }
 

@@ -31,7 +31,7 @@ bool node::learn(const configurations& reported) {
     names.push_back(peer_node.name);
   options_.log->info("configuration {}: {}", reported.latest().number(), fmt::join(names, ", "));
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
-  hello_ = hello_exchange{config_, options_.self, options_.token, options_.known};
+  hello_ = hello_exchange{config_, options_.self, options_.token, options_.known, options_.own_release};
   if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token)
     options_.fatal("node: " + replaced_directory_error(own->name, options_.token, own->token));
   update_links();
@@ -112,6 +112,7 @@ void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
   link.token = hello.getToken();
   link.start = link.trusted_start = start_of(hello);
   link.announced = address_of(hello);
+  link.newest = cluster_version::of(hello);
   link.joiner.reset();
   if (options_.members.is_member(other))
     return;

@@ -62,6 +62,25 @@ std::set<std::string> all_lines(const cluster& config) {
   return lines;
 }
 
+/// Removes the state machine's options that `others` lacks. A release may add an option, and nodes may go back to the previous
+/// release. Such an option takes effect with a new version, which the previous release does not perform.
+void drop_unknown_options(std::set<std::string>& lines, const std::set<std::string>& others) {
+  std::erase_if(lines, [&](const std::string& line) {
+    if (!line.starts_with(option_line_begin))
+      return false;
+    auto option = line.substr(0, line.find(' ', option_line_begin.size()) + 1);
+    return std::none_of(others.begin(), others.end(), [&](auto& entry) { return entry.starts_with(option); });
+  });
+}
+
+std::optional<std::pair<std::string, std::string>> first_difference(std::set<std::string> first, std::set<std::string> second) {
+  drop_unknown_options(first, second);
+  drop_unknown_options(second, first);
+  if (first == second)
+    return std::nullopt;
+  return std::pair{first_extra_line(first, second), first_extra_line(second, first)};
+}
+
 std::string joined(const std::set<std::string>& lines) {
   std::string text;
   for (auto& line : lines)
@@ -104,26 +123,14 @@ std::string origin_in(const std::string& shared_settings) {
 }
 
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there) {
-  if (here == there)
-    return std::nullopt;
-  auto mine = lines_of(here), others = lines_of(there);
-  return std::pair{first_extra_line(mine, others), first_extra_line(others, mine)};
+  return first_difference(lines_of(here), lines_of(there));
 }
 
 std::optional<std::pair<std::string, std::string>> change_since(const std::string& stored, const std::string& now) {
   auto before = lines_of(stored), after = lines_of(now);
   auto has_window = std::any_of(before.begin(), before.end(), [](auto& entry) { return entry.starts_with(window_line_begin); });
-  std::erase_if(after, [&](const std::string& line) {
-    if (line.starts_with(window_line_begin) && !has_window)
-      return true;
-    if (!line.starts_with(option_line_begin) || before.contains(line))
-      return false;
-    auto option = line.substr(0, line.find(' ', option_line_begin.size()) + 1);
-    return std::none_of(before.begin(), before.end(), [&](auto& entry) { return entry.starts_with(option); });
-  });
-  if (before == after)
-    return std::nullopt;
-  return std::pair{first_extra_line(before, after), first_extra_line(after, before)};
+  std::erase_if(after, [&](const std::string& line) { return line.starts_with(window_line_begin) && !has_window; });
+  return first_difference(before, after);
 }
 
 } // namespace synod

@@ -29,10 +29,11 @@ std::vector<member> members_in(const std::string& shared_settings);
 std::string origin_in(const std::string& shared_settings);
 
 /// Returns the first line that only `here` has and the first that only `there` has, or `nullopt` if the settings are equal.
+/// Ignores options of the state machine that only one side has, because they belong to a later release.
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there);
 
-/// Like `disagreement`, for the settings stored in a data directory and the current ones. Ignores WINDOW and state machine
-/// options that the stored settings lack. A later version added those, and their defaults keep the earlier behaviour.
+/// Like `disagreement`, for the settings stored in a data directory and the current ones. Accepts any WINDOW if the stored
+/// settings have none.
 std::optional<std::pair<std::string, std::string>> change_since(const std::string& stored, const std::string& now);
 
 } // namespace synod

@@ -220,6 +220,7 @@ caf::error process::start(node_start prepared, bool connects) {
   options.links.make_connector = [this, &self](const std::string& peer) {
     return spawn_connector(system_, credentials_->keys(), self.name, peer);
   };
+  options.own_release = release{*started.environment->make_state_machine()};
   options.host = started.environment.get();
   options.files = &started.environment->files();
   options.seed = random();

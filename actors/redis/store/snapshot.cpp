@@ -79,7 +79,8 @@ std::string head_of(const store& data) {
 /// Bound: one copy of each entry that changes during the snapshot. After FLUSHALL, the snapshot owns all unwritten shards.
 class copy_on_write_snapshot final : public snapshot_source, private store::watcher {
 public:
-  explicit copy_on_write_snapshot(store& of) : store_{of}, last_version_{of.last_version()}, head_{head_of(of)} {
+  explicit copy_on_write_snapshot(store& of)
+    : store_{of}, last_version_{of.last_version()}, head_{head_of(of)}, digest_{hash_for_digest(head_)} {
     store_.watch(this);
   }
   ~copy_on_write_snapshot() override { store_.watch(nullptr); }
@@ -99,14 +100,22 @@ public:
   }
 
   size_t held_bytes() const override { return saved_bytes_ + cleared_shard_bytes_ * (store::shard_count - next_shard_); }
+  uint64_t digest() const override { return digest_; }
 
 private:
+  /// The digest is a sum, because the order of entries depends on the commands that run during the snapshot.
+  void write_entry(std::string& to, const entry& stored) {
+    auto start = to.size();
+    put_entry(to, stored);
+    digest_ += hash_for_digest(std::string_view{to}.substr(start));
+  }
+
   bool is_unchanged(const entry& stored) const { return stored.version() <= last_version_; }
 
   void write_shard(const store::shard& all) {
     for (auto* stored : store::sorted(all))
       if (is_unchanged(*stored))
-        put_entry(chunk_, *stored);
+        write_entry(chunk_, *stored);
   }
 
   void before_change(size_t shard_index, const entry& stored) override {
@@ -115,7 +124,7 @@ private:
     if (saved_.empty() || saved_.back().size() >= saved_block_bytes)
       saved_.emplace_back().reserve(saved_block_bytes);
     auto before = saved_.back().size();
-    put_entry(saved_.back(), stored);
+    write_entry(saved_.back(), stored);
     saved_bytes_ += saved_.back().size() - before;
   }
 
@@ -133,6 +142,7 @@ private:
   store& store_;
   uint64_t last_version_;
   std::string head_;
+  uint64_t digest_;
   size_t next_shard_ = 0;         // the shards before it are written
   std::deque<std::string> saved_; // entries that were serialized before they changed
   size_t saved_bytes_ = 0;

@@ -1,5 +1,6 @@
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
 
 #include <algorithm>
@@ -76,6 +77,11 @@ public:
       if (into->members.empty())
         return wrong("the header has no configuration");
       into->sessions.restore_clock(head->getSessionsExpiredAt());
+      if (auto version = cluster_version::of(*head); version.is_set()) {
+        if (auto obstacle = into->cannot_use(version)) // The file is intact, so the caller must not discard it.
+          return runtime_failure(path_.string() + ": " + *obstacle);
+        into->use(version);
+      }
     }
     return snapshot_info{head->getSlotOut(), head->getToken(), bytes_.file_bytes()};
   }
@@ -240,6 +246,7 @@ struct head_content {
   int64_t sessions_expired_at;
   const configurations& members;
   uint64_t commands_failed;
+  cluster_version version;
 };
 
 void write_head(schema::SnapshotHead::Builder head, const head_content& content) {
@@ -252,6 +259,7 @@ void write_head(schema::SnapshotHead::Builder head, const head_content& content)
   head.setSessionsExpiredAt(content.sessions_expired_at);
   write(content.members, head.initConfigurations());
   head.setCommandsFailed(content.commands_failed);
+  content.version.write(head);
 }
 
 } // namespace
@@ -298,7 +306,7 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
   unfinished_file to{files, snapshot_path(directory, what.slot_out)};
   builder<schema::SnapshotHead> head;
   write_head(*head, {origin, token, what.slot_out, records.head().getLogTime(), records.head().getSessionsExpiredAt(), members,
-                     records.head().getCommandsFailed()});
+                     records.head().getCommandsFailed(), cluster_version::of(records.head())});
   auto failure = append(to, what, 1, record_kind::snapshot_head, head.finish().content());
   if (!failure)
     failure = copy_rest(records, to, what);
@@ -317,8 +325,8 @@ state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& o
     token_{token},
     machine_{state.machine->begin_snapshot()},
     sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)} {
-  write_head(*head_,
-             {origin, token_, slot_out_, state.log_time, state.sessions.expired_at(), state.members, state.commands_failed});
+  write_head(*head_, {origin, token_, slot_out_, state.log_time, state.sessions.expired_at(), state.members,
+                      state.commands_failed, state.version});
 }
 
 template <class S>

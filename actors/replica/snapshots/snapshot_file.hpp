@@ -51,7 +51,8 @@ caf::expected<snapshot_info> read_snapshot_header(disk& files, const std::filesy
 /// Reads the whole file and validates every record.
 caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
                                             const progress& on_progress = {});
-/// Validates the file and loads it into the fresh state `into`. After an error that state is unusable.
+/// Validates the file and loads it into the fresh state `into`. After an error that state is unusable. A
+/// version in use that this release does not support is an error, but does not count as damage.
 caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
                                               replicated_state& into, const progress& on_progress = {});
 

@@ -55,6 +55,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   auto batch = chosen->getValue();
   log_time_ = std::max(log_time_, batch.getTime());
   current_ = {slot, log_time_, 0, 0};
+  if (batch.getMachineVersion() > machine_->version_in_use())
+    machine_->use_version(batch.getMachineVersion());
   machine_->begin_batch(log_time_, slot);
   evaluate_open_reads();
   expire_sessions();

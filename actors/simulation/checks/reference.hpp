@@ -45,6 +45,11 @@ public:
     : inner_{std::move(inner)}, observer_{std::move(by)} {}
 
   std::span<const command_spec> commands() const override { return inner_->commands(); }
+  version_range supported_versions() const override { return inner_->supported_versions(); }
+  void use_version(uint16_t in_use) override {
+    state_machine::use_version(in_use);
+    inner_->use_version(in_use);
+  }
   void begin_batch(int64_t now, uint64_t sequence) override {
     observer_->on_begin_batch(now, sequence);
     inner_->begin_batch(now, sequence);
@@ -59,6 +64,7 @@ public:
   std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
   void snapshot(const std::function<void(std::string_view)>& write) const override { inner_->snapshot(write); }
   std::unique_ptr<snapshot_source> begin_snapshot() override { return inner_->begin_snapshot(); }
+  uint32_t snapshot_format() const override { return inner_->snapshot_format(); }
   std::optional<std::string> restore(const std::function<std::string()>& read) override {
     observer_->on_restore();
     return inner_->restore(read);

@@ -1,5 +1,6 @@
 synod_sources(synod_simulation
   client_endpoint.cpp
+  orders.cpp
   resp_client.cpp
   session_client.cpp
   steady_client.cpp

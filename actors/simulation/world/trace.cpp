@@ -128,6 +128,14 @@ std::string describe(const caf::message& content) {
             [](Received::Reader ack) { return fmt::format("received ack offset {}", ack.getAckOffset()); })
       || is(std::type_identity<Performed>{},
             [](Performed::Reader report) { return fmt::format("performed below {}", report.getBelow()); })
+      || is(std::type_identity<Raise>{},
+            [](Raise::Reader raise) { return "raise to version " + to_string(cluster_version::of(raise)); })
+      || is(std::type_identity<Compare>{},
+            [](Compare::Reader request) { return fmt::format("compare states above slot {}", request.getAbove()); })
+      || is(std::type_identity<StateDigest>{},
+            [](StateDigest::Reader report) {
+              return fmt::format("digest below slot {}: {:016x}", report.getSlotOut(), report.getDigest());
+            })
       || is(std::type_identity<HigherBallot>{},
             [](HigherBallot::Reader notice) { return fmt::format("higher ballot {}", to_string(ballot_of(notice.getBallot()))); })
       || is(std::type_identity<Request>{}, [](Request::Reader request) { return "request " + describe(request); })

@@ -1,7 +1,6 @@
 synod_sources(unit-tests
   catch_up_test.cpp
   clients_test.cpp
-  common_rules_test.cpp
   decisions_test.cpp
   execution_test.cpp
   followers_test.cpp
@@ -17,5 +16,6 @@ synod_sources(unit-tests
   replica_test.cpp
   request_table_test.cpp
   sessions_test.cpp
+  version_choice_test.cpp
 )
 add_subdirectory(snapshots)

@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/operation_buffer.hpp"
 #include "synod/actors/simulation/checks/history.hpp"
 
 #include <doctest/doctest.h>
@@ -58,6 +59,25 @@ struct fixture {
 };
 
 constexpr uint64_t first_session = max_requests;
+
+std::string unknown_in_version_1(const std::string& name) {
+  return "ERR unknown command '" + name
+         + "' in version 1 of the state machine; a command of a later version needs synod-ctl raise-version";
+}
+
+/// A cluster at version 1 with an open session, on a release of the state machine with orders.
+struct release_fixture : fixture {
+  explicit release_fixture(bool is_later = true) : fixture{fresh_with_orders(is_later)} {
+    perform({open_request(5, true)}, 0, 1);
+    client.waits = first_session;
+  }
+  void perform_under(cluster_version version) {
+    builder<schema::Pvalue> pvalue;
+    pvalue->setSlot(subject.slot_out());
+    version.write(pvalue->initValue());
+    subject.perform(pvalue.finish(), client);
+  }
+};
 
 } // namespace
 
@@ -223,12 +243,51 @@ TEST_CASE("requests under unsupported rules are not performed, but a no-op needs
   auto before = set_violation_handler([](auto invariant, auto&) { throw std::runtime_error{std::string{invariant}}; });
   for (auto rules : {rules_versions.oldest - 1, rules_versions.newest + 1}) {
     fixture x;
+    x.subject.state().version = {};
     x.perform({}, 0, 0);
-    CHECK_THROWS_WITH(x.perform({open_request(5)}, 0, static_cast<uint16_t>(rules)), "rules");
+    CHECK_THROWS_WITH(x.perform({open_request(5)}, 0, static_cast<uint16_t>(rules)), "version");
     CHECK(x.subject.slot_out() == 2);
     CHECK(x.subject.sessions().size() == 0);
   }
   set_violation_handler(before);
+}
+
+TEST_CASE("the releases with and without a later command refuse it with the same reply") {
+  for (auto is_later : {false, true}) {
+    release_fixture x{is_later};
+    x.perform({request_of(first_session, 1, {{"ORDER", "7"}, {"ORDER"}, {"TOTAL"}})});
+    CHECK(x.texts() == std::vector<std::string>{unknown_in_version_1("ORDER"), unknown_in_version_1("ORDER"), "0"});
+  }
+}
+
+TEST_CASE_FIXTURE(release_fixture, "a batch raises the version in use, and neither a no-op nor an earlier version lowers it") {
+  perform_under({2, 2});
+  perform_under({});
+  perform({request_of(first_session, 1, {{"ORDER", "7"}})}, 0, 1);
+  CHECK(texts() == std::vector<std::string>{"7"});
+  CHECK(subject.state().version == cluster_version{2, 2});
+  CHECK(subject.state().machine->version_in_use() == 2);
+}
+
+TEST_CASE("a release stops at a version of the state machine that it does not support") {
+  auto before = set_violation_handler([](auto, auto& text) { throw std::runtime_error{std::string{text}}; });
+  release_fixture x{false};
+  CHECK_THROWS_WITH(x.perform_under({1, 2}), doctest::Contains("upgrade this node"));
+  CHECK(x.subject.slot_out() == 2);
+  set_violation_handler(before);
+}
+
+TEST_CASE("from version 2 of the rules on, a transaction with an unknown command performs nothing") {
+  for (uint16_t rules : {1, 2}) {
+    release_fixture x;
+    operation_buffer packed;
+    packed.add([](auto& to) {
+      to.transaction(std::map<std::string, uint64_t>{}, std::vector<std::vector<std::string>>{{"INCR", "n"}, {"ORDER", "7"}});
+    });
+    x.perform({packed.take_request(first_session, 1), request_of(first_session, 2, {{"INCR", "n"}})}, 0, rules);
+    CHECK(x.texts().front().starts_with("EXECABORT") == (rules == 2));
+    CHECK(x.texts().back() == (rules == 2 ? "1" : "2"));
+  }
 }
 
 /// A state machine whose APPEND changes the state and then throws. The appended value selects the exception.
@@ -285,7 +344,7 @@ TEST_CASE_FIXTURE(fixture, "an unknown command or a wrong arity returns an error
   perform({open_request(5)});
   client.waits = first_session;
   perform({request_of(first_session, 1, {{"nope"}, {"INCR"}, {"INCR", "n"}})});
-  CHECK(texts() == std::vector<std::string>{"ERR unknown command 'nope'", wrong_arity_error("incr"), "1"});
+  CHECK(texts() == std::vector<std::string>{unknown_in_version_1("nope"), wrong_arity_error("incr"), "1"});
   CHECK(subject.state().commands_failed == 0);
 }
 

@@ -1,10 +1,11 @@
-// Creates the replicated state before slot 1.
+// Creates the replicated state before slot 1. Its version is set, so that a replica may propose several slots at once.
 #pragma once
 
 #include "harness.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/replica/execution.hpp"
+#include "synod/actors/simulation/workloads/orders.hpp"
 
 namespace synod::test {
 
@@ -14,7 +15,15 @@ inline replicated_state fresh(int64_t session_lifetime_ms = 1000) {
           0,
           1,
           three_members(),
-          256};
+          256,
+          0,
+          {rules_versions.oldest, 1}};
+}
+
+inline replicated_state fresh_with_orders(bool is_later_release) {
+  auto state = fresh();
+  state.machine = simulation::with_orders(std::move(state.machine), {.is_later = is_later_release});
+  return state;
 }
 
 } // namespace synod::test

@@ -54,6 +54,15 @@ TEST_CASE_FIXTURE(fixture, "a proposal puts the queued requests into the first f
   CHECK(subject.last_proposed() == 4);
 }
 
+TEST_CASE_FIXTURE(fixture, "a proposer that knows no version in use waits for the earlier slots") {
+  performed.state().version = {};
+  add(1);
+  decided_below = 2;
+  CHECK_FALSE(propose());
+  perform_below(2);
+  CHECK(propose());
+}
+
 TEST_CASE_FIXTURE(fixture, "requests that arrive while a slot is in flight form the next batch") {
   add(1);
   REQUIRE(propose());
@@ -108,9 +117,13 @@ TEST_CASE_FIXTURE(fixture, "the requests of a proposal that lost its slot are pr
 }
 
 TEST_CASE_FIXTURE(fixture, "a decision with an equal value in another message is not a collision") {
-  auto x = add(1);
+  add(1);
   auto mine = propose();
-  subject.on_decided(pvalue_of({3, 0, 1}, mine->getSlot(), {x}, 1234, 9), now);
+  builder<schema::Pvalue> decided;
+  write({3, 0, 1}, decided->initBallot());
+  decided->setSlot(mine->getSlot());
+  decided->setValue(mine->getValue());
+  subject.on_decided(decided.finish(), now);
   CHECK(requests.queued() == 0);
   CHECK(subject.collisions() == 0);
 }

@@ -4,5 +4,6 @@ synod_sources(unit-tests
   membership_test.cpp
   node_test.cpp
   peer_identities_test.cpp
+  release_test.cpp
   shared_settings_test.cpp
 )

@@ -91,7 +91,7 @@ TEST_CASE("stored settings without WINDOW accept any WINDOW") {
   CHECK(change_since("cluster 'x'\nWINDOW 256\n", "cluster 'x'\nWINDOW 7\n"));
 }
 
-TEST_CASE("a new state machine option is accepted; a changed or removed option is not") {
+TEST_CASE("an option of the state machine that only one release has is accepted; a changed option is not") {
   std::string before = "cluster 'x'\nstate machine's limit 5\n";
   CHECK_FALSE(change_since(before, before));
   CHECK_FALSE(change_since(before, before + "state machine's new 7\n"));
@@ -99,7 +99,8 @@ TEST_CASE("a new state machine option is accepted; a changed or removed option i
   REQUIRE(other);
   CHECK(other->first == "state machine's limit 5");
   CHECK(other->second == "state machine's limit 6");
-  CHECK(change_since(before, "cluster 'x'\n"));
+  CHECK_FALSE(change_since(before, "cluster 'x'\n"));
+  CHECK_FALSE(disagreement(before, before + "state machine's new 7\n"));
   CHECK(change_since(before, before + "node 7 is 'z' with acceptor\n"));
 }
 

@@ -227,4 +227,23 @@ TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
   CHECK(times > 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "a snapshot keeps the version in use, and an earlier release does not mistake it for damage") {
+  state = fresh_with_orders(true);
+  state.use({2, 2});
+  write();
+  auto later = fresh_with_orders(true), earlier = fresh_with_orders(false);
+  REQUIRE(restore_snapshot(*files, path, origin, later));
+  CHECK(later.version == cluster_version{2, 2});
+  CHECK(later.machine->version_in_use() == 2);
+  auto refused = restore_snapshot(*files, path, origin, earlier);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() != caf::sec::invalid_argument);
+  CHECK(text_of(refused.error()).ends_with("upgrade this node"));
+}
+
+TEST_CASE("a snapshot from before the versions has the first version") {
+  builder<schema::SnapshotHead> head;
+  CHECK(cluster_version::of(head->asReader()) == cluster_version{1, 1});
+}
+
 } // namespace synod::snapshot_file_test

@@ -1,0 +1,42 @@
+#include "synod/actors/node/members/release.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+
+namespace synod {
+
+release::release(const state_machine& machine) : newest_{rules_versions.newest, machine.supported_versions().newest} {
+  constexpr const char* kinds[] = {"read", "write", "timed"}; // Peers compare these texts, so they must never change.
+  for (auto& command : machine.commands())
+    commands_.emplace(fmt::format("{}, arity {}, {}", command.name, command.arity, kinds[command.access]), command.since);
+}
+
+void release::write(schema::Hello::Builder hello) const {
+  newest_.write(hello);
+  auto list = hello.initCommands(static_cast<unsigned>(commands_.size()));
+  unsigned i = 0;
+  for (auto& [description, since] : commands_) {
+    list[i].setDescription(description);
+    list[i++].setSince(since);
+  }
+}
+
+std::optional<std::string> release::conflict_with(schema::Hello::Reader hello) const {
+  command_set of_peer;
+  for (auto command : hello.getCommands())
+    of_peer.emplace(command.getDescription().cStr(), command.getSince());
+  auto common = std::min(newest_.machine, hello.getMachineVersion());
+  auto first_extra = [common](const command_set& all, const command_set& others) -> std::optional<std::string> {
+    auto found = std::find_if(all.begin(), all.end(), [&](auto& row) { return row.second <= common && !others.contains(row); });
+    return found == all.end() ? std::nullopt : std::optional{fmt::format("{}, since version {}", found->first, found->second)};
+  };
+  auto here = first_extra(commands_, of_peer), there = first_extra(of_peer, commands_);
+  if (!here && !there)
+    return std::nullopt;
+  return fmt::format("the programs have different commands in version {} of the state machine: local=\"{}\" peer=\"{}\"; a new "
+                     "command needs a new version, and a released command must not change",
+                     common, here.value_or("(none)"), there.value_or("(none)"));
+}
+
+} // namespace synod

@@ -1,0 +1,23 @@
+// synod-node with the state machine "orders". Environment variables select the release (actors/simulation/workloads/orders.hpp).
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/run.hpp"
+#include "synod/actors/simulation/workloads/orders.hpp"
+
+#include <cstdlib>
+
+int main(int argc, char** argv) {
+  auto number = [](const char* variable) { return std::getenv(variable) ? std::stoi(std::getenv(variable)) : 0; };
+  synod::simulation::orders_release release{.is_later = number("ORDERS_RELEASE") == 2,
+                                            .forgets_version = number("ORDERS_FORGETS_VERSION") == 1,
+                                            .host_amount = number("ORDERS_HOST_AMOUNT")};
+  auto known = synod::built_in();
+  auto orders = *known.machine("key-value");
+  orders.name = "orders";
+  orders.make = [inner = orders.make, release](auto& options, uint64_t seed) {
+    return synod::simulation::with_orders(inner(options, seed), release);
+  };
+  if (release.is_later) // A new option must not keep the releases apart.
+    orders.options.push_back({"later-option", synod::option_spec::kind::number, "1", "has no effect"});
+  known.add(orders);
+  return synod::run_node(known, argc, argv);
+}

@@ -1,0 +1,128 @@
+#!/usr/bin/python3
+"""Upgrades a cluster to a release whose state machine has the new command ORDER, goes back, and raises the version."""
+
+import os
+
+from cluster import Cluster, ReplyError, check, wait_until
+from members import change, ctl, join, refused
+
+
+def orders_cluster(releases, extra=""):
+    """`releases` has the release of each of the nodes a, b and c."""
+    cluster = Cluster(program="orders-node", state_machine="orders", extra=extra)
+    for name, release in zip("abc", releases):
+        cluster.environment[name] = {"ORDERS_RELEASE": release}
+    return cluster
+
+
+def install(cluster, release, *names):
+    for name in names:
+        check(cluster.terminate(name) == 0, "node %s stops cleanly" % name)
+        cluster.environment[name] = {"ORDERS_RELEASE": release}
+        cluster.start(name)
+        cluster.wait_for_service([name])
+        wait_until(lambda: not cluster.problems(), "status has no problem")
+
+
+def reply(cluster, name, *command):
+    return cluster.client(name).pipeline([command])[0]
+
+
+def totals(cluster):
+    return [cluster.client(name).retry("TOTAL") for name in "abc"]
+
+
+def check_refused(cluster, name):
+    answer = reply(cluster, name, "ORDER", 7)
+    check(isinstance(answer, ReplyError) and "synod-ctl raise-version" in str(answer), "ORDER at %s returns %r" % (name, answer))
+
+
+def stops_as_too_old(cluster, name):
+    before = cluster.logged(name, "upgrade this node")
+    cluster.environment[name] = {"ORDERS_RELEASE": "1"}
+    cluster.launch(name)
+    check(cluster.processes[name].wait(30) != 0, "the previous release fails")
+    check(cluster.logged(name, "upgrade this node") > before, "the previous release says what to do")
+    cluster.kill(name)
+    cluster.environment[name] = {"ORDERS_RELEASE": "2"}
+    cluster.start(name)
+
+
+def rolling_upgrade():
+    with orders_cluster("111") as cluster:
+        cluster.wait_for_service()
+        install(cluster, "2", "a", "b")
+        check_refused(cluster, "a")
+        transaction = cluster.client("b").pipeline([["MULTI"], ["SET", "part", 1], ["ORDER", 7], ["EXEC"]])
+        check(str(transaction[-1]).startswith("EXECABORT") and reply(cluster, "c", "GET", "part") is None, "%r" % transaction)
+        check(totals(cluster) == [0, 0, 0], "no replica has performed ORDER")
+        status, out, _ = ctl(cluster, "status")
+        check(status == 0 and "synod-ctl raise-version" in out and "node b supports 2" in out, out)
+        refused(cluster, "node c supports only up to version 1", "raise-version")
+        install(cluster, "2", "c")
+        cluster.kill(*"abc")  # The replicas start without a snapshot, and so without a version.
+        cluster.start(*"abc")
+        cluster.wait_for_service()
+        check_refused(cluster, "c")
+        install(cluster, "1", *"abc")
+        install(cluster, "2", *"abc")
+        cluster.kill("c")
+        refused(cluster, "node c does not answer", "raise-version")
+        cluster.start("c")
+        check(change(cluster, "raise-version").startswith("version 2 (rules 2) is in use"), "the version rises")
+        check("already in use" in change(cluster, "raise-version"), "the command can be repeated")
+        check(reply(cluster, "a", "ORDER", 7) == 7 and totals(cluster) == [7, 7, 7], "all replicas perform ORDER")
+
+        cluster.kill("c")
+        stops_as_too_old(cluster, "c")  # in the log
+        change(cluster, "--node=c", "backup", os.path.join(cluster.dir, "backup"))
+        cluster.kill("c")
+        stops_as_too_old(cluster, "c")  # in the snapshot
+        cluster.wait_for_service()
+        check(totals(cluster) == [7, 7, 7], "the previous release has damaged nothing")
+
+        cluster.environment["d"] = {"ORDERS_RELEASE": "1"}
+        join(cluster, "d", "abc")
+        refused(cluster, "node d supports up to version 1", "add-node", "d")
+        cluster.kill("d")
+
+
+def new_cluster_with_a_node_down():
+    cluster = orders_cluster("222")
+    cluster.layout = {name: cluster.layout[name] for name in "ab"}
+    with cluster:
+        cluster.wait_for_service("ab")
+        check(reply(cluster, "a", "ORDER", 7) == 7, "a new cluster has the newest version")
+
+
+def restored_cluster():
+    with orders_cluster("111") as cluster:
+        for round_number, release in enumerate("12"):
+            cluster.wait_for_service()
+            backup = os.path.join(cluster.dir, "backup" + release)
+            change(cluster, "backup", backup)
+            cluster.kill(*"abc")
+            for name in "abc":
+                os.rename(cluster.data(name), cluster.data(name) + release)
+                change(cluster, "--node=" + name, "restore", backup, cluster.data(name))
+                cluster.environment[name] = {"ORDERS_RELEASE": "2"}
+            cluster.start(*"abc")
+            cluster.wait_for_service()
+            if round_number == 0:
+                check_refused(cluster, "a")
+                change(cluster, "raise-version")
+            check(reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 2 on")
+
+
+def forgotten_version():
+    cluster = orders_cluster("112")
+    cluster.environment["c"]["ORDERS_FORGETS_VERSION"] = "1"
+    with cluster:
+        cluster.wait_for_service("ab")
+        wait_until(lambda: "order, arity 2, write, since version 1" in cluster.refusal("a", "c"), "a refuses c and names the command")
+
+
+if __name__ == "__main__":
+    for test in rolling_upgrade, new_cluster_with_a_node_down, restored_cluster, forgotten_version:
+        test()
+        print(test.__name__ + ": done", flush=True)
