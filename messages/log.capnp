@@ -57,6 +57,7 @@ struct KnownNodes {
     id @4 :UInt32;           # 0 in files of earlier development builds
     reported @5 :Start;      # the latest other start in which a third node has accepted it, with its last durable record
     hasVotedAsCopy @6 :Bool; # an older copy of the directory has taken part in the protocol
+    address @7 :UInt64;      # XXH3 of the "HOST:PORT" that the node announced in `start`; 0: unknown
   }
 }
 

@@ -15,8 +15,6 @@ namespace synod::ctl {
 
 namespace {
 
-constexpr node_id any_id = 0; // in a `node_description`: only the name is checked
-
 /// Sends requests to several nodes in parallel, and keeps the connections between requests.
 class node_group {
 public:
@@ -75,17 +73,19 @@ public:
         all.push_back({target.node, {}, target.problem});
       else if (std::string name = found->second->getNode().cStr(); name != target.node.name)
         all.push_back({target.node, {}, "its address is used by node " + name});
-      else if (target.node.id != any_id && target.node.id != found->second->getId())
+      else if (checked_ids.contains(target.node.id) && target.node.id != found->second->getId())
         all.push_back({target.node,
                        {},
                        fmt::format("its address is used by another node of that name; if that node was started "
                                    "with --join, run synod-ctl replace-node {}",
                                    name)});
       else
-        all.push_back({target.node, found->second, {}});
+        all.emplace_back(node_report{target.node, found->second, {}}).node.id = found->second->getId();
     }
     return all;
   }
+
+  node_set checked_ids; ///< the selected nodes that must report their id; for the others, the name suffices
 
 private:
   struct target {
@@ -132,20 +132,20 @@ std::vector<node_description> nodes_to_ask(node_group& group, const cluster& fil
     },
     caf::get_atom_v);
   auto nodes = latest.number() == 0 ? file.nodes : std::vector<node_description>{};
-  for (auto& node : nodes) {
-    auto* replaced = joining.contains(node.name) && !latest.empty() ? latest.all().latest().find(node.name) : nullptr;
-    node.id = replaced ? replaced->id : any_id;
-  }
+  for (auto& node : nodes)
+    if (auto* replaced = joining.contains(node.name) && !latest.empty() ? latest.all().latest().find(node.name) : nullptr)
+      group.checked_ids.insert(node.id = replaced->id);
   if (latest.number() > 0) {
     for (auto& node : latest.all().latest().nodes()) {
       // Like a node that has moved, prefer the file: the stored addresses may be those of the cluster from which this one was
       // copied.
       auto found = std::find_if(running.begin(), running.end(), [&](auto& other) { return other.id == node.id; });
       auto* listed = found != running.end() ? &*found : any_has_moved ? file.find(node.name) : nullptr;
+      group.checked_ids.insert(node.id);
       nodes.push_back({node.name, node.id, listed ? listed->address : endpoint{node.host, node.port}, {}, node.roles});
     }
     if (auto* named = file.find(only))
-      running.emplace_back(*named).id = any_id;
+      running.push_back(*named);
     for (auto& other : running)
       if (std::none_of(nodes.begin(), nodes.end(), [&](auto& node) { return node.name == other.name; }))
         nodes.push_back(other);

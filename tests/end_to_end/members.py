@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-from cluster import BIN, Client, Cluster, Load, ReplyError, check, free_ports, wait_until
+from cluster import BIN, EVERY_ROLE, Client, Cluster, Load, ReplyError, check, free_ports, wait_until
 
 # Small enough to cause snapshots and log truncation during the test.
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
@@ -205,9 +205,16 @@ def refusals(cluster):
                            capture_output=True, text=True, timeout=20)
     check(again.returncode == 2 and "was removed from the cluster and has left" in again.stderr, "c: %r" % again.stderr)
     shutil.rmtree(cluster.data("c"))
-    joined = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=c", "--data-dir=" + cluster.data("c"), "--join"],
-                            capture_output=True, text=True, timeout=20)
-    check(joined.returncode == 2 and "choose a new name and id" in joined.stderr, "c: %r" % joined.stderr)
+
+    # Its name can be used again, after another node has joined.
+    start_node(cluster, "d", file_for(cluster, "d", "a"))
+    change(cluster, "add-node", "d")
+    start_node(cluster, "c", cluster.config, "--join")
+    change(cluster, "add-node", "c")
+    wait_until(lambda: not cluster.problems(), "all four nodes work together")
+    cluster.kill("a")
+    cluster.wait_for_service("bcd")
+    client = cluster.client("c")
     check(client("GET", "k") == b"w", "a value is gone")
     client.close()
 
@@ -219,15 +226,69 @@ def a_lost_disk(cluster):
     cluster.terminate("c")
     shutil.rmtree(cluster.data("c"))
     start_node(cluster, "c", cluster.config)
-    deadline = time.monotonic() + 10
-    while "synod-ctl replace-node c NAME" not in open(cluster.log("c")).read():
-        check(time.monotonic() < deadline, "node c does not log how to replace it")
-        time.sleep(0.05)
-    cluster.kill("c")
-    join(cluster, "c2", "a")
-    change(cluster, "replace-node", "c", "c2")
-    check(Client(cluster.resp["c2"])("GET", "k") == b"v", "node c2 lacks the value")
+    wait_until(lambda: cluster.logged("c", "--join, then run synod-ctl replace-node c"), "node c logs how to replace it")
+    for number in (1, 2):
+        cluster.kill("c")
+        shutil.rmtree(cluster.data("c"))
+        start_node(cluster, "c", cluster.config, "--join")
+        wait_until(lambda: "replace-node c" in cluster.problems().get("not-reached", ""), "status names the next step")
+        for _ in range(2):  # The repeated command changes nothing.
+            check("configuration %d applies" % number in change(cluster, "replace-node", "c"), "there is another change")
+        cluster.terminate("c")
+        cluster.start("c")
+        check(cluster.client("c").retry("GET", "k") == b"v", "the new node lacks the value")
+        wait_until(lambda: not cluster.problems(), "status reports no problem")
     client.close()
+
+
+def missed_first_change(cluster):
+    """A node that was down during the first change starts with the updated cluster file."""
+    cluster.kill("b")
+    join(cluster, "d", "a")
+    change(cluster, "replace-node", "c", "d")
+    wait_for_exit(cluster, "c")
+    cluster.write_config(cluster.config, "abd")
+    cluster.start("b")
+    cluster.wait_for_service("b")
+    cluster.kill("a")
+    cluster.wait_for_service("bd")
+
+
+def old_host_is_destroyed():
+    """The only node is destroyed as soon as replace-node has succeeded, and its successor is killed."""
+    with Cluster({"a": EVERY_ROLE}) as cluster:
+        cluster.wait_for_service()
+        client = cluster.client("a")
+        for i in range(100):
+            client("SET", i, "x" * (1 << 20))
+        join(cluster, "b", "a")
+        change(cluster, "replace-node", "a", "b")
+        cluster.kill("a", "b")
+        shutil.rmtree(cluster.data("a"))
+        restart_joined(cluster, "b")
+        check(cluster.client("b").retry("EXISTS", *range(100)) == 100, "keys are lost")
+        cluster.wait_for_service("b")
+        check("no longer needed" in change(cluster, "replace-node", "a", "b", config=file_for(cluster, "b", "")), "the repeated command fails")
+
+
+def status_without_replicas():
+    """Nodes without a replica report no removed node as missing, and status notices that all replicas have lost their state."""
+    layout = {"a": ["acceptor", "leader"], "b": ["replica", "gateway"], "c": ["gateway"]}
+    with Cluster(layout, extra=EXTRA) as cluster:
+        cluster.wait_for_service()
+        wait_until(lambda: cluster.status()["a"]["uptime ms"] > 5000, "status stops excusing missing connections")
+        change(cluster, "remove-node", "c")
+        wait_for_exit(cluster, "c")
+        check(not cluster.problems(), "after a clean removal: %s" % cluster.problems())
+    del layout["c"]
+    with Cluster(layout, extra=EXTRA) as cluster:
+        client = cluster.client("b")
+        wait_until(lambda: client.retry("SET", "k", "x" * 100_000) and cluster.status()["a"]["roles"]["acceptor"]["first kept slot"] > 1,
+                   "the log is truncated")
+        cluster.kill("a", "b")
+        shutil.rmtree(cluster.data("b"))
+        cluster.start("a", "b")
+        check("state-lost" in cluster.problems(), "status reports only %s" % cluster.problems())
 
 
 def moved(cluster):
@@ -280,12 +341,16 @@ def all_moved(cluster):
     cluster.write_config(cluster.config, cluster.layout)
     cluster.start(*"abc")
     time_to_write = cluster.wait_for_service()
+    wait_until(lambda: not cluster.problems(), "synod-ctl finds the nodes at the addresses of its file")
     check("other nodes first try" in open(cluster.log("a")).read(), "node a does not log that its address differs")
     return "writes after %.1f s" % time_to_write
 
 
 if __name__ == "__main__":
-    for scenario in (refusals, a_lost_disk, moved, reused_address, all_moved, grow_and_shrink, replaced_one_after_another):
+    for scenario in (refusals, a_lost_disk, missed_first_change, moved, reused_address, all_moved, grow_and_shrink, replaced_one_after_another):
         with Cluster(extra=EXTRA) as cluster:
             cluster.wait_for_service()
             print("%s: %s" % (scenario.__name__, scenario(cluster) or scenario.__doc__ or "done"), flush=True)
+    for scenario in (old_host_is_destroyed, status_without_replicas):
+        scenario()
+        print("%s: %s" % (scenario.__name__, scenario.__doc__), flush=True)

@@ -97,7 +97,8 @@ std::optional<std::string> hello_exchange::check_address(schema::Hello::Reader h
     return std::nullopt;
   auto announced = to_string(address_of(hello)), expected = to_string(endpoint{stored->host, stored->port});
   auto* listed = file.find(stored->name);
-  if (announced == expected || (listed && announced == to_string(listed->address)))
+  auto* known = known_->find(stored->id);
+  if (announced == expected || (listed && announced == to_string(listed->address)) || (known && known->was_at(address_of(hello))))
     return std::nullopt;
   return fmt::format("a process at {0} claims to be node '{1}', which is expected at {2}, so it may run on a copy of that node's "
                      "data directory. If the node has moved, run synod-ctl set-address {1} {0}, or update the cluster file of "

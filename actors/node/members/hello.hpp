@@ -41,8 +41,8 @@ public:
   /// Returns why this node refuses the sender, or `nullopt`.
   std::optional<std::string> check(schema::Hello::Reader hello) const;
 
-  /// Returns why a present or former member may be a clone, or `nullopt` if it announces its stored address or the one in `file`.
-  /// A clone has the right token, so only its address distinguishes it.
+  /// Returns why a present or former member may be a clone, or `nullopt` if it announces its stored address, the one in `file`,
+  /// or the one of its last accepted start. A clone has the right token, so only its address distinguishes it.
   std::optional<std::string> check_address(schema::Hello::Reader hello, const cluster& file) const;
 
   /// Returns a start or a record of this node that the sender knows and the data directory lacks, or `nullopt` if there is none.

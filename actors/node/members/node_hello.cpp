@@ -314,7 +314,7 @@ void node::exit_as_older_copy(const std::string& witness, const caf::strong_acto
 /// Notes what an accepted hello says about data directories. A connected peer is asked to prove each start that is new here.
 void node::take_evidence(schema::Hello::Reader hello) {
   if (auto* sender = last_description(options_.members.all(), hello.getId()); sender && is_remembered(*sender)) {
-    options_.known->accept(sender->id, sender->name, hello.getToken(), start_of(hello));
+    options_.known->accept(sender->id, sender->name, hello.getToken(), start_of(hello), address_of(hello));
     options_.known->note_record(sender->id, {start_of(hello), hello.getRecord()});
   }
   for (auto& [other, reported] : hello_.reports_in(hello))

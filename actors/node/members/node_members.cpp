@@ -72,8 +72,8 @@ void node::update_links() {
     auto connects = !link.connector && !link.other && connects_to(peer_node);
     if (connects)
       link.connector = options_.links.make_connector(link.name);
-    if (link.other && is_remembered(peer_node))
-      options_.known->accept(peer_node.id, peer_node.name, link.token, link.start); // The peer was a joiner until now.
+    if (link.other && is_remembered(peer_node)) // The peer may have been a joiner until now.
+      options_.known->accept(peer_node.id, peer_node.name, link.token, link.start, link.announced);
     if (connects && is_running_)
       connect(peer_node.id);
   }

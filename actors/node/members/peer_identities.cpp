@@ -3,11 +3,25 @@
 #include "synod/actors/role/internal/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
+#include <xxhash.h>
 
 #include <algorithm>
 #include <utility>
 
 namespace synod {
+
+namespace {
+
+uint64_t hash_of_address(const endpoint& address) {
+  auto text = to_string(address);
+  return address.port == 0 ? 0 : XXH3_64bits(text.data(), text.size());
+}
+
+} // namespace
+
+bool peer_identities::entry::was_at(const endpoint& announced) const {
+  return address != 0 && address == hash_of_address(announced);
+}
 
 bool directory_history::contains(start seen) const {
   auto found = std::find_if(starts.begin(), starts.end(), [&](auto& start) { return start.number == seen.number; });
@@ -69,9 +83,10 @@ peer_identities::entry* peer_identities::find_or_add(node_id node, const std::st
   return found->second.token == token ? &found->second : nullptr;
 }
 
-void peer_identities::accept(node_id node, const std::string& name, uint64_t token, uint64_t start) {
+void peer_identities::accept(node_id node, const std::string& name, uint64_t token, uint64_t start, const endpoint& announced) {
   if (auto* known = find_or_add(node, name, token); known && start > known->seen.number) {
     known->seen = {start, 0};
+    known->address = hash_of_address(announced);
     add_revision();
   }
 }
@@ -132,6 +147,7 @@ void peer_identities::write(schema::KnownNodes::Builder to) const {
     written.initReported().setNumber(known.reported.number);
     written.getReported().setRecord(known.reported.record);
     written.setHasVotedAsCopy(known.has_voted_as_copy);
+    written.setAddress(known.address);
   }
 }
 
@@ -145,7 +161,8 @@ peer_identities::entries entries_of(schema::KnownNodes::Reader source, const con
                  node.getToken(),
                  {node.getStart(), node.getRecord()},
                  {node.getReported().getNumber(), node.getReported().getRecord()},
-                 node.getHasVotedAsCopy()};
+                 node.getHasVotedAsCopy(),
+                 node.getAddress()};
   }
   return all;
 }

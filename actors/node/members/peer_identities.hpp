@@ -63,7 +63,9 @@ public:
     directory_history::start seen{};     ///< the latest start that this node has accepted, with its last known durable record
     directory_history::start reported{}; ///< the latest other start that a third node has accepted
     bool has_voted_as_copy = false;      ///< an older copy has taken part, so acknowledged writes may have been lost
+    uint64_t address = 0;                ///< hash of the address that the node announced in `seen`
 
+    bool was_at(const endpoint& announced) const;
     bool operator==(const entry&) const = default;
   };
 
@@ -84,7 +86,7 @@ public:
   // -- learning: a known token never changes, and calls with another token do nothing ----------------------------------------
 
   /// Notes a start that the node itself has presented. Requires that its history is no older copy.
-  void accept(node_id node, const std::string& name, uint64_t token, uint64_t start);
+  void accept(node_id node, const std::string& name, uint64_t token, uint64_t start, const endpoint& announced = {});
 
   /// Notes a third node's entry. Returns whether it has a start or a record that the node must still be checked against.
   bool add_report(node_id node, const entry& reported);
