@@ -181,6 +181,8 @@ void make_limits_small(random_stream random, plan& plan, std::map<std::string, o
     plan.cluster_file += fmt::format("\n# set without validation: [{}] {} = {}", role, name, bytes);
   };
   auto max_request = 1024 + int64_t{9} * plan.large_value_bytes; // three operations with three values each, or a user's request
+  if (plan.has(fault::members))
+    max_request = std::max<int64_t>(max_request, 4096); // a configuration
   if (random.below(3) == 0)
     set("replica", "waiting-limit", random.between(max_request, 4 * max_request));
   if (random.below(3) == 0) {

@@ -35,7 +35,7 @@ public:
     for (uint32_t i = 0; i < drawn.clients; ++i) {
       // Clients are created before the network and TCP, because the network needs the list of participants.
       auto participant_index = static_cast<uint32_t>(hosts.size()) + i;
-      if (!gateways.empty() && kinds.below(2) == 0)
+      if (!gateways.empty() && !hosts[gateways.front()]->is_idle() && kinds.below(2) == 0)
         all.push_back(add<resp_client>(participant_index, gateways));
       else
         all.push_back(add<session_client>());
