@@ -9,7 +9,8 @@ namespace {
 constexpr std::chrono::milliseconds first_learn_pause{100};
 constexpr std::chrono::milliseconds last_learn_pause{1000};
 constexpr uint32_t max_failed_attempts = 8;
-constexpr slot_number max_normal_gap = 256; // slots; a larger gap counts as lagging, even with a larger WINDOW
+constexpr slot_number max_normal_gap = 256;  // slots; a larger gap counts as lagging, even with a larger WINDOW
+constexpr slot_number min_leader_range = 64; // slots; a replica can store this many decisions, even with a smaller WINDOW
 
 } // namespace
 
@@ -44,7 +45,7 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
     slot_out_ = slot_out;
     failed_attempts_ = stranded_ = 0;
     retry_ = backoff{first_learn_pause, last_learn_pause};
-    return continue_with_leader(slot_out, target);
+    return is_leader_range_done(slot_out) ? continue_with_leader(slot_out, target) : plan{};
   }
   if ((has_reply_ && slot_out >= target) || !retry_.due(now))
     return {};
@@ -55,20 +56,28 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
   ++source_;
   learner_.forget();
   auto request = ask(slot_out, connected);
-  request.leader = asked_leader_ = ++failed_attempts_ > connected.size();
-  leader_asked_below_ = slot_out + in_flight_;
+  asked_leader_ = false;
+  leader_asked_below_ = 0; // The earlier request, or some of its decisions, may be lost.
+  if (++failed_attempts_ > connected.size())
+    request.leader_below = ask_leader(slot_out, target).leader_below;
   return request;
 }
 
 catch_up::plan catch_up::continue_with_leader(slot_number slot_out, slot_number target) {
   asked_leader_ &= slot_out + in_flight_ < target;
-  leader_asked_below_ = slot_out + in_flight_;
-  return {asked_leader_, {}};
+  return asked_leader_ ? ask_leader(slot_out, target) : plan{};
+}
+
+catch_up::plan catch_up::ask_leader(slot_number slot_out, slot_number target) {
+  asked_leader_ = true;
+  leader_asked_below_ = std::min(target, slot_out + std::max(in_flight_, min_leader_range));
+  return {leader_asked_below_, {}};
 }
 
 catch_up::plan catch_up::on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected) {
   acks_.erase(acceptor);
   failed_attempts_ = stranded_ = 0; // Earlier attempts could not ask this acceptor.
+  retry_ = backoff{first_learn_pause, last_learn_pause};
   return has_reply_ ? plan{} : ask(slot_out, connected);
 }
 
@@ -118,13 +127,11 @@ catch_up::plan catch_up::on_progress(slot_number slot_out, slot_number target, c
 /// After rapid leader changes, acceptors may hold the decided value under different ballots, and only a leader can resolve that.
 /// In all other cases `on_tick` retries.
 catch_up::plan catch_up::on_no_progress(slot_number slot_out, slot_number target, const node_set& connected) {
-  if (slot_out >= target || inconclusive_at_ == slot_out || !has_quorum(connected, slot_out)
+  if (slot_out >= target || slot_out < leader_asked_below_ || inconclusive_at_ == slot_out || !has_quorum(connected, slot_out)
       || !learner_.is_inconclusive(connected))
     return {};
   inconclusive_at_ = slot_out;
-  asked_leader_ = true;
-  leader_asked_below_ = slot_out + in_flight_;
-  return {true, {}};
+  return ask_leader(slot_out, target);
 }
 
 } // namespace synod

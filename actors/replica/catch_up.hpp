@@ -15,6 +15,7 @@ namespace synod {
 /// 1. Learn: one acceptor sends values and the others send ballots (learner.hpp). Retries back off and rotate the source.
 /// 2. DecideAgain: the leader decides a range of slots again. This step starts when the replies show no quorum under one ballot,
 ///    or after one failed attempt for each acceptor. It repeats while more slots are missing than are normally in flight.
+///    A slot is requested a second time only after a whole tick without progress.
 /// 3. Snapshot: if `needs_snapshot` returns true, the replica fetches one (snapshot_copy.hpp).
 ///
 /// In all functions, `connected` is the set of connected acceptors and `target` is the result of `target()`.
@@ -24,7 +25,7 @@ public:
 
   /// The messages that the replica should send now.
   struct plan {
-    bool leader = false; ///< send DecideAgain for the slots from slot_out up to the target
+    slot_number leader_below = 0; ///< send DecideAgain for the slots from slot_out up to this one; 0: send none
     struct learn_request {
       node_id acceptor;
       bool with_values;    ///< false: request ballots only
@@ -81,6 +82,7 @@ private:
 
   bool has_quorum(const node_set& connected, slot_number slot_out) const;
   plan ask(slot_number slot_out, const node_set& connected);
+  plan ask_leader(slot_number slot_out, slot_number target);
 
   configurations members_;
   node_id here_;
@@ -96,7 +98,7 @@ private:
   uint32_t stranded_ = 0;        // consecutive attempts without a quorum; jumps to `max_stranded` after many failed attempts
   uint32_t failed_attempts_ = 0; // since the last progress
   bool asked_leader_ = false;
-  slot_number leader_asked_below_ = 0; // end of the range that the leader decides for one request
+  slot_number leader_asked_below_ = 0; // end of the range that the leader is deciding
   slot_number inconclusive_at_ = 0;    // slot_out when `on_no_progress` last asked the leader
   uint32_t source_ = 0;                // the source of values, as an offset from the local acceptor
   std::map<node_id, uint64_t> acks_;

@@ -4,15 +4,14 @@
 namespace synod {
 
 void replica::ask(const catch_up::plan& plan) {
-  if (auto* leader = plan.leader ? leader_to_ask() : nullptr) {
+  if (auto* leader = plan.leader_below > 0 ? leader_to_ask() : nullptr) {
     builder<schema::DecideAgain> again;
     again->setFirstSlot(slot_out());
-    auto again_below = target();
-    again->setEndSlot(again_below);
+    again->setEndSlot(plan.leader_below);
     send(leader->handle, again.finish());
     events_.changed("catching up by DecideAgain", "the acceptors did not prove a value chosen",
-                    {{"leader", node_ref{leader->node}}, {"slot_out", slot_out()}, {"target", again_below}});
-  } else if (plan.leader && missing_slots() > 0) {
+                    {{"leader", node_ref{leader->node}}, {"slot_out", slot_out()}, {"target", target()}});
+  } else if (plan.leader_below > 0 && missing_slots() > 0) {
     events_.delayed("DecideAgain", "no leader is connected", {{"slot_out", slot_out()}});
   }
   for (auto& acceptor : plan.acceptors)

@@ -53,7 +53,7 @@ TEST_CASE_FIXTURE(fixture, "without progress, retries back off, rotate the sourc
   on_tick(1, 5); // The first tick counts as progress.
   auto first = on_tick(1, 5);
   CHECK(source(first) == 2);
-  CHECK_FALSE(first.leader);
+  CHECK_FALSE(first.leader_below);
   CHECK(on_tick(1, 5).acceptors.empty());
   now += milliseconds{100};
   CHECK(source(on_tick(1, 5)) == 0);
@@ -62,23 +62,23 @@ TEST_CASE_FIXTURE(fixture, "without progress, retries back off, rotate the sourc
   now += milliseconds{1};
   CHECK(source(on_tick(1, 5)) == 1);
   now += milliseconds{400};
-  CHECK(on_tick(1, 5).leader);
+  CHECK(on_tick(1, 5).leader_below);
 }
 
 TEST_CASE_FIXTURE(fixture, "after DecideAgain has helped, the next range is requested at once while many slots are missing") {
   constexpr slot_number target = 10'000;
   on_tick(1, target);
-  CHECK_FALSE(on_tick(1, target).leader);
+  CHECK_FALSE(on_tick(1, target).leader_below);
   for (int i = 0; i < 3; ++i) {
     now += milliseconds{1000};
-    CHECK(on_tick(1, target).leader == (i == 2));
+    CHECK(on_tick(1, target).leader_below == (i == 2 ? 257 : 0));
   }
-  CHECK(on_tick(257, target).leader);
-  CHECK(on_tick(513, target).leader);
+  CHECK(on_tick(257, target).leader_below);
+  CHECK(on_tick(513, target).leader_below);
   CHECK(on_tick(513, target).acceptors.size() == 3); // Without progress, the acceptors are asked again.
   subject.on_learned(learned(0, {value_of({1, 0, 1}, 513, 0)}, true));
   subject.on_learned(learned(1, {value_of({1, 0, 1}, 513, 0)}, false));
-  CHECK_FALSE(on_tick(514, target).leader); // Learning from acceptors works again.
+  CHECK_FALSE(on_tick(514, target).leader_below); // Learning from acceptors works again.
 }
 
 TEST_CASE_FIXTURE(fixture, "if all acceptors report different ballots, the leader is asked immediately and only once") {
@@ -88,12 +88,12 @@ TEST_CASE_FIXTURE(fixture, "if all acceptors report different ballots, the leade
     subject.on_learned(learned(acceptor, {value_of({round, 0, 1}, 1, 0)}, with_values));
     return subject.on_no_progress(1, 3, connected);
   };
-  CHECK_FALSE(reply(0, 1, true).leader);
-  CHECK_FALSE(reply(1, 2, false).leader);
+  CHECK_FALSE(reply(0, 1, true).leader_below);
+  CHECK_FALSE(reply(1, 2, false).leader_below);
   auto request = reply(2, 3, false);
-  CHECK(request.leader);
+  CHECK(request.leader_below);
   CHECK(request.acceptors.empty());
-  CHECK_FALSE(subject.on_no_progress(1, 3, connected).leader);
+  CHECK_FALSE(subject.on_no_progress(1, 3, connected).leader_below);
 }
 
 TEST_CASE_FIXTURE(fixture, "the leader is not asked if a quorum has accepted under one ballot and only the value is missing") {
@@ -102,7 +102,7 @@ TEST_CASE_FIXTURE(fixture, "the leader is not asked if a quorum has accepted und
   subject.on_learned(learned(0, {value_of({1, 0, 1}, 1, 0)}, true));
   subject.on_learned(learned(1, {value_of({2, 0, 1}, 1, 0)}, false));
   subject.on_learned(learned(2, {value_of({2, 0, 1}, 1, 0)}, false));
-  CHECK_FALSE(subject.on_no_progress(1, 3, connected).leader);
+  CHECK_FALSE(subject.on_no_progress(1, 3, connected).leader_below);
 }
 
 TEST_CASE_FIXTURE(fixture, "the leader is not asked for a gap that may just be in flight") {
@@ -111,8 +111,8 @@ TEST_CASE_FIXTURE(fixture, "the leader is not asked for a gap that may just be i
     on_tick(1, 300);
     now += milliseconds{1000};
   }
-  CHECK_FALSE(on_tick(100, 300).leader);
-  CHECK_FALSE(on_tick(200, 10'000).leader);
+  CHECK_FALSE(on_tick(100, 300).leader_below);
+  CHECK_FALSE(on_tick(200, 10'000).leader_below);
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica that makes no progress for long needs a snapshot, but no second one after it") {
@@ -125,31 +125,35 @@ TEST_CASE_FIXTURE(fixture, "a replica that makes no progress for long needs a sn
   CHECK_FALSE(subject.needs_snapshot(200));
 }
 
-TEST_CASE("with a small WINDOW, any gap above WINDOW is requested from the leader") {
-  constexpr uint64_t window = 2;
-  catch_up lagging{three_members(), window, 0};
-  caf::actor_clock::time_point now{};
-  for (int i = 0; i < 5; ++i)
-    lagging.on_tick(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
-  CHECK(lagging.on_tick(3, 100, {0, 1, 2}, now).leader);
-  CHECK(lagging.on_tick(97, 100, {0, 1, 2}, now).leader);
-  CHECK_FALSE(lagging.on_tick(98, 100, {0, 1, 2}, now).leader);
-}
-
-TEST_CASE("with a small WINDOW, the next range is requested as soon as the previous one is performed") {
+TEST_CASE("with a small WINDOW, the leader is asked for 64 slots at a time, until the gap is at most WINDOW") {
   constexpr uint64_t window = 2;
   catch_up lagging{three_members(), window, 0};
   caf::actor_clock::time_point now{};
   CHECK_FALSE(lagging.is_leader_range_done(50));
   for (int i = 0; i < 5; ++i)
     lagging.on_tick(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
-  CHECK_FALSE(lagging.is_leader_range_done(2));
-  CHECK(lagging.is_leader_range_done(3));
-  CHECK(lagging.continue_with_leader(3, 100).leader);
-  CHECK_FALSE(lagging.is_leader_range_done(4));
-  CHECK(lagging.is_leader_range_done(5));
-  CHECK_FALSE(lagging.continue_with_leader(98, 100).leader);
-  CHECK_FALSE(lagging.is_leader_range_done(100));
+  CHECK(lagging.on_tick(3, 100, {0, 1, 2}, now).leader_below == 0); // The first range is in flight.
+  CHECK_FALSE(lagging.is_leader_range_done(64));
+  CHECK(lagging.is_leader_range_done(65));
+  CHECK(lagging.continue_with_leader(65, 100).leader_below == 100);
+  CHECK_FALSE(lagging.is_leader_range_done(99));
+  CHECK(lagging.continue_with_leader(100, 103).leader_below == 103);
+  CHECK(lagging.continue_with_leader(103, 105).leader_below == 0);
+  CHECK_FALSE(lagging.is_leader_range_done(105));
+}
+
+TEST_CASE_FIXTURE(fixture, "slots that the leader is deciding are requested again only after a tick without progress") {
+  auto report_no_quorum = [&](slot_number slot_out) {
+    subject.next_chosen(slot_out);
+    for (node_id acceptor : connected)
+      subject.on_learned(test::learned(acceptor, slot_out, {value_of({acceptor + 1, 0, 1}, slot_out, 0)}, true, 1, 0));
+    return subject.on_no_progress(slot_out, 51, connected).leader_below;
+  };
+  CHECK(report_no_quorum(1) == 51);
+  CHECK(report_no_quorum(2) == 0);
+  on_tick(2, 51);
+  on_tick(2, 51);
+  CHECK(report_no_quorum(2) == 51);
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica that has a reply and misses no slot sends no Learn") {

@@ -62,18 +62,19 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica sends DecideAgain if it cannot lea
 TEST_CASE_FIXTURE(replica_fixture, "with a small WINDOW, the next DecideAgain follows without a pause") {
   limits.window = 2;
   start();
-  leads(first_ballot, 9, 9);
+  leads(first_ballot, 99, 99);
   pass(std::chrono::milliseconds{1500});
   while (leader->has<message<schema::DecideAgain>>())
     leader->take<message<schema::DecideAgain>>();
-  decide(1);
+  for (slot_number slot = 1; slot < 64; ++slot)
+    decide(slot);
   CHECK_FALSE(leader->has<message<schema::DecideAgain>>());
-  decide(2);
-  CHECK(std::get<0>(leader->take<message<schema::DecideAgain>>())->getFirstSlot() == 3);
+  decide(64);
+  CHECK(std::get<0>(leader->take<message<schema::DecideAgain>>())->getFirstSlot() == 65);
   slot_number reported_below = 0;
   while (leader->has<message<schema::Performed>>())
     reported_below = std::get<0>(leader->take<message<schema::Performed>>())->getBelow();
-  CHECK(reported_below == 3);
+  CHECK(reported_below == 65);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a follower receives decisions in order while it acknowledges them") {
