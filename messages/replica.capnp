@@ -116,6 +116,7 @@ struct Durable {
   configurations @3 :Configurations; # the latest known configurations, which determine whose reports count
   latest @4 :UInt64;         # slot_out of the latest snapshot, which may exceed `below`; 0 without a snapshot
   record @5 :UInt64;         # only between nodes, together with `node`: the last durable record of the sender's log
+  cannotSnapshot @6 :Bool;   # the latest attempt to write a snapshot has failed
 }
 
 struct AskSnapshot {

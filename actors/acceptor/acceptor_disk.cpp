@@ -130,6 +130,7 @@ void acceptor::report_disk_state() {
 void acceptor::on_tick() {
   delayed_send(this, disk_check_interval, tick_atom_v);
   report_lease_expiry();
+  truncation_.expect_reports(clock().now());
   measure_disk_space();
   if (log_->lacks_segment() && segment_backoff_.due(clock().now())) {
     log_->try_segment_again();

@@ -39,6 +39,8 @@ void acceptor::on_durable(const message<schema::Durable>& report) {
   reconfigure(report->getConfigurations());
   if (!truncation_.on_report(report->getNode(), report->getBelow(), report->getKeepFrom(), clock().now()))
     events_.ignored("snapshot report", "the replica is not a member", {{"replica", node_ref{report->getNode()}}});
+  if (!report->getCannotSnapshot())
+    truncation_.note_working(report->getNode(), clock().now());
   auto first_kept = first_to_keep();
   if (first_kept <= accepted_.first_kept())
     return; // The report is recorded, but allows no further truncation.

@@ -41,10 +41,14 @@ message<schema::RoleStatus> acceptor::status() const {
   auto milliseconds_since = [this](auto then) {
     return int64_t{std::chrono::duration_cast<std::chrono::milliseconds>(clock().now() - then).count()};
   };
+  std::string awaited;
+  for (auto replica : truncation_.awaited_replicas(clock().now()))
+    awaited += (awaited.empty() ? "" : ", ") + name_or_id(replica, &truncation_.members());
   return role_status("acceptor", {{"ballot", to_string(ballot_)},
                                   {"accepted slots", static_cast<int64_t>(accepted_.entries().size())},
                                   {"highest slot", static_cast<int64_t>(accepted_.highest_durable())},
                                   {"first kept slot", static_cast<int64_t>(accepted_.first_kept())},
+                                  {"truncation waits for", awaited.empty() ? "-" : awaited},
                                   {"log bytes", static_cast<int64_t>(log_->kept_bytes())},
                                   {"disk free bytes", static_cast<int64_t>(disk_space_.free_bytes().value_or(0))},
                                   {"full", std::string{disk_space_.full() ? "yes" : "no"}},

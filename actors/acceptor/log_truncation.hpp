@@ -26,6 +26,9 @@ public:
   /// A reservation expires this long after its report.
   static constexpr std::chrono::seconds reservation_time{10};
 
+  /// A replica reports every second. After this time without a usable report, it counts as unable to take snapshots.
+  static constexpr std::chrono::seconds max_silence{10};
+
   explicit log_truncation(configuration members) : members_{std::move(members)} {}
 
   /// Records that `replica` durably holds all slots below `below`, and reserves the slots from `keep_from` on (0 for none). The
@@ -38,11 +41,32 @@ public:
     return true;
   }
 
+  /// Records that `replica` is running and that its latest snapshot has not failed.
+  void note_working(node_id replica, time_point now) {
+    if (members_.replicas().contains(replica))
+      worked_at_[replica] = now;
+  }
+  /// Starts the time in which replicas must report, for those that have no such time. Call it periodically.
+  void expect_reports(time_point now) {
+    for (auto replica : members_.replicas())
+      worked_at_.try_emplace(replica, now);
+  }
+  /// Returns the replicas that are silent or cannot write snapshots, or an empty set if the others suffice for truncation.
+  node_set awaited_replicas(time_point now) const {
+    node_set failed;
+    for (auto& [replica, when] : worked_at_)
+      if (now - when >= max_silence)
+        failed.insert(replica);
+    return members_.replicas().size() - failed.size() < members_.durable_needed() ? failed : node_set{};
+  }
+
   const configuration& members() const { return members_; }
   /// Counts only the replicas of `latest` from now on, because the snapshots of removed replicas will disappear.
   void reconfigure(configuration latest) {
     members_ = std::move(latest);
-    std::erase_if(reports_, [this](auto& report) { return !members_.replicas().contains(report.first); });
+    auto was_removed = [this](auto& entry) { return !members_.replicas().contains(entry.first); };
+    std::erase_if(reports_, was_removed);
+    std::erase_if(worked_at_, was_removed);
   }
 
   /// Returns the first slot to keep. Honours reservations if `with_reservations` is set.
@@ -70,6 +94,7 @@ private:
 
   configuration members_; // the latest known configuration
   std::map<node_id, report> reports_;
+  std::map<node_id, time_point> worked_at_;
 };
 
 } // namespace synod

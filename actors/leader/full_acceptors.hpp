@@ -11,9 +11,10 @@ namespace synod {
 /// Tracks the acceptors that report a full disk. Acceptors repeat the report, and each report expires after `report_lifetime`.
 /// A lost message or a failed host therefore leaves no stale entry.
 ///
-/// If the other acceptors form a quorum, the leader skips the full ones. If a quorum needs full acceptors, the leader starts no
-/// new slots. Slots in flight are still decided, using the acceptors' disk reserve. Otherwise reads would stop too, because a
-/// replica answers a read only after it has performed the highest accepted slot.
+/// If the other acceptors form a quorum, the leader skips the full ones. If a quorum needs full acceptors, the leader accepts
+/// no requests of clients. Two kinds of slots are still decided, using the acceptors' disk reserve:
+/// - Slots in flight and holes, because a replica answers a read only after it has performed the highest accepted slot.
+/// - A change of members and the WINDOW slots after it, because log truncation may wait for a replica that must be replaced.
 class full_acceptors {
 public:
   using time_point = backoff::time_point;

@@ -96,7 +96,10 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_of
   if (auto reason = cannot_propose_now(*leading, proposal))
     return events_.ignored("propose", *reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
   transfer_.on_proposal(clock().now());
-  start_commander(*leading, slot, proposal);
+  // With full disks, the reserve is only for changes of members. The replica proposes the displaced requests again later.
+  auto is_displaced = !leading->blocking.empty() && has_client_requests(proposal->getValue());
+  start_commander(*leading, slot,
+                  is_displaced ? no_op(ballot_, slot, leading->decided.below(), configuration_of(slot)) : proposal);
 }
 
 // adopted: a quorum has promised the ballot. Become active, and propose every value that may have been chosen (pmax; A5, C2).
@@ -127,11 +130,13 @@ void leader::on_adopted(adopted& result) {
   environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}", to_string(ballot_),
                            node_name(options_.node), leading.first_slot);
   transfer_.on_proposal(clock().now());
+  update_full_acceptors(leading); // Before the heartbeat, or replicas would accept writes that cannot be decided.
   send_heartbeat(leading);
   for (auto& other : leaders_) // An idle predecessor would otherwise learn of this ballot only from the next periodic ping.
     send_ping(other.handle, false);
   ask_for_lease(leading);
-  update_full_acceptors(leading);
+  if (is_retiring_)
+    transfer_if_needed(leading.decided.below(), clock().now());
 }
 
 // preempted: a higher ballot exists. Become passive. The next election starts when that ballot's leader times out (section 3).
@@ -154,7 +159,7 @@ void leader::on_preempted(ballot by) {
 // All these conditions are temporary, and the replica retransmits its proposal.
 std::optional<std::string_view> leader::cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const {
   auto slot = proposal->getSlot();
-  if (leading.disks_block(slot))
+  if (leading.disks_block(slot) && !is_change_of_members(proposal->getValue()) && slot >= peers_->members.latest_from())
     return "no quorum of acceptors has disk space";
   if (!may_propose(leading, slot) || proposal->getConfiguration() != configuration_of(slot))
     return "the proposal's configuration has not promised the ballot for this slot";
@@ -365,8 +370,9 @@ void leader::reconfigure(const configurations& members) {
   } else if (election && may_lead()) {
     restart_election(*election);
   } else if (election) {
-    environment_->log().info("leader cancels its election: it was removed from the configuration; ballot={}", to_string(ballot_));
-    events_.changed("passive", "removed from the configuration");
+    auto* cause = is_retiring_ ? "this node is stopping" : "it was removed from the configuration";
+    environment_->log().info("leader cancels its election: {}; ballot={}", cause, to_string(ballot_));
+    events_.changed("passive", cause);
     step_down();
   }
 }

@@ -32,7 +32,7 @@ namespace synod {
 /// - `slot_recovery` decides slots again whose values a replica cannot learn from acceptors.
 /// - Replicas report new configurations (section 2.1). The active leader then starts another election, because it needs promises
 ///   from the new acceptors. A leader that was removed asks another leader to take over.
-/// - `full_acceptors` stops new slots while no quorum has disk space. `thrifty_quorum` defers the p2a's to slow acceptors.
+/// - `full_acceptors` stops clients' writes while no quorum has disk space. `thrifty_quorum` defers the p2a's to slow acceptors.
 /// - A `lease` lets the local replica answer reads without asking acceptors.
 /// - `cluster_clock` computes the cluster time, which heartbeats carry to the replicas.
 ///

@@ -72,7 +72,9 @@ std::vector<proposer::request> proposer::take_batch(time_point now) {
   size_t bytes = 0;
   while (auto* next = requests_.next()) {
     bytes += next->size_bytes();
-    if (batch.size() == limits_.batch_limit_requests || (!batch.empty() && bytes > limits_.batch_limit_bytes))
+    // A configuration gets a slot of its own, because leaders accept nothing else while disks are full.
+    auto would_mix = !batch.empty() && ((*next)->isConfiguration() || batch.front()->isConfiguration());
+    if (would_mix || batch.size() == limits_.batch_limit_requests || (!batch.empty() && bytes > limits_.batch_limit_bytes))
       break;
     batch.push_back(requests_.take(slot_in_, now));
   }

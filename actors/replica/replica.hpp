@@ -45,6 +45,7 @@ namespace synod {
 ///     batches       log_clock          the log time of a new batch
 ///                   version_choice     the version of a new batch
 ///     reads         read_rounds        linearizable reads without a slot, by quorum or lease (section 4.5)
+///                   held_reads         the order of reads that wait for flow control
 ///     catching up   catch_up, learner  obtain missed decisions from the acceptors or the leader
 ///     snapshots     snapshots          writes and keeps local snapshots (section 4.2); the format is in snapshot_file.hpp
 ///                   snapshot_copy      fetches a snapshot from another replica
@@ -192,6 +193,7 @@ private:
   /// Builds the reply to an open request. `session` is 0 if the session table is full.
   static message<schema::Opened> opened_reply(uint64_t number, uint64_t session);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
+  void requeue_requests();
   void resend_requests();
   std::optional<std::string_view> cannot_send_requests_now() const;
   void report_request(event_kind kind, const request& request, std::string_view reason, const char* subject = "request") const;

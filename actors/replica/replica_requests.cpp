@@ -151,6 +151,10 @@ void replica::on_forward(const request& request) {
     return ignore("it is too large");
   if (execution_->is_performed(*request))
     return ignore("it was already performed");
+  if (request->isConfiguration() && full_.refuses_writes(clock().now())) { // Blocked proposals may occupy the whole window.
+    proposer_.restart(slot_out());
+    requeue_requests();
+  }
   if (auto added = requests_.add(request, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
     ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
   propose();
@@ -215,11 +219,15 @@ bool replica::forward(const request& request) {
   return true;
 }
 
-/// Sends all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
-void replica::resend_requests() {
+/// Queues all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
+void replica::requeue_requests() {
   for (auto& [request, client] : requests_.queue_all(next_cids_known()))
     if (!answer_if_performed(request, client))
       send_session_ended(request->getCommands().getSession(), client);
+}
+
+void replica::resend_requests() {
+  requeue_requests();
   send_requests();
 }
 

@@ -79,8 +79,13 @@ bool request_table::is_next(const series_key& key, const series& group, entry_it
 
 void request_table::queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known) {
   for (; first != group.entries.end() && first->second.stage == state::early && is_next(key, group, first, next_cids_known);
-       ++first)
-    queue({key, first->first}, first->second, queue_.empty() ? 0 : queue_.rbegin()->first + 1);
+       ++first) {
+    auto is_urgent = key.first == schema::Request::CONFIGURATION; // Full disks may block all requests of clients.
+    queue({key, first->first}, first->second,
+          queue_.empty() ? 0
+          : is_urgent    ? queue_.begin()->first - 1
+                         : queue_.rbegin()->first + 1);
+  }
 }
 
 void request_table::queue(const request_key& key, entry& stored, int64_t position) {

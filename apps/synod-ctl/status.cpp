@@ -320,6 +320,11 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
       report("disk-silent",
              fmt::format("the acceptor of node {} has waited {} for a disk write; check the disk's health and load", name,
                          duration_text(static_cast<uint64_t>(*waits))));
+    if (auto awaited = text_of(node_status, "acceptor", "truncation waits for"); awaited && *awaited != "-")
+      report("truncation-waits",
+             fmt::format("the log of node {} grows, because truncation waits for a snapshot of replica {}; start that node, "
+                         "give it disk space, or replace it",
+                         name, *awaited));
     if (text_of(node_status, "acceptor", "full") == "yes")
       report("disk-full",
              fmt::format("the disk of node {} is full, so its acceptor refuses new values; free disk space or enlarge the disk",

@@ -3,7 +3,8 @@
 
 One full disk of three does not affect clients. With two, writes are refused with DISKFULL and reads continue at every node. No
 acknowledged write is lost or performed twice, even if nodes restart meanwhile. Writes resume automatically when space is freed. A
-node whose disk fails logs the reason and exits, and the others continue.
+node whose disk fails logs the reason and exits, and the others continue. If the logs have filled the disks because a replica is
+lost, replace-node lets writes resume.
 
 Each node has its own small file system. Skipped without permission to mount."""
 
@@ -14,7 +15,7 @@ import subprocess
 import sys
 import time
 
-from cluster import Cluster, Load, ReplyError, check, wait_until
+from cluster import EVERY_ROLE, Cluster, Load, ReplyError, check, ctl, free_ports, wait_until
 from disks import Disk, enter_mount_namespace
 
 DISK = 48 << 20
@@ -26,7 +27,7 @@ snapshot-after = "1MiB"
 segment-size = "1MiB"
 disk-reserve = "%s"
 """
-REFUSED = re.compile(r"DISKFULL the command was not performed: the disks of too many nodes are full \(([a-c, ]+)\)")
+REFUSED = re.compile(r"DISKFULL the command was not performed: the disks of too many nodes are full \(([a-z, ]+)\)")
 EXPECTED_ERRORS = ("UNKNOWN", "TRYAGAIN", "TIMEOUT", "DISKFULL")
 
 # A preloaded library that injects disk errors: fdatasync returns EIO, and io_uring requests get an invalid descriptor.
@@ -66,8 +67,8 @@ def skip(why):
 class SmallDisks(Cluster):
     """Every node has a disk of its own, of DISK bytes."""
 
-    def __init__(self, reserve):
-        super().__init__(extra=EXTRA % reserve)
+    def __init__(self, reserve, layout=None):
+        super().__init__(layout, extra=EXTRA % reserve)
         try:
             self.disks = {name: Disk(os.path.join(self.dir, "disk-" + name), DISK) for name in self.layout}
         except OSError as problem:
@@ -240,6 +241,29 @@ def without_reserve(cluster):
     print("without a reserve: %d writes before the first refusal; recovered in %.1f s" % (written, took))
 
 
+def lost_replica_and_a_witness(cluster):
+    """Nothing frees disk space here except log truncation."""
+    client = cluster.client("a", timeout=30)
+    cluster.kill("b")
+    wait_until(lambda: "snapshot of replica b;" in cluster.problems().get("truncation-waits", ""), "status names the replica", 60)
+    check("disk-full" not in cluster.problems(), "the warning must come before a disk is full")
+    written = 0
+    while not (reply := try_set(client, "key", "%-100000d" % (written + 1))).startswith("DISKFULL"):
+        written += reply == "OK"
+        check(written < 1000, "the logs do not fill the disks")
+    cluster.address["d"], cluster.resp["d"] = free_ports(2)
+    cluster.disks["d"] = Disk(os.path.join(cluster.dir, "disk-d"), DISK)
+    cluster.write_config(cluster.config, "awd")
+    cluster.launch("d", "--join")
+    ctl("--config-file=" + cluster.config, "replace-node", "b", "d")
+    cluster.wait_for_service("ad")
+    check(int(cluster.client("d")("GET", "key")) in (written, written + 1), "the last acknowledged write is lost")
+    wait_until(lambda: not cluster.problems(), "status reports no problem", 60)
+    for i in range(2 * DISK // 100000):
+        client.retry("SET", "key", "%-100000d" % i)
+    print("a witness: writes resume after replace-node; %d writes had filled the disks" % written)
+
+
 def failing(cluster, fails, why):
     """Disk writes fail at the leader's node. That node exits, and the others continue."""
     reads = cluster.client("b", timeout=30)
@@ -268,6 +292,9 @@ def main():
     with SmallDisks("0") as cluster:
         cluster.wait_for_service()
         without_reserve(cluster)
+    with SmallDisks("%dMiB" % (RESERVE >> 20), {"a": EVERY_ROLE, "b": EVERY_ROLE, "w": ["acceptor"]}) as cluster:
+        cluster.wait_for_service()
+        lost_replica_and_a_witness(cluster)
     compiler = shutil.which("cc")
     if not compiler:
         print("failing disk: skipped: no C compiler")

@@ -95,6 +95,7 @@ caf::error snapshots::done(const caf::error& failure, time_point now) {
   if (what == work::abandoned)
     return caf::none;
   if (failure) {
+    has_failed_ = true;
     give_up(now);
     return runtime_failure("cannot write a snapshot: " + text_of(failure) + "; retrying later");
   }
@@ -103,6 +104,7 @@ caf::error snapshots::done(const caf::error& failure, time_point now) {
   source_.reset();
   file_.reset();
   retry_.reset();
+  has_failed_ = false;
   ++count_;
   add(in_progress_);
   return caf::none;

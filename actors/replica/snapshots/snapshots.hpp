@@ -69,6 +69,9 @@ public:
   /// Call when the disk job has finished or failed. Returns an error for the log if the job has failed.
   caf::error done(const caf::error& failure, time_point now);
 
+  /// Returns whether a snapshot could not be written, and no later one is complete.
+  bool has_failed() const { return has_failed_; }
+
   /// Registers a complete snapshot file, such as one fetched from another replica.
   void add(const snapshot_info& info);
 
@@ -115,6 +118,7 @@ private:
   uint64_t threshold_bytes_ = 0;
   slot_number wanted_ = 0;
   backoff retry_;
+  bool has_failed_ = false;
   uint64_t count_ = 0;
   std::chrono::microseconds max_stall_{0};
 

@@ -24,6 +24,25 @@ struct two_replicas : fixture {
 
 } // namespace
 
+TEST_CASE_FIXTURE(fixture, "truncation waits for silent replicas only if the others are too few") {
+  subject.expect_reports(now);
+  now += log_truncation::max_silence - std::chrono::milliseconds{1};
+  CHECK(subject.awaited_replicas(now).empty());
+  now += std::chrono::milliseconds{1};
+  subject.expect_reports(now);
+  subject.note_working(0, now);
+  subject.note_working(9, now);
+  CHECK(subject.awaited_replicas(now) == node_set{1, 2});
+  SUBCASE("a second replica reports") {
+    subject.note_working(2, now);
+  }
+  SUBCASE("the silent replicas are replaced") {
+    subject.reconfigure({{0, 3}, {0}, {0, 1, 2}});
+    subject.expect_reports(now);
+  }
+  CHECK(subject.awaited_replicas(now).empty());
+}
+
 TEST_CASE_FIXTURE(fixture, "exactly the slots that f+1 replicas hold durably are truncated") {
   CHECK(first_kept() == 1);
   on_report(0, 50);

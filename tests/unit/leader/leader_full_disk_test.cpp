@@ -82,6 +82,28 @@ TEST_CASE_FIXTURE(fixture, "if no quorum has disk space, no new slot starts and 
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "if no quorum has disk space, a change of members is decided, and holes get no requests of clients") {
+  auto proposal = [this](slot_number slot, bool has_change, bool has_open) {
+    builder<schema::Pvalue> built;
+    write(mine, built->initBallot());
+    built->setSlot(slot);
+    auto requests = built->initValue().initRequests(has_change + has_open);
+    if (has_change)
+      requests[0].initConfiguration().setNumber(1);
+    if (has_open)
+      requests[has_change].initOpen().setNumber(5);
+    return built.finish();
+  };
+  report_disk(1, true);
+  report_disk(2, true);
+  propose(proposal(2, true, true));
+  CHECK_FALSE(has_p2a());
+  propose(proposal(2, true, false));
+  CHECK(p2a(0)->getValue().getRequests().size() == 1);
+  propose(proposal(1, false, true));
+  CHECK(p2a(0)->getValue().getRequests().size() == 0);
+}
+
 TEST_CASE_FIXTURE(fixture, "a leader blocked by full disks asks for a successor only if some quorum may have space") {
   auto asks = [this] {
     auto found = false;
