@@ -1,21 +1,34 @@
 #!/usr/bin/python3
-"""Roles can be placed on nodes freely: acceptors apart from replicas, or a gateway alone.
+"""Roles can be placed on nodes freely. Runs each cluster file that config/operations/placement.md describes.
 
 Also checks that clients on all nodes cause no slot collisions, that a connection sees its own writes in order, and that nothing
 is acknowledged without a majority."""
 
 import os
+import pathlib
 import subprocess
 import time
+import tomllib
 
-from cluster import BIN, Cluster, Load, ReplyError, check, wait_until
+from cluster import BIN, CONFIG, Cluster, Load, ReplyError, check, wait_until
 
-APART = {"x": ["acceptor"], "y": ["acceptor"], "z": ["acceptor"], "p": ["replica", "leader", "gateway"],
-         "q": ["replica", "leader", "gateway"]}
+
+class Example(Cluster):
+    """The cluster of an example file, on free ports."""
+
+    def __init__(self, name):
+        text = pathlib.Path(CONFIG, name).read_text()
+        nodes = tomllib.loads(text)["node"]
+        super().__init__({node["name"]: node["roles"] for node in nodes})
+        for node in nodes:
+            for key, ports in ("address", self.address), ("resp", self.resp):
+                if key in node:
+                    text = text.replace('"%s"' % node[key], '"127.0.0.1:%d"' % ports[node["name"]])
+        pathlib.Path(self.config).write_text(text)
 
 
 def separate_acceptors():
-    with Cluster(APART) as cluster:
+    with Example("separate-acceptors.conf") as cluster:
         cluster.wait_for_service("pq")
         p, q = cluster.client("p"), cluster.client("q")
         for i in range(200):
@@ -35,15 +48,43 @@ def separate_acceptors():
     print("placement: three acceptors apart from two replicas")
 
 
-def gateway_alone():
-    layout = {"a": ["replica", "leader", "acceptor"], "b": ["replica", "leader", "acceptor"], "c": ["acceptor"], "g": ["gateway"]}
-    with Cluster(layout) as cluster:
-        cluster.wait_for_service("g")
-        c = cluster.client("g")
-        check(c("SET", "k", "v") == "OK" and c("GET", "k") == b"v", "a gateway alone serves")
+def witness():
+    with Example("witness.conf") as cluster:
+        cluster.wait_for_service()
+        check(cluster.client("a")("INCR", "n") == 1, "a write with all nodes")
         cluster.kill("a")
+        cluster.wait_for_service("b")
+        check(cluster.client("b")("INCR", "n") == 2, "one full node and the witness must be a majority")
+        wait_until(lambda: "snapshot of replica a;" in cluster.problems().get("truncation-waits", ""), "status names the replica", 60)
+        cluster.start("a")
+        wait_until(lambda: not cluster.problems(), "the problem disappears", 60)
+        check(sorted(os.listdir(cluster.data("a"))) == sorted(os.listdir(cluster.data("w")) + ["replica"]), "a witness stores only a log")
+    print("placement: a witness")
+
+
+def read_replica():
+    with Example("read-replica.conf") as cluster:
+        cluster.wait_for_service()
+        a, r = cluster.client("a"), cluster.client("r")
+        reads = lambda: cluster.status()["r"]["roles"]["replica"]["reads"]
+        before = reads()
+        for i in range(1, 101):
+            check(a("INCR", "n") == int(r("GET", "n")), "a read replica must return the latest write")
+        check(reads() >= before + 100, "the read replica must answer from its own state")
+        cluster.kill("r", "c")
+        cluster.wait_for_service("ab")  # Two of four nodes are left, but the read replica has no vote.
+    print("placement: a read replica")
+
+
+def gateway_alone():
+    with Example("gateway-only.conf") as cluster:
         cluster.wait_for_service("g")
-        check(cluster.client("g")("GET", "k") == b"v", "an acknowledged write is lost")
+        check(cluster.client("g")("SET", "k", "v") == "OK", "a gateway alone serves")
+        for name in "abc":  # The gateway uses the replica of one of them.
+            cluster.kill(name)
+            cluster.wait_for_service("g")
+            check(cluster.client("g")("GET", "k") == b"v", "an acknowledged write is lost")
+            cluster.start(name)
     print("placement: a gateway alone")
 
 
@@ -123,6 +164,8 @@ def no_majority():
 
 
 separate_acceptors()
+witness()
+read_replica()
 gateway_alone()
 missing_role()
 no_collisions()
