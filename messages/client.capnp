@@ -46,6 +46,8 @@ struct Query {
   # Client or gateway to replica: read-only operations, which take no slot.
   number @0 :UInt64;         # chosen by the client; repeated in QueryReplies
   operations @1 :Operations; # commands and versions
+  streams @2 :List(UInt32);  # for each command, such as its connection; a client's reads stay in order only within a stream.
+                             # Without this list, all operations belong to stream 0.
 }
 
 struct Reply {
@@ -91,7 +93,7 @@ struct CommandReplies {
 }
 
 struct QueryReplies {
-  # Replica to client: replies to the operations of a query, starting at index `first`.
+  # Replica to client: replies to the operations of a query, starting at index `first`. Streams may overtake each other.
   number @0 :UInt64;         # from the Query
   first @1 :UInt32;
   replies @2 :List(Reply);

@@ -2,6 +2,7 @@ synod_sources(synod
   catch_up.cpp
   decisions.cpp
   execution.cpp
+  held_reads.cpp
   learner.cpp
   log_clock.cpp
   proposer.cpp

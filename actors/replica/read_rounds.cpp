@@ -19,10 +19,11 @@ read_rounds::read_rounds(configurations members, node_id here, size_t limit_byte
   : members_{std::move(members)}, here_{here}, limit_bytes_{limit_bytes} {}
 
 bool read_rounds::add(const message<schema::Query>& query, const client& from) {
-  if (bytes_ + query.size_bytes() > (holds(from) ? limit_bytes_ / 2 : limit_bytes_))
+  auto query_bytes = held_reads::bytes_of(query);
+  if (bytes_ + query_bytes > (holds(from) ? limit_bytes_ / 2 : limit_bytes_))
     return false;
-  bytes_ += query.size_bytes();
-  waiting_.push_back({query, from, 0});
+  bytes_ += query_bytes;
+  waiting_.push_back({query, from, query_bytes});
   return true;
 }
 
@@ -173,17 +174,19 @@ std::optional<read_rounds::read> read_rounds::take(slot_number slot_out) {
 }
 
 void read_rounds::done(const read& query) {
-  check_invariant(bytes_ >= query.content.size_bytes(), "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
-                  query.content.size_bytes());
-  bytes_ -= query.content.size_bytes();
+  check_invariant(bytes_ >= query.counted_bytes, "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
+                  query.counted_bytes);
+  bytes_ -= query.counted_bytes;
 }
 
 void read_rounds::hold(read query) {
-  auto& queue = held_[query.from];
-  if (query.first > 0) // A partly answered query was at the front.
-    queue.push_front(std::move(query));
-  else
-    queue.push_back(std::move(query));
+  auto& queues = held_[query.from];
+  queues.add(std::move(query));
+}
+
+void read_rounds::end_turn(const client& from) {
+  if (auto found = held_.find(from); found != held_.end())
+    found->second.end_turn();
 }
 
 std::vector<read_rounds::client> read_rounds::holding() const {
@@ -197,8 +200,7 @@ std::optional<read_rounds::read> read_rounds::take_held(const client& from) {
   auto found = held_.find(from);
   if (found == held_.end())
     return std::nullopt;
-  auto next = std::move(found->second.front());
-  found->second.pop_front();
+  auto next = found->second.take();
   if (found->second.empty())
     held_.erase(found);
   return next;
@@ -208,8 +210,7 @@ void read_rounds::forget(const caf::actor_addr& ended) {
   std::erase_if(held_, [&](auto& entry) {
     auto ends = entry.first->address() == ended;
     if (ends)
-      for (auto& waiting : entry.second)
-        done(waiting);
+      bytes_ -= entry.second.counted_bytes();
     return ends;
   });
 }

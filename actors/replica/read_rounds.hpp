@@ -1,6 +1,7 @@
 // Linearizable reads, which take no slot.
 #pragma once
 
+#include "synod/actors/replica/held_reads.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -19,7 +20,7 @@ namespace synod {
 /// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After four times the usual duration
 ///    of a round, all acceptors are asked.
 /// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
-/// 4. Held, only if flow control blocks the reply. The held queries of a client stay in order.
+/// 4. Held, only if flow control blocks the reply. See held_reads.hpp for the order.
 ///
 /// While the local leader holds a lease, it provides the read index and no round is needed.
 ///
@@ -31,11 +32,7 @@ public:
 
   static constexpr std::chrono::microseconds max_wait{1000}; ///< the longest batching delay before a round starts
 
-  struct read {
-    message<schema::Query> content;
-    client from;
-    unsigned first = 0; ///< index of the first unanswered operation
-  };
+  using read = pending_read;
 
   read_rounds(configurations members, node_id here, size_t limit_bytes);
 
@@ -74,8 +71,10 @@ public:
   void hold(read query);
   bool holds(const client& from) const { return held_.contains(from); }
   std::vector<client> holding() const;
-  /// Removes and returns the client's oldest held query, or `nullopt` if there is none.
+  /// Removes and returns the client's next held query, or `nullopt` if there is none.
   std::optional<read> take_held(const client& from);
+  /// Call when flow control blocks the client again.
+  void end_turn(const client& from);
   /// Drops the held queries of a terminated client.
   void forget(const caf::actor_addr& ended);
 
@@ -123,7 +122,7 @@ private:
   std::deque<asked_round> rounds_;     // in flight, oldest first
   std::deque<answered_round> indexed_; // until slot_out has passed the slot
   std::vector<read> answerable_;       // in reverse order
-  std::unordered_map<client, std::deque<read>> held_;
+  std::unordered_map<client, held_reads> held_;
   message<schema::Leased> leased_; // null before the first report
   uint64_t round_ = 0;
   uint64_t leased_rounds_ = 0;

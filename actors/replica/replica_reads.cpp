@@ -6,13 +6,17 @@ namespace synod {
 /// Sends the answers to a query to its client.
 class replica::query_sink : public reply_sink<query_format> {
 public:
-  query_sink(replica& self, const caf::strong_actor_ptr& client) : self_{self}, client_{client} {}
+  query_sink(replica& self, const pending_read& query) : self_{self}, client_{query.from}, offset_{query.offset} {}
   bool can_send() override { return self_.clients_.can_send_query_replies(client_, self_.clock().now()); }
-  void send(builder<schema::QueryReplies>& part) override { self_.send_to_client(client_, part); }
+  void send(builder<schema::QueryReplies>& part) override {
+    part->setFirst(offset_ + part->getFirst());
+    self_.send_to_client(client_, part);
+  }
 
 private:
   replica& self_;
   const caf::strong_actor_ptr& client_;
+  unsigned offset_;
 };
 
 // Query: a read, which takes no slot (section 4.5).
@@ -97,7 +101,7 @@ void replica::serve_reads() {
 }
 
 void replica::answer(read_rounds::read query) {
-  query_sink sink{*this, query.from};
+  query_sink sink{*this, query};
   query.first = execution_->answer(*query.content, query.first, sink);
   query.first < query.content->getOperations().getCount() ? hold(std::move(query)) : reads_.done(query);
 }
@@ -116,6 +120,7 @@ void replica::serve_held(const caf::strong_actor_ptr& client) {
       return;
     answer(std::move(*next));
   }
+  reads_.end_turn(client);
 }
 
 } // namespace synod

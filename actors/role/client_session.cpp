@@ -133,6 +133,8 @@ void client_session::forget_answered() {
 
 uint64_t client_session::add_query(message<schema::Query> request, std::vector<submission> submissions) {
   query_bytes_ += request.size_bytes();
+  for (size_t i = 1; i < submissions.size(); ++i)
+    submissions[i].index = submissions[i - 1].index + submissions[i - 1].operations;
   queries_.emplace_hint(queries_.end(), next_query_, query{std::move(submissions), std::move(request)});
   return next_query_++;
 }
@@ -153,7 +155,8 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
   if (unsent_reads_.empty())
     return std::nullopt;
   auto before = unsent_reads_.size();
-  auto request = unsent_reads_.take_query(next_query_);
+  auto request = unsent_reads_.take_query(
+    next_query_, [this](size_t i) { return static_cast<uint32_t>(read_submissions_[i].origin.connection); });
   auto count = static_cast<ptrdiff_t>(before - unsent_reads_.size());
   std::vector<submission> submissions;
   if (unsent_reads_.empty()) {
@@ -166,7 +169,7 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
   return request;
 }
 
-/// Replies arrive in the order of the operations, possibly in several messages.
+/// Replies may arrive in several messages. Those of one connection arrive in order.
 void client_session::on_query_replies(const message<schema::QueryReplies>& incoming, time_point now, recipient& to) {
   auto found = queries_.find(incoming->getNumber());
   if (found == queries_.end())
@@ -185,25 +188,27 @@ void client_session::on_query_replies(const message<schema::QueryReplies>& incom
   read_pauses_.reset();
   auto replies = incoming->getReplies();
   auto first = incoming->getFirst();
-  if (first > query.received)
-    return events_.ignored("answers", "earlier answers were lost, so the query will time out", {{"query", found->first}});
-  query.received = std::max(query.received, first + std::min(incoming->getReplyCount(), replies.size()));
-  if (incoming->getReplyCount() > 0 && query.received <= query.answered)
-    events_.ignored("answers", "their operations were already answered", {{"query", found->first}});
-  while (query.answered < query.received && query.complete < query.submissions.size()) {
-    auto& next = query.submissions[query.complete];
-    auto origin = next.next();
-    query.complete += ++next.answered == next.operations;
-    to.deliver(origin, replies[query.answered++ - first]);
-  }
+  auto end = uint64_t{first} + std::min(incoming->getReplyCount(), replies.size());
+  auto next = std::partition_point(query.submissions.begin(), query.submissions.end(),
+                                   [first](auto& earlier) { return earlier.index + earlier.operations <= first; });
+  auto is_useful = false;
+  for (; next != query.submissions.end() && next->index < end; ++next)
+    for (auto i = next->index + next->answered; i >= first && i < end && next->answered < next->operations; ++i) {
+      auto origin = next->next();
+      query.complete += ++next->answered == next->operations;
+      is_useful = true;
+      to.deliver(origin, replies[i - first]);
+    }
+  if (!is_useful && end > first)
+    events_.ignored("answers", "their operations were already answered, or follow lost answers", {{"query", found->first}});
   if (query.complete == query.submissions.size())
     remove_query(found);
 }
 
 void client_session::fail_query(query_map::iterator position, session_failure failure, recipient& to) {
-  auto& query = position->second;
-  for (; query.complete < query.submissions.size(); ++query.complete)
-    to.fail(query.submissions[query.complete].origin, failure, {});
+  for (auto& submitted : position->second.submissions)
+    if (submitted.answered < submitted.operations)
+      to.fail(submitted.origin, failure, {});
   remove_query(position);
 }
 
@@ -237,10 +242,13 @@ void client_session::renumber_queries() {
     builder<schema::Query> again{query.request.size_bytes()};
     again->setNumber(next_query_);
     again->setOperations(query.request->getOperations());
+    if (query.request->hasStreams())
+      again->setStreams(query.request->getStreams());
+    for (auto& submitted : query.submissions)
+      if (submitted.answered < submitted.operations)
+        submitted.answered = 0;
     queries_to_send_.push_back(add_query(again.finish(), std::move(query.submissions)));
-    auto& next = queries_.rbegin()->second;
-    next.complete = query.complete;
-    next.answered = query.answered - std::exchange(next.submissions[query.complete].answered, 0);
+    queries_.rbegin()->second.complete = query.complete;
   }
 }
 

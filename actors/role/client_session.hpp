@@ -89,6 +89,7 @@ public:
     submissions_.push_back(submission_of(origin, unsent_, now));
     return true;
   }
+  /// Reads stay in order only within a connection, so that large replies to one connection do not delay the others.
   template <class Pack>
   bool read(ticket origin, time_point now, Pack pack) {
     if (!can_queue_read())
@@ -97,8 +98,8 @@ public:
     read_submissions_.push_back(submission_of(origin, unsent_reads_, now));
     return true;
   }
-  /// Like `read`, but uses a separate query. Replicas answer a query that asks for versions from one state, regardless of its
-  /// size.
+  /// Uses a separate query, which stays in order only with other such queries. Replicas answer a query that asks for versions
+  /// from one state, regardless of its size.
   template <class Pack>
   bool read_alone(ticket origin, time_point now, Pack pack) {
     if (!can_queue_read())
@@ -156,6 +157,7 @@ private:
     time_point deadline;
     uint32_t operations;
     uint32_t answered = 0;
+    uint32_t index = 0; // of its first operation in a query
 
     ticket next() const { return origin.connection == 0 ? ticket{} : ticket{origin.connection, origin.number + answered}; }
   };
@@ -168,9 +170,7 @@ private:
   struct query {
     std::vector<submission> submissions;
     message<schema::Query> request;
-    size_t complete = 0;   // submissions, from the front
-    uint32_t answered = 0; // operations, from the front
-    uint32_t received = 0; // replies of the current replica, from the front
+    size_t complete = 0; // number of answered submissions
   };
   using query_map = std::map<uint64_t, query>;
 

@@ -63,10 +63,16 @@ message<schema::Request> operation_buffer::take_request(uint64_t session, uint64
   return built.finish();
 }
 
-message<schema::Query> operation_buffer::take_query(uint64_t number) {
+message<schema::Query> operation_buffer::take_query(uint64_t number, const std::function<uint32_t(size_t)>& stream_of) {
   auto part = next_message(full_count);
-  builder<schema::Query> built{message_bytes + part.size.bytes};
+  builder<schema::Query> built{message_bytes + part.size.bytes + sizeof(uint32_t) * part.size.count};
   built->setNumber(number);
+  if (stream_of) {
+    auto streams = built->initStreams(part.size.count);
+    for (unsigned submission = 0, next = 0; submission < part.submissions; ++submission)
+      for (auto end = next + submissions_[taken_submissions_ + submission].count; next < end; ++next)
+        streams.set(next, stream_of(submission));
+  }
   packed_.write(built->initOperations(), part.size, taken_);
   take(part);
   return built.finish();

@@ -4,6 +4,7 @@ synod_sources(unit-tests
   decisions_test.cpp
   execution_test.cpp
   followers_test.cpp
+  held_reads_test.cpp
   log_clock_test.cpp
   proposer_test.cpp
   read_rounds_test.cpp

@@ -510,19 +510,34 @@ TEST_CASE("reads time out while no replica is reachable") {
   CHECK(apart.asked() == "nothing");
 }
 
-TEST_CASE_FIXTURE(fixture, "answers after lost ones are ignored, and each read is answered once") {
-  for (uint64_t i = 1; i <= 5; ++i)
+TEST_CASE_FIXTURE(fixture, "the parts of a query may be answered in any order, and each read is answered once") {
+  for (uint64_t i = 1; i <= 6; ++i)
     read(i);
-  CHECK(asked() == "1: 5");
+  CHECK(asked() == "1: 6");
   subject.on_query_replies(answers(1, 0, {10}), at(0), to);
   CHECK(to.take() == "1/1=10 ");
-  subject.on_query_replies(answers(1, 3, {40, 50}), at(0), to);
-  CHECK(to.take().empty());
+  subject.on_query_replies(answers(1, 4, {50, 60}), at(0), to);
+  CHECK(to.take() == "1/5=50 1/6=60 ");
   subject.on_query_replies(answers(1, 0, {10, 20, 30}), at(0), to);
   CHECK(to.take() == "1/2=20 1/3=30 ");
   subject.on_tick(at(6000), to);
-  CHECK(to.take() == "1/4=not-read 1/5=not-read ");
+  CHECK(to.take() == "1/4=not-read ");
+  CHECK(subject.timed_out() == 1);
   CHECK(subject.read_bytes() == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "each connection is a stream of the query, also for the next replica") {
+  for (uint64_t connection : {7, 7, 9})
+    subject.read({connection, 1}, at(0), [](auto& packed) { packed.command({"GET", "k"}); });
+  for (int replica = 0; replica < 2; ++replica) {
+    auto query = subject.next_query(at(0));
+    REQUIRE(query);
+    auto streams = (*query)->getStreams();
+    REQUIRE(streams.size() == 3);
+    CHECK((streams[0] == 7 && streams[1] == 7 && streams[2] == 9));
+    subject.lose_replica(to);
+    subject.begin();
+  }
 }
 
 TEST_CASE_FIXTURE(fixture, "a query's timeout fails only its unanswered reads") {

@@ -1,0 +1,55 @@
+// The reads of one client that wait for flow control.
+#pragma once
+
+#include "synod/messages/roles.hpp"
+
+#include <deque>
+#include <optional>
+#include <unordered_map>
+
+namespace synod {
+
+/// A query that waits at a replica, or a part of one.
+struct pending_read {
+  message<schema::Query> content;
+  caf::strong_actor_ptr from;
+  size_t counted_bytes = 0;         ///< towards the limit for waiting reads
+  unsigned first = 0;               ///< index of the first unanswered operation in `content`
+  unsigned offset = 0;              ///< index of the first operation of `content` in the client's query
+  std::optional<uint32_t> stream{}; ///< set once the read is held
+};
+
+/// Shares a client's flow control window among its streams (client.capnp), which for a gateway are its connections. With a single
+/// queue, a small read would wait for all large replies that other connections have requested.
+///
+/// The reads of a stream stay in order. A stream keeps its turn until the window is full. Streams that have had no turn get three
+/// of four turns. A new stream therefore waits for about one reply of each other new stream, and no stream starves.
+///
+/// Bound: the caller limits the sum of `bytes_of`.
+class held_reads {
+public:
+  /// Returns the memory that a query needs while it is held.
+  static size_t bytes_of(const message<schema::Query>& query);
+
+  /// Appends the unanswered operations of a new read to their streams. A read from `take` returns to the front of its stream.
+  void add(pending_read read);
+  /// Removes and returns the next read. Requires `!empty()`.
+  pending_read take();
+  /// Call when the window is full.
+  void end_turn();
+
+  bool empty() const { return streams_.empty(); }
+  size_t counted_bytes() const;
+
+private:
+  void append(uint32_t stream, pending_read read);
+
+  std::unordered_map<uint32_t, std::deque<pending_read>> streams_; // none is empty
+  // Each stream is in exactly one of the next three members.
+  std::optional<uint32_t> current_;
+  std::deque<uint32_t> new_streams_;
+  std::deque<uint32_t> served_streams_;
+  uint64_t turns_ = 0;
+};
+
+} // namespace synod
