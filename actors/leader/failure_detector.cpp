@@ -15,6 +15,8 @@ constexpr std::chrono::milliseconds timeout_decay_time{60'000};
 
 // Nodes retry a connection after at most 1.5 s.
 constexpr std::chrono::milliseconds time_to_connect{2000};
+// A flood of strangers can delay a handshake for seconds. This limit applies while another leader confirms the watched one.
+constexpr std::chrono::milliseconds max_time_to_connect{10'000};
 
 } // namespace
 
@@ -24,6 +26,7 @@ failure_detector::failure_detector(node_id self, limits timing, uint64_t seed)
 void failure_detector::start(bool first, time_point now) {
   first_ = first;
   started_ = last_alive_ = now;
+  connect_deadline_ = now + time_to_connect;
   jittered_timeout_ = first ? milliseconds{0} : timeout_ + jitter();
 }
 
@@ -39,7 +42,7 @@ void failure_detector::on_local_pause(milliseconds length, time_point now) {
 
 bool failure_detector::timed_out(time_point now) const {
   auto never_connected = watched_ && watched_->leader != self_ && !ever_connected_.contains(watched_->leader);
-  if (never_connected && now - started_ < time_to_connect)
+  if (never_connected && now < connect_deadline_)
     return false;
   if (now < first_pong_deadline_ && (watched_ || !first_))
     return false;
@@ -73,7 +76,7 @@ void failure_detector::watch(ballot active, time_point now) {
 void failure_detector::on_pong(schema::Pong::Reader pong, const node_set& connected, time_point now) {
   auto reported = ballot_of(pong.getBallot());
   if (watched_ && reported == *watched_ && pong.getNode() != watched_->leader)
-    pong.getHasLeaderContact() ? note_relay(pong.getNode()) : note_suspicion(pong.getNode(), connected, now);
+    pong.getHasLeaderContact() ? note_relay(pong.getNode(), now) : note_suspicion(pong.getNode(), connected, now);
   auto higher = reported != ballot{} && (!watched_ || reported > *watched_);
   if (pong.getActive() && reported.leader == pong.getNode() && (higher || reported == watched_)) {
     ever_connected_.insert(reported.leader);
@@ -84,8 +87,9 @@ void failure_detector::on_pong(schema::Pong::Reader pong, const node_set& connec
   }
 }
 
-void failure_detector::note_relay(node_id node) {
+void failure_detector::note_relay(node_id node, time_point now) {
   relay_ = node;
+  connect_deadline_ = std::max(connect_deadline_, std::min(now + timeout_, started_ + max_time_to_connect));
   suspecting_.clear();
   early_deadline_.reset();
 }
@@ -137,12 +141,13 @@ void failure_detector::clear_suspicion() {
   early_deadline_.reset();
 }
 
-std::optional<node_id> failure_detector::take_relay(const node_set& connected) {
+std::optional<node_id> failure_detector::take_relay(const node_set& connected, time_point now) {
   auto relay = std::exchange(relay_, std::nullopt);
   if (!relay || relay_asked_ || !connected.contains(*relay))
     return std::nullopt;
   relay_asked_ = true;
-  jittered_timeout_ += timeout_ + jitter();
+  // The timeout may have expired long ago, for example during the time to connect. The relay's time starts only now.
+  jittered_timeout_ = std::chrono::ceil<milliseconds>(now - last_alive_) + timeout_ + jitter();
   early_deadline_.reset();
   return relay;
 }

@@ -18,8 +18,8 @@ namespace synod {
 ///   unless that election was planned. It shrinks with each decision, and slowly during time without conflicts.
 /// - A lost connection alone starts no election, because it may come back. If all other connected leaders have lost contact,
 ///   too, they start in the order of their ids: the first one at once, and each further one a ping interval later.
-/// - After startup, the watched leader gets time to connect. A leader that connects for the first time gets time to answer a
-///   ping, because it may be active or know the active leader.
+/// - After startup, the watched leader gets 2 s to connect, or up to 10 s while another leader has contact with it.
+///   A leader that connects for the first time gets time to answer a ping, because it may be active or know the active leader.
 /// - In a partial partition, the best connected leader should lead. A "relay" is a leader that has contact with both this
 ///   leader and the watched one. This leader asks a relay to lead before starting its own election.
 class failure_detector {
@@ -68,8 +68,8 @@ public:
   bool timed_out(time_point now) const;
   /// Returns whether all connected leaders have lost contact with the watched one, and it is this leader's turn.
   bool is_leader_lost(time_point now) const { return early_deadline_ && now >= *early_deadline_; }
-  /// Returns a connected relay and extends the deadline, or returns `nullopt` if there is no relay or one was already asked.
-  std::optional<node_id> take_relay(const node_set& connected);
+  /// Returns a connected relay and gives it a timeout to win, or returns `nullopt` if there is no relay or one was already asked.
+  std::optional<node_id> take_relay(const node_set& connected, time_point now);
   /// Returns true once if `node` is the relay while the connection with the watched leader is lost, and forgets that relay.
   bool take_doubted_relay(node_id node);
   /// Returns the round for a new election, which is higher than `last_round` and all known rounds.
@@ -77,7 +77,7 @@ public:
 
 private:
   void watch(ballot active, time_point now);
-  void note_relay(node_id node);
+  void note_relay(node_id node, time_point now);
   void note_suspicion(node_id node, const node_set& connected, time_point now);
   void clear_suspicion();
   milliseconds jitter();
@@ -87,7 +87,8 @@ private:
   std::minstd_rand random_;
 
   time_point started_{};
-  bool first_ = false; // may start the first election without waiting for pongs, while it knows of no other ballot
+  time_point connect_deadline_{}; // for a watched leader that was never connected
+  bool first_ = false;            // may start the first election without waiting for pongs, while it knows of no other ballot
   node_set ever_connected_;
   time_point first_pong_deadline_{}; // for the latest leader that connected for the first time
   std::optional<ballot> watched_;

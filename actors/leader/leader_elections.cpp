@@ -38,7 +38,7 @@ void leader::start_election_if_due(time_point now) {
     cause = fmt::format("the leader on node {} {}", node_name(watched->leader),
                         leaders_.find(watched->leader) ? "is connected, but has not confirmed in time that it leads a majority"
                                                        : "is disconnected");
-  if (auto relay = failure_detector_.take_relay(leaders_.nodes())) {
+  if (auto relay = failure_detector_.take_relay(leaders_.nodes(), now)) {
     environment_->log().info("leader asks node {}, which is better connected, to start an election: {}", node_name(*relay),
                              cause);
     return ask_to_lead(*relay, "the successor still has contact with the active leader");
@@ -76,13 +76,15 @@ void leader::transfer_if_needed(slot_number decided_below, time_point now) {
 // The node is about to stop. Start no further election, and reply when another leader has taken over or none can.
 caf::result<caf::ok_atom> leader::on_retire() {
   is_retiring_ = true;
-  auto* leading = std::get_if<active>(&state_);
-  if (!leading || leaders_.nodes().empty())
+  // A candidate's p1a may have preempted the active leader, so a candidate first finishes its election.
+  if (std::holds_alternative<passive>(state_) || leaders_.empty())
     return caf::ok_atom::value;
   environment_->log().info("leader hands over, because this node is stopping; ballot={}", to_string(ballot_));
   handover_ = make_response_promise<caf::ok_atom>();
-  send_heartbeat(*leading); // The next request to take over then waits for a whole ping interval.
-  transfer_if_needed(leading->decided.below(), clock().now());
+  if (auto* leading = std::get_if<active>(&state_)) {
+    send_heartbeat(*leading); // The next request to take over then waits for a whole ping interval.
+    transfer_if_needed(leading->decided.below(), clock().now());
+  }
   return handover_;
 }
 
@@ -137,13 +139,17 @@ void leader::send_ping(const leader_actor& to, bool requests_election) {
 void leader::on_ping(const message<schema::Ping>& ping) {
   note_wall_clock(ping->getNode(), ping->getWallClock());
   note_cluster_time(ping->getClusterTime());
-  // An idle leader sends no p2a, so no acceptor preempts it.
-  if (leads() && ballot_of(ping->getBallot()) > ballot_)
-    on_preempted(ballot_of(ping->getBallot()));
-  if (auto reported = ballot_of(ping->getBallot()); reported > ballot_ && reported.leader == ping->getNode())
+  auto reported = ballot_of(ping->getBallot());
+  if (leads() && reported > ballot_) // An idle leader sends no p2a, so no acceptor preempts it.
+    on_preempted(reported);
+  if (reported > ballot_ && reported.leader == ping->getNode() && reported.round <= max_round) {
+    // The sender has won an election. A leader that still watched the previous ballot would start another one.
+    if (std::holds_alternative<passive>(state_))
+      failure_detector_.on_higher_ballot(reported, clock().now());
     finish_handover();
+  }
   if (ping->getWasPlanned())
-    failure_detector_.on_planned(ballot_of(ping->getBallot()));
+    failure_detector_.on_planned(reported);
   auto leader_alive = failure_detector_.watched_is_alive(clock().now());
   if (ping->getRequestsElection())
     on_asked_to_lead(*ping, leader_alive);
@@ -163,9 +169,9 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   if (leading)
     write(cluster_time(), pong->initClusterTime());
   send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
-  // The sender has probably noticed the same loss a moment later than this leader. Ask it again now.
+  // The sender has probably noticed the same loss a moment later than this leader, and so may others. Ask again now.
   if (std::holds_alternative<passive>(state_) && failure_detector_.take_doubted_relay(ping->getNode()))
-    send_ping(caf::actor_cast<leader_actor>(current_sender()), false);
+    this->ping(true);
 }
 
 void leader::on_pong(const message<schema::Pong>& pong) {
@@ -193,6 +199,8 @@ void leader::update_watched_leader(schema::Pong::Reader pong) {
   if (sender_is_active && std::exchange(logged_winner_, reported) != reported)
     environment_->log().info("the active leader is on node {0}; ballot={1} leader={0}", node_name(reported.leader),
                              to_string(reported));
+  if (sender_is_active && (reported > ballot_ || std::holds_alternative<passive>(state_)))
+    finish_handover();
   auto* election = std::get_if<candidate>(&state_);
   if (!sender_is_active || !election || election->adoption.answered || election->requested)
     return;

@@ -109,6 +109,8 @@ void leader::on_peer(const peer& change) {
     } else if (failure_detector_.on_disconnected(change.node) && !leads()) {
       ping(true);
     }
+    if (leaders_.empty())
+      finish_handover();
     return;
   }
   auto view = std::make_shared<peer_view>(*peers_);

@@ -145,8 +145,7 @@ def survives(has_tls, *names):
             used, allowed = listener_seconds(cluster, leader), 2 * (1 + (time.monotonic() - started) / 12)
             check(0 < used < allowed, "the listeners have used %.1f s instead of at most %.1f s" % (used, allowed))
         load.stop()
-        # Known limit: among many hosts, the restarted member may reach the leader so late that it requests an election.
-        check(elections() == before or FLOODS[names[0]].hosts, "the restart during the flood has caused an election")
+        check(elections() == before, "the restart during the flood has caused an election")
     print("floods: " + ", ".join(names), flush=True)
 
 

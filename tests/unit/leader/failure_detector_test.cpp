@@ -168,25 +168,24 @@ TEST_CASE_FIXTURE(fixture, "a leader that does not know the watched ballot does 
 TEST_CASE_FIXTURE(fixture, "a connected relay is asked once, and gets one timeout to become active") {
   pong(1, of_one, true);
   pong(2, of_one, false, true);
-  CHECK_FALSE(subject.take_relay({3}));
+  CHECK_FALSE(subject.take_relay({3}, now));
   pong(2, of_one, false, true);
-  now += milliseconds{1000};
+  now += milliseconds{5000}; // The timeout has expired long ago.
   REQUIRE(subject.timed_out(now));
-  CHECK(subject.take_relay({2, 3}) == 2);
-  now -= milliseconds{1000};
-  CHECK(time_left() >= milliseconds{1000});
+  CHECK(subject.take_relay({2, 3}, now) == 2);
+  CHECK(time_left() >= milliseconds{500});
   pong(2, of_one, false, true);
-  CHECK_FALSE(subject.take_relay({2, 3}));
+  CHECK_FALSE(subject.take_relay({2, 3}, now));
   pong(1, of_one, true); // A new sign of life.
   pong(2, of_one, false, true);
-  CHECK(subject.take_relay({2, 3}) == 2);
+  CHECK(subject.take_relay({2, 3}, now) == 2);
 }
 
 TEST_CASE_FIXTURE(fixture, "a leader that has lost contact with the watched leader is not a relay") {
   pong(1, of_one, true);
   pong(2, of_one, false, true);
   pong(2, of_one, false, false);
-  CHECK_FALSE(subject.take_relay({2, 3}));
+  CHECK_FALSE(subject.take_relay({2, 3}, now));
 }
 
 TEST_CASE_FIXTURE(fixture, "pings are due with every interval") {
@@ -206,6 +205,16 @@ TEST_CASE_FIXTURE(fixture, "after startup, the watched leader gets time to conne
     pong(1, of_one, true);
   }
   CHECK(time_left() <= milliseconds{750});
+}
+
+TEST_CASE_FIXTURE(fixture, "the time to connect lasts up to 10 s while a relay confirms the watched leader") {
+  for (auto started = now; now - started < std::chrono::seconds{10}; now += milliseconds{100}) {
+    pong(2, of_one, false, true);
+    REQUIRE_FALSE(subject.timed_out(now));
+    REQUIRE((now - started < std::chrono::seconds{2} || time_left() <= milliseconds{500})); // If the relay becomes silent.
+  }
+  pong(2, of_one, false, true);
+  CHECK(subject.timed_out(now));
 }
 
 TEST_CASE_FIXTURE(fixture, "a local pause does not count towards the timeout") {
