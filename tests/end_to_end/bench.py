@@ -193,8 +193,8 @@ def measures_an_in_process_cluster():
         decided = stages.get("batch wait", {"count": 0})["count"]
         check(decided <= (result["writes"]["count"] if through == "client" else 2000), "the stages count too many commands: %s" % result)
         check(all(0 <= each["mean"] < result["writes"]["max"] for each in stages.values()), "a stage is longer than the total latency: %s" % result)
-    alone = measured("--in-process=client", "--nodes=1", "--seconds=0.5", "--warm-up=0", "--rate=500", "--clients=2")
-    check(0 < alone["answered"] <= 400 and "stages" not in alone, alone)
+    alone = measured("--in-process=client", "--nodes=1", "--requests=250", "--warm-up=0", "--rate=500", "--clients=2")
+    check(alone["answered"] == 250 and alone["seconds"] > 0.49 and "stages" not in alone, alone)  # A busy machine is only slower.
     with tempfile.TemporaryDirectory() as directory:
         measured("--in-process=client", "--requests=10", "--warm-up=0", "--data-dir=" + os.path.join(directory, "kept"))
         check(sorted(os.listdir(os.path.join(directory, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The wall clock of the leader's node jumps forward and back. Keys expire neither early nor late, and sessions survive."""
+"""The wall clock of the leader's node jumps forward and back. Keys do not expire early, their TTL does not follow the jump,
+and sessions survive. The scenario clock-jumps of synod-sim checks that keys do not expire late."""
 
 import glob
 import os
@@ -47,15 +48,19 @@ def main():
         leader = cluster.leader()
         clock, c = clocks[leader], cluster.client(leader)
         check(c("TIME")[0].isdigit() and abs(int(c("TIME")[0]) - time.time()) < 3, "the clock must be correct at the start")
-        check(c("SET", "lock", "v", "EX", 30) == "OK", "a lock for 30 s")
+        requested = time.monotonic()
+        check(c("SET", "lock", "v", "EX", 600) == "OK", "a lock for 10 minutes")
         taken = time.monotonic()
         for step in (60, 3600, -40, 0):
             clock.step(step)
             check(abs(int(c("TIME")[0]) - time.time() - step) < 3, "the clock did not jump by %d s" % step)
             lived = measure_lifetime(c, "short", 15)
             check(lived > 1.8, "with the clock %+d s off, EX 2 lives %.2f s" % (step, lived))
-            left, wanted = c("PTTL", "lock") / 1000, 30 - (time.monotonic() - taken)
-            check(abs(left - wanted) < 10, "with the clock %+d s off, the lock has %.2f s left, not %.2f" % (step, left, wanted))
+            asked = time.monotonic()
+            age = 600 - c("PTTL", "lock") / 1000
+            # Both commands were performed between their sending and their reply, so these bounds also hold on a busy machine.
+            check(asked - taken - 0.5 < age < time.monotonic() - requested + 0.5,
+                  "with the clock %+d s off, the lock is %.2f s old, not %.2f" % (step, age, asked - taken))
         wait_until(lambda: cluster.logged(leader, "wall clock is far from the others'"), "the wrong clock is logged")
 
         # Keys that expire during an outage of all nodes are gone immediately afterwards.
@@ -69,7 +74,7 @@ def main():
         c = cluster.client(leader)
         check(c("GET", "old") is None, "a key that expired during the outage still exists")
         check(450 < c("TTL", "long") < 510, "wrong TTL after the outage: %s" % c("TTL", "long"))
-    print("clocks: jumps of one wall clock do not affect expiry")
+    print("clocks: jumps of one wall clock expire no key early")
 
 
 main()

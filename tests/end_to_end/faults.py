@@ -2,18 +2,18 @@
 """Kills nodes one by one and all at once, and suspends one, while clients on all nodes run a mixed load.
 
 No acknowledged write is lost, no increment is performed twice, pipelined appends happen once and in order, and transfers keep the
-total. Service returns within BACK_WITHIN seconds. A suspended node costs the others a bounded amount of memory."""
+total. A suspended node costs the others a bounded amount of memory.
+
+Service must return after each fault. The scenarios of synod-sim check how soon."""
 
 import random
 import signal
-import sys
 import time
 
 from cluster import Cluster, Load, ReplyError, check
 
 ACCOUNTS = 8
 TOTAL = 1000 * ACCOUNTS
-BACK_WITHIN = float(sys.argv[1]) if len(sys.argv) > 1 else 30.0
 
 
 class Session:
@@ -121,10 +121,8 @@ def auditor(session):
         check(total == TOTAL, "the accounts hold %d, not %d" % (total, TOTAL))
 
 
-def timed_service(cluster, names, what):
-    took = cluster.wait_for_service(names)
-    print("%s: service after %.2f s" % (what, took), flush=True)
-    check(took < BACK_WITHIN, "%s: service took %.2f s" % (what, took))
+def await_service(cluster, names, what):
+    print("%s: service after %.2f s" % (what, cluster.wait_for_service(names)), flush=True)
 
 
 def check_appends(value, state, key):
@@ -136,7 +134,7 @@ def check_appends(value, state, key):
 
 def main():
     with Cluster() as cluster:
-        timed_service(cluster, "abc", "start")
+        await_service(cluster, "abc", "start")
         c = cluster.client("a")
         c("MSET", *[x for n in range(ACCOUNTS) for x in ("account:%d" % n, 1000)])
         load = Load()
@@ -154,27 +152,27 @@ def main():
         time.sleep(2)
         for victim in ["a", "b", "c", cluster.leader()]:
             cluster.kill(victim)
-            timed_service(cluster, [n for n in "abc" if n != victim], "killed %s" % victim)
+            await_service(cluster, [n for n in "abc" if n != victim], "killed %s" % victim)
             time.sleep(0.5)
             cluster.start(victim)
-            timed_service(cluster, "abc", "restarted %s" % victim)
+            await_service(cluster, "abc", "restarted %s" % victim)
             check(not load.problems, "a client failed: %s" % load.problems)
         for name in "abc":
             cluster.kill(name)
         cluster.start(*"abc")
-        timed_service(cluster, "abc", "killed all three")
+        await_service(cluster, "abc", "killed all three")
         time.sleep(1)
         victim = cluster.leader()
         others = [n for n in "abc" if n != victim]
         before = {n: cluster.resident_bytes(n) for n in others}
         cluster.signal(victim, signal.SIGSTOP)
-        timed_service(cluster, others, "stopped %s" % victim)
+        await_service(cluster, others, "stopped %s" % victim)
         time.sleep(10)
         grown = {n: cluster.resident_bytes(n) - before[n] for n in others}
         print("stopped 10 s: the others grew by %s MiB" % {n: g >> 20 for n, g in grown.items()}, flush=True)
         check(max(grown.values()) < 160 << 20, "a stopped node cost %s" % grown)
         cluster.signal(victim, signal.SIGCONT)
-        timed_service(cluster, "abc", "continued %s" % victim)
+        await_service(cluster, "abc", "continued %s" % victim)
         time.sleep(2)
         load.stop()
         for name in "abc":

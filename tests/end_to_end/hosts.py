@@ -82,10 +82,15 @@ class Hosts:
         ip("-n", TAG + one, "route", "delete", "blackhole", HOSTS[other] + "/32")
         ip("-n", TAG + other, "route", "delete", "blackhole", HOSTS[one] + "/32")
 
+    def connections(self, one, other):
+        """Returns the pairs of addresses of the connections between two hosts."""
+        return {line.split()[2] + line.split()[3] for line in self.run(one, "ss", "-Htn", "state", "established", "dst", HOSTS[other]).splitlines()}
+
     def reset(self, one, other):
-        """Resets the connection between two hosts, if the kernel can do that."""
-        subprocess.run(["ip", "netns", "exec", TAG + one, "ss", "-K", "-tn", "dst", HOSTS[other]],
-                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        """Resets the connections between two hosts. Returns False if the kernel cannot do that."""
+        before = self.connections(one, other)
+        self.run(one, "ss", "-K", "-tn", "dst", HOSTS[other])
+        return not before & self.connections(one, other)
 
     def slow_down(self):
         """Limits each host's outgoing traffic to 2 MB/s. Returns False if the kernel does not support this."""

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """Tests `synod-ctl status`, `explain` and the progress output of `verify`."""
 
+import contextlib
 import json
 import os
 import pty
 import re
+import socket
 import subprocess
 import time
 
@@ -113,6 +115,21 @@ def a_node_is_down(cluster):
     check(status == 1 and "Node c at" in text, text)
 
 
+def nodes_are_asked_in_parallel(cluster):
+    """Silent listeners replace two nodes. `status` must connect to both before it gives up on one."""
+    for name in "ab":  # Node a would connect to the listeners too.
+        cluster.terminate(name)
+    with socket.create_server(("127.0.0.1", cluster.address["b"])) as b, socket.create_server(("127.0.0.1", cluster.address["c"])) as c:
+        for listener in b, c:
+            listener.settimeout(30)
+        with subprocess.Popen([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "status"], stdout=subprocess.DEVNULL) as status:
+            for accepted in [listener.accept()[0] for listener in (b, c)]:
+                with accepted, contextlib.suppress(BlockingIOError):
+                    while True:
+                        check(accepted.recv(65536, socket.MSG_DONTWAIT), "status has given up on one node before it asked the other")
+            status.kill()
+
+
 def verify_on_a_terminal(directory):
     """`verify` shows its progress on standard error, and only if that is a terminal."""
     args = [os.path.join(BIN, "synod-ctl"), "verify", directory]
@@ -136,6 +153,7 @@ def main():
         print(status_text + "\n" + explained, flush=True)
         explain_old_slot(cluster, slot)
         a_node_is_down(cluster)
+        nodes_are_asked_in_parallel(cluster)
         verify_on_a_terminal(cluster.data("c"))
     print("inspection: status, explain and verify print what the nodes know")
 

@@ -63,10 +63,10 @@ def many_replies(cluster):
 
 
 def large_replies_during_watch(cluster):
-    """WATCH is answered without delay. Other clients' reads in the same round must still respect the reply budget."""
+    """Reads in the same round as a WATCH respect the reply budget. The scenario clients-read-nothing checks the delay of WATCH."""
     before = peak_bytes(cluster, "a", since_now=True)
     idle = [cluster.client("a", timeout=60) for _ in range(40)]
-    watching = [cluster.client("a", timeout=300) for _ in idle]
+    watching = [cluster.client("a", timeout=60) for _ in idle]
     for each, other in zip(idle, watching):
         each.send(*[("GET", "big")] * 20)
         other.send(("WATCH", "other"))

@@ -2,7 +2,9 @@
 """Network faults between three hosts. Needs root, like hosts.py.
 
 Slow links stay open. When the active leader is cut off from one or both other hosts, the majority makes progress, and the
-isolated host catches up afterwards. A reset connection causes no election."""
+isolated host catches up afterwards. A reset connection causes no election.
+
+The scenarios of synod-sim check how soon service returns, and that leaders do not duel."""
 
 import os
 import time
@@ -90,13 +92,8 @@ with Hosts() as hosts:
     hosts.command("a", "SET", "n", "0")
     wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)  # The cut could hit a remote replica.
     hosts.cut(victim, other)
-    slow = 0
     for i in range(1, 31):
-        begin = time.monotonic()
         hosts.increment("abc"[i % 3], i, 15)
-        slow += time.monotonic() - begin > 0.5
-        time.sleep(0.1)
-    check(slow <= 10, "%d of 30 commands took more than half a second: leaders duel" % slow)
     hosts.heal(victim, other)
     wait_for(hosts, victim, 30)
     print("network: the active leader cut from one other host only")
@@ -107,12 +104,15 @@ with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as host
         wait_for(hosts, name, 60)
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
-    leads, lost = hosts.logged("leader is active"), hosts.logged("lost connection to node")
+    elections = hosts.logged("leader is active")
+    check(elections > 0, "the first election is not logged")
     for i in range(1, 9):
-        hosts.reset(victim, other)
+        wait_until(lambda: hosts.connections(victim, other), "the hosts do not connect", 30)
+        if not hosts.reset(victim, other):
+            print("network: this kernel resets no connections")
+            break
         hosts.increment("abc"[i % 3], i, 15)
-    if hosts.logged("lost connection to node") == lost:
-        print("network: this kernel resets no connections")
     else:
-        check(hosts.logged("leader is active") == leads, "a reset connection caused an election")
+        check(hosts.logged("lost connection to node") > 0, "the nodes have noticed no reset")
+        check(hosts.logged("leader is active") == elections, "a reset connection caused an election")
         print("network: connections of the active leader reset")

@@ -1,4 +1,5 @@
 synod_sources(synod_simulation
+  limit_scenarios.cpp
   member_scenarios.cpp
   scenario.cpp
   scenarios.cpp

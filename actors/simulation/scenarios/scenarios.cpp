@@ -56,6 +56,7 @@ void leader_is_killed(scripted_cluster& cluster) {
     cluster.expect(follower, "INCR n", std::to_string(i), 30ms);
     cluster.wait(5ms);
   }
+  cluster.check(cluster.elections() == 1, "there is one election");
 }
 
 // The second follower may time out just after the first one has won. The winner's pong then arrives before any promise is
@@ -87,7 +88,7 @@ void follower_restarts(scripted_cluster& cluster) {
     cluster.kill(restarted);
     cluster.expect(leader, "SET key value", "OK", 30ms);
     cluster.start(restarted);
-    cluster.expect(restarted, "GET key", "value");
+    cluster.expect(restarted, "GET key", "value", 1500ms);
     cluster.wait(2s);
   }
   cluster.check(cluster.elections() == 0, "there is no election");
@@ -128,7 +129,7 @@ constexpr scenario all_scenarios[] = {
   {"leader-loses-power", "writes resume within 850 ms after a leader has become silent, and do not stop again",
    leader_loses_power},
   {"leader-is-stopped", "after SIGTERM, the leader hands over and no write waits for more than 30 ms", leader_is_stopped},
-  {"follower-restarts", "a restarted follower causes no election", follower_restarts},
+  {"follower-restarts", "a restarted follower serves within 1.5 s, and causes no election", follower_restarts},
   {"follower-freezes", "a frozen follower delays a read by at most 15 ms", follower_freezes},
   {"key-expires-on-time", "a key expires within 50 ms of its time, although the leader's clock is an hour ahead",
    key_expires_on_time},
@@ -139,7 +140,7 @@ constexpr scenario all_scenarios[] = {
 std::span<const scenario> scenarios() {
   static const auto all = [] {
     std::vector<scenario> found;
-    for (auto part : {std::span<const scenario>{all_scenarios}, member_scenarios()})
+    for (auto part : {std::span<const scenario>{all_scenarios}, limit_scenarios(), member_scenarios()})
       found.insert(found.end(), part.begin(), part.end());
     return found;
   }();

@@ -56,6 +56,8 @@ void scripted_cluster::on_send(node from, const caf::message& content) {
     ballots_.insert(ballot_of(content.get_as<message<schema::P1a>>(0)->getBallot()));
   if (awaited_ && awaited_->first == from && describe(content).starts_with(awaited_->second))
     awaited_.reset();
+  if (on_message)
+    on_message(from, content);
 }
 
 scripted_cluster::assignment scripted_cluster::nodes() {
@@ -87,7 +89,7 @@ void scripted_cluster::wait_until_sent(node from, const std::string& kind) {
 }
 
 scripted_cluster::request scripted_cluster::send(node to, const std::string& command) {
-  world_.tracer.record(now(), "client -> {}: {}", host(to).name(), command);
+  world_.tracer.record(now(), "client -> {}: {:.80}", host(to).name(), command);
   auto connection = world_.connections->connect(static_cast<uint32_t>(world_.hosts.size()), to, *this);
   requests_.emplace(connection, pending_request{command, now()});
   return connection;
@@ -95,19 +97,19 @@ scripted_cluster::request scripted_cluster::send(node to, const std::string& com
 
 std::string scripted_cluster::reply_to(request sent, duration limit) {
   auto& pending = requests_.at(sent);
-  wait_until(fmt::format("'{}' is answered within {} ms", pending.command, limit / std::chrono::milliseconds{1}),
+  wait_until(fmt::format("'{:.80}' is answered within {} ms", pending.command, limit / std::chrono::milliseconds{1}),
              std::max(duration{0}, pending.sent_at + limit - now()),
              [&] { return pending.is_closed || text_of_reply(pending.received); });
   longest_wait_ = std::max(longest_wait_, now() - pending.sent_at);
   auto reply = text_of_reply(pending.received).value_or("(connection closed)");
-  world_.tracer.record(now(), "client: {} returns {}", pending.command, reply);
+  world_.tracer.record(now(), "client: {:.80} returns {:.200}", pending.command, reply);
   world_.connections->close(sent);
   return reply;
 }
 
 void scripted_cluster::expect(node at, const std::string& command, const std::string& expected, duration limit) {
   auto reply = reply_to(send(at, command), limit);
-  check(reply.starts_with(expected), fmt::format("'{}' returns '{}' (it has returned '{}')", command, expected, reply));
+  check(reply.starts_with(expected), fmt::format("'{:.80}' returns '{}' (it has returned '{}')", command, expected, reply));
 }
 
 void scripted_cluster::terminate(node victim) {
@@ -139,6 +141,12 @@ void scripted_cluster::set_latency(duration one_way) {
       world_.net->between(from, to).latency = one_way;
       world_.net->between(from, to).jitter = one_way / 4;
     }
+}
+
+void scripted_cluster::set_bandwidth(uint64_t bytes_per_second) {
+  for (uint32_t from = 0; from < world_.hosts.size(); ++from)
+    for (uint32_t to = 0; to < world_.hosts.size(); ++to)
+      world_.net->between(from, to).bytes_per_second = bytes_per_second;
 }
 
 } // namespace synod::simulation

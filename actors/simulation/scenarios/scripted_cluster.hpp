@@ -40,6 +40,8 @@ public:
   duration now() const { return world_.time.now(); }
   duration longest_wait() const { return longest_wait_; }
   void check(bool holds, const std::string& claim);
+  /// If set, gets each message that a node sends.
+  std::function<void(node from, const caf::message& content)> on_message;
 
   // -- waiting ------------------------------------------------------------------
 
@@ -53,6 +55,10 @@ public:
 
   /// Sends an inline command on a new connection.
   request send(node to, const std::string& command);
+  /// Like `send`, but the client reads no reply.
+  void send_without_reading(node to, const std::string& commands) {
+    world_.connections->slow_down(send(to, commands), std::chrono::hours{1});
+  }
   /// Waits for the reply, and returns it as redis-cli prints it. Supports no arrays. `limit` counts from the `send`.
   std::string reply_to(request sent, duration limit = patience);
   /// Sends a command, and checks that the reply starts with `expected`.
@@ -67,10 +73,13 @@ public:
   void terminate(node victim);
   void start(node stopped) { host(stopped).start(); }
   void freeze(node victim);
-  /// These two functions affect both directions.
+  /// These three functions affect both directions.
   void cut(node a, node b);
   void repair(node a, node b);
+  void reset_connection(node a, node b) { world_.net->reset(a, b); }
   void set_latency(duration one_way);
+  /// Limits each link between nodes. 0 means unlimited.
+  void set_bandwidth(uint64_t bytes_per_second);
 
   // -- operating (scripted_operator.cpp) -----------------------------------------
 
