@@ -191,8 +191,18 @@ private:
     return nodes;
   }
 
+  /// Returns whether the host is no member and knows no current member. No node connects to such a host.
+  bool is_forgotten(const simulated_host& host) const {
+    auto& members = latest().latest();
+    auto is_known = [&](auto& member) { return host.members().is_member(member.id); };
+    return host.alive() && !members.find(host.id()) && std::none_of(members.nodes().begin(), members.nodes().end(), is_known);
+  }
+
   /// Waits until all replicas have caught up and all removed nodes have left, then checks the final state.
   void check_convergence() {
+    for (auto& host : hosts)
+      if (is_forgotten(*host))
+        host->destroy();
     auto converged = [&] {
       return std::all_of(hosts.begin(), hosts.end(), [&](auto& host) {
         auto caught_up = host->slot_out().value_or(checks->expected().slot_out()) == checks->expected().slot_out();

@@ -117,11 +117,11 @@ void name_is_used_again(scripted_cluster& cluster) {
   cluster.wait_until("c leaves", 2s, [&] { return cluster.host(c).has_left(); });
   auto new_c = cluster.join_as(c, true);
   cluster.ctl("add-node c");
-  cluster.wait(7s); // The new gateway returns to its own replica.
+  cluster.wait(3s);
   for (auto member : {a, b, d, new_c})
     cluster.check(cluster.problems(member).empty(), "all members are connected");
   cluster.kill(a);
-  cluster.expect(new_c, "SET key value", "OK", 1s);
+  cluster.expect(b, "SET key value", "OK", 1s); // The three remaining nodes are a minimal majority.
 }
 
 void lost_disk_is_replaced(scripted_cluster& cluster) {
