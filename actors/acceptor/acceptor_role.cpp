@@ -99,7 +99,10 @@ void verify_log(const stored_context& stored) {
                                + ", first kept slot " + std::to_string(known.first_kept) + ", highest slot "
                                + std::to_string(std::max(highest, known.first_kept - 1))});
   if (!recovered->cut.empty())
-    stored.report({"acceptor", recovered->cut + " (the next start will do this; the write was never acknowledged)"});
+    stored.report(
+      {"acceptor", recovered->cut
+                     + " (the next start will do this). After a crash this is normal, and the write was not acknowledged. Damage "
+                       "in the last write looks the same, and that write may have been acknowledged"});
 }
 
 /// Writes a log in which every slot below `slot_out` is decided and truncated, because replicas have the state from the snapshot.

@@ -9,6 +9,7 @@
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/roles.hpp"
@@ -37,6 +38,16 @@ constexpr seconds read_limit{15};      // for a majority to answer
 constexpr seconds silence_limit{30};   // between two valid replies
 constexpr seconds snapshot_limit{600}; // until the first snapshot chunk arrives
 constexpr milliseconds poll_interval{200};
+
+/// Reads the whole backup. Returns its description, or an error if it is unreadable or damaged.
+caf::expected<snapshot_description> check_backup(disk& files, const std::filesystem::path& path, terminal_progress& shown) {
+  auto head = describe_snapshot(files, path);
+  if (!head)
+    return head;
+  auto whole = check_snapshot(files, path, {}, shown.of("reading " + path.string()));
+  shown.clear();
+  return whole ? head : caf::expected<snapshot_description>{whole.error()};
+}
 
 /// The result of one attempt to fetch a snapshot.
 struct fetch_result {
@@ -275,15 +286,6 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
       break;
   }
   return failure("backup failed: " + problems);
-}
-
-caf::expected<snapshot_description> check_backup(disk& files, const std::filesystem::path& path, terminal_progress& shown) {
-  auto head = describe_snapshot(files, path);
-  if (!head)
-    return head;
-  auto whole = check_snapshot(files, path, {}, shown.of("reading " + path.string()));
-  shown.clear();
-  return whole ? head : caf::expected<snapshot_description>{whole.error()};
 }
 
 int verify_backup(const std::filesystem::path& file, bool json) {

@@ -1,8 +1,6 @@
 // synod-ctl backup.
 #pragma once
 
-#include "synod/actors/node/process/terminal_progress.hpp"
-#include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/cluster.hpp"
 
 #include <filesystem>
@@ -18,8 +16,5 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
 
 /// Checks a backup and prints a summary or the damage. Returns the exit status.
 int verify_backup(const std::filesystem::path& file, bool json);
-
-/// Reads the whole backup. Returns its description, or an error if it is unreadable or damaged.
-caf::expected<snapshot_description> check_backup(disk& files, const std::filesystem::path& path, terminal_progress& shown);
 
 } // namespace synod::ctl

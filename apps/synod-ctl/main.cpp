@@ -79,7 +79,7 @@ int show_directory(const std::string& directory, bool json) {
 
 /// `paths`: a backup or data directories, then the directory to create.
 int restore_from(const synod::cluster& config, const std::string& node, const std::vector<std::string>& paths,
-                 synod::ctl::survivor_options& options, bool json) {
+                 synod::survivor_options& options, bool json) {
   options.directories.assign(paths.begin(), paths.end() - 1);
   std::error_code none;
   if (!std::filesystem::is_directory(options.directories.front(), none)) {
@@ -93,7 +93,8 @@ int restore_from(const synod::cluster& config, const std::string& node, const st
   for (auto* role : {"acceptor", "leader", "replica"})
     if (!config.find(node)->has(role))
       return synod::bad_arguments("node '" + node + "' has no role " + role + ": the first node of a new cluster needs it");
-  return synod::ctl::restore_survivors(config, node, options, paths.back(), json);
+  options.node = node;
+  return synod::ctl::restore_survivors(config, options, paths.back(), json);
 }
 
 int run(int argc, char** argv) {
@@ -137,9 +138,9 @@ int run(int argc, char** argv) {
                  "The backup or the surviving data directories, then the new data directory (without --node, its parent)")
     ->required()
     ->expected(-1);
-  synod::ctl::survivor_options survivors;
+  synod::survivor_options survivors;
   restore->add_flag("--past-gaps", survivors.past_gaps,
-                    "With surviving data directories: continue after slots that none of them has");
+                    "With surviving data directories: continue after lost slots, lost commands and damage");
   restore
     ->add_option("--fail-slot", survivors.failed_slot,
                  "With surviving data directories: all commands of this slot count as failed")

@@ -1,5 +1,6 @@
 synod_sources(synod
   log.cpp
   recovery.cpp
+  salvage.cpp
   segments.cpp
 )

@@ -59,7 +59,7 @@ caf::error log_segments::check_start(schema::SegmentStart::Reader start, uint64_
   return caf::none;
 }
 
-caf::expected<std::vector<uint64_t>> log_segments::find(disk& files, uint64_t first) const {
+caf::expected<std::vector<uint64_t>> log_segments::list(disk& files, uint64_t first) const {
   auto names = files.list(options_.directory);
   if (!names)
     return names.error();
@@ -68,9 +68,14 @@ caf::expected<std::vector<uint64_t>> log_segments::find(disk& files, uint64_t fi
     if (auto number = number_of_name(name, suffix); number >= std::max<uint64_t>(1, first)) // False for `nullopt`.
       numbers.push_back(*number);
   std::sort(numbers.begin(), numbers.end());
-  for (size_t i = 1; i < numbers.size(); ++i)
-    if (numbers[i] != numbers[i - 1] + 1)
-      return log_part_missing(path_of(numbers[i - 1] + 1), "there are later segments");
+  return numbers;
+}
+
+caf::expected<std::vector<uint64_t>> log_segments::find(disk& files, uint64_t first) const {
+  auto numbers = list(files, first);
+  for (size_t i = 1; numbers && i < numbers->size(); ++i)
+    if ((*numbers)[i] != (*numbers)[i - 1] + 1)
+      return log_part_missing(path_of((*numbers)[i - 1] + 1), "there are later segments");
   return numbers;
 }
 
@@ -168,7 +173,7 @@ caf::expected<std::vector<block_ptr>> log_segments::read(disk& files, const std:
   uint64_t number = 0;
   for (auto& position : where) {
     if (!file || position.segment != number) { // Most reads stay within one segment.
-      auto opened = open(files, position.segment);
+      auto opened = files.open(path_of(position.segment));
       if (!opened)
         return opened.error();
       file = std::move(*opened);

@@ -51,6 +51,7 @@ public:
   bool must_exist() const { return options_.must_exist; }
   std::filesystem::path extent_path() const { return options_.directory / "extent"; }
   log_token token() const { return options_.token; }
+  void adopt_token(log_token token) { options_.token = token; }
 
   /// The state that each segment start repeats, so that earlier segments can be released.
   struct carried {
@@ -72,7 +73,9 @@ public:
     uint64_t last = 0; ///< 0 if the log has no segment
   };
 
-  /// Returns the sorted numbers of the existing segments from `first` on, or an error if they have a gap.
+  /// Returns the sorted numbers of the existing segments from `first` on.
+  caf::expected<std::vector<uint64_t>> list(disk& files, uint64_t first) const;
+  /// Like `list`, but returns an error if the numbers have a gap.
   caf::expected<std::vector<uint64_t>> find(disk& files, uint64_t first) const;
   /// Removes temporary files and the segments before `first`.
   caf::error clean_up(disk& files, uint64_t first) const;

@@ -4,6 +4,7 @@
 #include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -19,7 +20,20 @@ caf::error cannot_restore(const fs::path& path, const std::string& what) {
   return caf::make_error(caf::sec::invalid_argument, path.string() + ": " + what);
 }
 
-} // namespace
+/// Stands in for a user's state machine, which synod-ctl does not know.
+class unknown_machine : public state_machine {
+public:
+  std::span<const command_spec> commands() const override { return {}; }
+  version_range supported_versions() const override { return {1, UINT16_MAX}; }
+  void apply(arguments, reply) override {}
+  void query(arguments, reply) const override {}
+  void snapshot(const std::function<void(std::string_view)>&) const override {}
+  std::optional<std::string> restore(const std::function<std::string()>& read) override {
+    while (!read().empty()) {
+    }
+    return std::nullopt;
+  }
+};
 
 caf::error check_empty(disk& files, const fs::path& directory) {
   auto names = files.list(directory);
@@ -33,24 +47,13 @@ caf::error check_empty(disk& files, const fs::path& directory) {
   return caf::none;
 }
 
-std::string origin_of(const snapshot_description& backup) {
-  return fmt::format("backup {:016x} of cluster '{}', every slot below {}", backup.info.token, backup.origin.cluster,
-                     backup.info.slot_out);
-}
-
-caf::error restore_data_directory(const registry& known, disk& files, const fs::path& directory, const cluster& config,
-                                  const node_description& self, const initial_state& from,
-                                  const std::function<uint64_t()>& random,
-                                  const std::function<progress(const std::string& label)>& writing) {
-  if (from.machine != config.state_machine)
-    return cannot_restore(from.snapshot, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
-                                                     from.machine, config.state_machine));
-  if (auto failure = check_empty(files, directory))
-    return failure;
+caf::error write_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
+                           const node_description& self, const initial_state& from) {
+  auto& files = tools.files;
   for (auto& name : self.roles)
-    if (auto* role = known.role(name); role && role->restore) // Roles without this hook start empty.
-      if (auto failure =
-            role->restore({files, directory, config, self.name, from.snapshot, from.slot_out, random, writing, from.decided}))
+    if (auto* role = tools.known.role(name); role && role->restore) // Roles without this hook start empty.
+      if (auto failure = role->restore(
+            {files, directory, config, self.name, from.snapshot, from.slot_out, tools.random, tools.progress_of, from.decided}))
         return failure;
   if (auto failure = peer_identities{}.open(files, directory))
     return failure;
@@ -58,8 +61,80 @@ caf::error restore_data_directory(const registry& known, disk& files, const fs::
   members.begin(config);
   if (auto failure = members.needs_storing() ? members.remember(files, directory)() : caf::error{})
     return failure;
-  return data_directory{}.make(files, directory, {config.name, self.name, self.id, shared_settings_of(config)}, random(),
+  return data_directory{}.make(files, directory, {config.name, self.name, self.id, shared_settings_of(config)}, tools.random(),
                                self.roles);
+}
+
+} // namespace
+
+caf::error check_target(disk& files, const fs::path& directory) {
+  return files.list(directory) ? check_empty(files, directory) : caf::error{}; // Creating the directory reports other errors.
+}
+
+replicated_state state_before_restore(const restore_tools& tools, const cluster& config) {
+  auto* machine = tools.known.machine(config.state_machine);
+  auto& options = config.options_of("replica");
+  return {machine ? machine->make(config.machine_options, tools.random()) : std::make_unique<unknown_machine>(),
+          session_table{options.duration("session-lifetime").count()},
+          0,
+          1,
+          config.members(),
+          static_cast<uint64_t>(options.number("window"))};
+}
+
+caf::expected<replicated_state> read_state(const restore_tools& tools, const fs::path& snapshot, const cluster& config) {
+  auto state = state_before_restore(tools, config);
+  auto read =
+    restore_snapshot(tools.files, snapshot, {{}, config.state_machine}, state, tools.progress_of("reading " + snapshot.string()));
+  if (!read)
+    return read.error();
+  return state;
+}
+
+std::string origin_of(const snapshot_description& backup) {
+  return fmt::format("backup {:016x} of cluster '{}', every slot below {}", backup.info.token, backup.origin.cluster,
+                     backup.info.slot_out);
+}
+
+caf::error restore_data_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
+                                  const node_description& self, const initial_state& from) {
+  auto failure = tools.files.make_directory(directory);
+  if (!failure)
+    failure = tools.lock(directory);
+  if (!failure)
+    failure = check_empty(tools.files, directory);
+  if (failure)
+    return failure;
+  failure = write_directory(tools, directory, config, self, from);
+  return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it with another target directory)")
+                 : failure;
+}
+
+caf::error restore_from_backup(const restore_tools& tools, const cluster& file, const std::string& only, const fs::path& backup,
+                               const fs::path& directory, const std::function<void(const restored_directory&)>& on_created) {
+  auto described = describe_snapshot(tools.files, backup);
+  if (!described)
+    return described.error();
+  auto config = file;
+  config.origin = origin_of(*described);
+  std::vector<std::pair<const node_description*, fs::path>> nodes;
+  for (auto& node : config.nodes)
+    if (only.empty() || node.name == only)
+      nodes.emplace_back(&node, only.empty() ? directory / node.name : directory);
+  for (auto& [node, path] : nodes)
+    if (auto problem = check_target(tools.files, path))
+      return problem;
+  if (described->origin.machine != config.state_machine)
+    return cannot_restore(backup, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
+                                              described->origin.machine, config.state_machine));
+  if (auto state = read_state(tools, backup, config); !state)
+    return state.error();
+  for (auto& [node, path] : nodes) {
+    if (auto failure = restore_data_directory(tools, path, config, *node, {backup, described->info.slot_out}))
+      return failure;
+    on_created({path, node->name, config, described->info.slot_out});
+  }
+  return caf::none;
 }
 
 } // namespace synod

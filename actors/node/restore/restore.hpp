@@ -10,16 +10,47 @@
 
 namespace synod {
 
+/// The surroundings of a restore, which synod-ctl or the simulator provides.
+struct restore_tools {
+  const registry& known;
+  disk& files;
+  std::function<uint64_t()> random;
+  /// Creates the progress callback of a long step.
+  std::function<progress(const std::string& label)> progress_of = [](const std::string&) { return progress{}; };
+  /// Keeps other processes from using the directory until the restore has returned.
+  std::function<caf::error(const std::filesystem::path&)> lock = [](const std::filesystem::path&) { return caf::error{}; };
+};
+
+// All functions below that use the disk block.
+
+struct restored_directory {
+  const std::filesystem::path& path;
+  const std::string& node;
+  const cluster& config;
+  slot_number slot_out;
+};
+
+/// Creates the data directory of node `only` for a new cluster that starts with this backup. If `only` is empty, creates one for
+/// each node of the cluster file, in `directory`/NAME. Calls `on_created` after each directory.
+caf::error restore_from_backup(const restore_tools& tools, const cluster& file, const std::string& only,
+                               const std::filesystem::path& backup, const std::filesystem::path& directory,
+                               const std::function<void(const restored_directory&)>& on_created);
+
 /// Returns the `cluster::origin` of a cluster restored from this backup. Nodes store and compare the text, so it must not change.
 std::string origin_of(const snapshot_description& backup);
 
-/// Returns an error if the directory contains anything except `lost+found`. Blocks.
-caf::error check_empty(disk& files, const std::filesystem::path& directory);
+/// Returns an error if the directory exists and contains anything except `lost+found`.
+caf::error check_target(disk& files, const std::filesystem::path& directory);
+
+/// Returns the state before slot 1. If the registry lacks the state machine, the state's machine discards what it restores.
+replicated_state state_before_restore(const restore_tools& tools, const cluster& config);
+/// Reads a whole snapshot into such a state. Returns an error if the snapshot is unusable.
+caf::expected<replicated_state> read_state(const restore_tools& tools, const std::filesystem::path& snapshot,
+                                           const cluster& config);
 
 /// The state with which a new cluster starts. See restore_context.
 struct initial_state {
   std::filesystem::path snapshot;
-  std::string machine; ///< name of the state machine
   slot_number slot_out = 1;
   std::function<caf::error(const restore_context::append&)> decided = {};
 };
@@ -27,10 +58,8 @@ struct initial_state {
 /// Creates the data directory of a node that has never started; its roles store their initial state (`role_definition::restore`).
 /// The node belongs to a new cluster, with its own members, ballots and origin (`config.origin`). If `config` contains decided
 /// members, they are stored, and replace those of the cluster file. The directory must be empty and unused. After an error or a
-/// crash it is not a data directory, and must be emptied. Blocks.
-caf::error restore_data_directory(const registry& known, disk& files, const std::filesystem::path& directory,
-                                  const cluster& config, const node_description& self, const initial_state& from,
-                                  const std::function<uint64_t()>& random,
-                                  const std::function<progress(const std::string& label)>& writing);
+/// crash it is not a data directory, and must be emptied.
+caf::error restore_data_directory(const restore_tools& tools, const std::filesystem::path& directory, const cluster& config,
+                                  const node_description& self, const initial_state& from);
 
 } // namespace synod

@@ -1,7 +1,9 @@
 #include "synod/actors/node/restore/surviving_slots.hpp"
 
-#include "synod/actors/acceptor/log/recovery.hpp"
+#include "synod/actors/acceptor/log/salvage.hpp"
 #include "synod/messages/batch.hpp"
+
+#include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
 
@@ -9,156 +11,134 @@ namespace synod {
 
 namespace {
 
-constexpr size_t max_read_pvalues = 256; // at a time
+constexpr size_t max_read_slots = 256; // at a time
 constexpr size_t max_read_bytes = 4u << 20;
 
 } // namespace
 
-caf::error surviving_slots::add(const source& from, progress reading) {
+caf::error surviving_slots::add(const source& from, const progress& reading) {
   log_segments segments{{from.data_directory / "acceptor", from.cluster, from.node, log_segments::smallest_bytes, 0, true}};
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position& where) {
+    if (kind == record_kind::segment_start)
+      note_decided_below(message<schema::SegmentStart> { content } -> getFirstKept());
+    if (kind == record_kind::truncation)
+      note_decided_below(message<schema::Truncation> { content } -> getFirstKept());
     if (kind != record_kind::pvalue)
       return;
     message<schema::Pvalue> pvalue{content};
-    auto& known = slots_[pvalue->getSlot()];
-    if (auto under = ballot_of(pvalue->getBallot()); under >= known.under)
-      known = {under, logs_.size(), where};
+    accepted value{ballot_of(pvalue->getBallot()), fingerprint(pvalue->getValue()), bounded_time(pvalue->getValue().getTime()),
+                   logs_.size(), where};
+    auto& latest = ballots_[value.under];
+    latest = {std::max(latest.decided_below, pvalue->getDecidedBelow()), std::max(latest.time, value.time)};
+    note_decided_below(pvalue->getDecidedBelow());
+    auto& values = slots_[pvalue->getSlot()].values;
+    if (std::none_of(values.begin(), values.end(),
+                     [&](auto& known) { return known.under == value.under && known.fingerprint == value.fingerprint; }))
+      values.push_back(value);
   };
-  auto read = log_recovery{files_, segments, std::move(reading)}.inspect(visit);
-  if (!read)
-    return read.error();
+  auto damage = salvage_log(files_, segments, visit, reading);
+  if (!damage)
+    return damage.error();
+  for (auto& text : *damage)
+    damage_.push_back({restore_gap::kind::damage, std::move(text)});
   logs_.push_back(std::move(segments));
   return caf::none;
 }
 
-void surviving_slots::drop_before(slot_number first) {
+void surviving_slots::select(slot_number first) {
   first_ = first;
   slots_.erase(slots_.begin(), slots_.lower_bound(first));
+  find_divergence();
+  std::map<ballot, int64_t> earliest; // by ballot: the earliest time of a later slot
+  for (auto position = slots_.rbegin(); position != slots_.rend(); ++position) {
+    auto& [slot, entry] = *position;
+    select_values(slot, entry.values);
+    auto& value = entry.values.front();
+    auto higher = is_confirmed(slot, value) ? earliest.end() : earliest.upper_bound(value.under);
+    entry.is_trusted = higher == earliest.end() && entry.values.size() == 1;
+    entry.is_overtaken = std::any_of(higher, earliest.end(), [&](auto& later) { return later.second <= value.time; });
+    auto& time = earliest.try_emplace(value.under, INT64_MAX).first->second;
+    if (value.time > 0) // A leader's no-op has no time.
+      time = std::min(time, value.time);
+  }
 }
 
-std::vector<surviving_slots::range> surviving_slots::gaps() const {
-  std::vector<range> all;
+/// Looks for a value that was proposed after another value for its slot had been decided, and that is not a deposed leader's.
+void surviving_slots::find_divergence() {
+  for (auto& [slot, entry] : slots_)
+    for (auto& decided : entry.values)
+      for (auto& later : entry.values)
+        if (later.fingerprint != decided.fingerprint && is_confirmed(slot, decided)
+            && (later.time > ballots_.at(decided.under).time || later.under == decided.under)
+            && (later.under >= decided.under || is_confirmed(slot, later))) {
+          divergence_ = {restore_gap::kind::diverged,
+                         fmt::format("{} and {} have different decisions for slot {}: older copies have formed a majority, and "
+                                     "the writes of both histories will be mixed",
+                                     logs_[decided.log].directory().string(), logs_[later.log].directory().string(), slot),
+                         slot, slot};
+          return;
+        }
+}
+
+/// Keeps the value with the highest ballot. In a cluster that has diverged, any other value may have been acknowledged too.
+void surviving_slots::select_values(slot_number slot, std::vector<accepted>& values) const {
+  std::stable_sort(values.begin(), values.end(), [](auto& a, auto& b) { return a.under > b.under; });
+  std::vector<accepted> kept{values.front()};
+  for (auto& value : values)
+    if (divergence_ && (slot >= divergence_->first || is_confirmed(slot, value))
+        && std::none_of(kept.begin(), kept.end(), [&](auto& known) { return known.fingerprint == value.fingerprint; }))
+      kept.push_back(value);
+  values = std::move(kept);
+}
+
+std::vector<restore_gap> surviving_slots::gaps() const {
+  std::vector<restore_gap> all;
   auto next = first_;
-  for (auto& [slot, location] : slots_) {
+  auto lost_below = [&](slot_number slot) {
     if (slot > next)
-      all.push_back({next, slot});
+      all.push_back({restore_gap::kind::slots, fmt::format("slots {} to {} are in no log", next, slot - 1), next, slot - 1});
     next = slot + 1;
-  }
+  };
+  for (auto& [slot, entry] : slots_)
+    lost_below(slot);
+  lost_below(decided_below_);
+  all.insert(all.end(), damage_.begin(), damage_.end());
+  if (divergence_)
+    all.push_back(*divergence_);
   return all;
 }
 
-/// Visits all slots from `first` on, in order. The pvalue of a lost slot is null.
-caf::error surviving_slots::for_each(slot_number first, const visitor& visit) const {
-  for (auto next = slots_.lower_bound(first); next != slots_.end();) {
-    std::vector<std::vector<record_position>> places(logs_.size());
-    std::vector<std::vector<slot_number>> slots(logs_.size());
-    for (size_t count = 0, bytes = 0; next != slots_.end() && count < max_read_pvalues && bytes < max_read_bytes;
-         ++count, ++next) {
-      auto& [slot, location] = *next;
-      places[location.log].push_back(location.where);
-      slots[location.log].push_back(slot);
-      bytes += location.where.bytes;
-    }
-    std::map<slot_number, message<schema::Pvalue>> values;
+caf::error surviving_slots::for_each(const std::function<caf::error(const surviving_slot&)>& visit,
+                                     const progress& reading) const {
+  uint64_t done_bytes = 0, total_bytes = 0;
+  for (auto& [slot, entry] : slots_)
+    total_bytes += entry.values.front().where.bytes;
+  for (auto next = slots_.begin(), end = next; next != slots_.end();) {
+    std::vector<std::vector<record_position>> positions(logs_.size());
+    for (size_t count = 0, bytes = 0; end != slots_.end() && count < max_read_slots && bytes < max_read_bytes; ++count, ++end)
+      for (auto& value : end->second.values) {
+        positions[value.log].push_back(value.where);
+        bytes += value.where.bytes;
+      }
+    std::vector<std::vector<block_ptr>> records;
     for (size_t log = 0; log < logs_.size(); ++log) {
-      auto read = logs_[log].read(files_, places[log]);
+      auto read = logs_[log].read(files_, positions[log]);
       if (!read)
         return read.error();
-      for (size_t i = 0; i < read->size(); ++i)
-        values.emplace(slots[log][i], std::move((*read)[i]));
+      records.push_back(std::move(*read));
     }
-    for (auto& [slot, pvalue] : values) {
-      for (; first < slot; ++first)
-        if (auto failure = visit(first, {}))
-          return failure;
-      if (auto failure = visit(first++, pvalue))
+    for (std::vector<size_t> used(logs_.size()); next != end; ++next) {
+      auto& [number, entry] = *next;
+      surviving_slot slot{number, {}, entry.is_trusted, entry.is_overtaken};
+      for (auto& value : entry.values)
+        slot.values.emplace_back(std::move(records[value.log][used[value.log]++]));
+      if (auto failure = visit(slot))
         return failure;
+      if (reading)
+        reading(done_bytes += entry.values.front().where.bytes, total_bytes);
     }
   }
   return caf::none;
-}
-
-/// Finds commands that were decided after commands with higher cids, as happens after a change of leader. Such late commands must
-/// not count as lost.
-caf::error surviving_slots::find_late_commands() {
-  std::unordered_map<uint64_t, uint64_t> ends;
-  return for_each(first_, [&](slot_number slot, const message<schema::Pvalue>& pvalue) {
-    if (!pvalue)
-      return caf::error{};
-    for (auto request : pvalue->getValue().getRequests()) {
-      if (!request.isCommands())
-        continue;
-      auto target = request.getCommands();
-      auto first = target.getFirstCid(), end = first + target.getOperations().getCount();
-      auto& before = ends[target.getSession()];
-      if (first < before)
-        late_[target.getSession()].push_back({slot, first, end});
-      before = std::max(before, end);
-    }
-    return caf::error{};
-  });
-}
-
-caf::error surviving_slots::restore(const options& opts, const append& to, const progress& writing) {
-  if (auto lost = gaps(); !lost.empty()) {
-    first_lost_ = lost.front().first;
-    if (auto failure = find_late_commands())
-      return failure;
-  }
-  uint64_t bytes = 0, total_bytes = 0;
-  for (auto position = slots_.lower_bound(opts.first); position != slots_.end(); ++position)
-    total_bytes += position->second.where.bytes;
-  return for_each(opts.first, [&](slot_number slot, const message<schema::Pvalue>& pvalue) {
-    if (writing && pvalue) {
-      bytes += slots_.at(slot).where.bytes;
-      writing(bytes, total_bytes);
-    }
-    return to(restored(slot, pvalue, opts));
-  });
-}
-
-/// The new cluster has one acceptor, so a pvalue in its log is decided, and so are all before it.
-message<schema::Pvalue> surviving_slots::restored(slot_number slot, const message<schema::Pvalue>& from, const options& opts) {
-  builder<schema::Pvalue> target{from.size_bytes() + 64};
-  write({0, opts.node, 0}, target->initBallot()); // Lower than every ballot of the new leader.
-  target->setSlot(slot);
-  target->setDecidedBelow(slot);
-  target->setConfiguration(opts.configuration);
-  target->setProposer(from ? from->getProposer() : opts.node);
-  if (!from) {
-    target->initValue().setLost(true);
-    return target.finish();
-  }
-  target->setValue(from->getValue());
-  auto value = target->getValue();
-  if (opts.failed == slot)
-    value.setFailed(true);
-  for (auto request : value.getRequests()) {
-    if (request.isConfiguration())
-      request.initCommands(); // Without commands. Session ids contain the index of a request, so the request must stay.
-    else if (request.isCommands())
-      flag_lost_predecessors(request.getCommands(), slot);
-    else if (auto ended = request.getOpen().getReplaces(); ended != 0)
-      next_cids_[ended] = UINT64_MAX;
-  }
-  return target.finish();
-}
-
-/// Replicas skip a command if the one before it is missing. Marks commands whose predecessors are lost, so that replicas execute
-/// them.
-void surviving_slots::flag_lost_predecessors(schema::Commands::Builder target, slot_number slot) {
-  auto session = target.getSession(), first = target.getFirstCid(), end = first + target.getOperations().getCount();
-  auto& next = next_cids_[session]; // 0: no command of this session so far
-  if (first > next && first_lost_ && slot > *first_lost_) {
-    auto late = late_.find(session);
-    if (late != late_.end() && std::any_of(late->second.begin(), late->second.end(), [&](auto& entry) {
-          return entry.slot > slot && entry.first_cid < first && entry.end_cid > next;
-        }))
-      return; // The predecessors are not lost: a later slot contains them.
-    target.getOperations().setLost(is_lost(session / max_requests) && next == 0 ? schema::Operations::Lost::SESSION
-                                                                                : schema::Operations::Lost::COMMANDS);
-  }
-  next = std::max(next, end);
 }
 
 } // namespace synod

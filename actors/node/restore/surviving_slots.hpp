@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/acceptor/log/segments.hpp"
+#include "synod/actors/node/restore/restore_gap.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/messages/message.hpp"
 
@@ -9,16 +10,25 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 namespace synod {
 
-/// Reads the acceptor logs of stopped nodes and builds the log of a new cluster's only acceptor. Each slot gets its pvalue with
-/// the highest ballot. If too few logs survive for a quorum, they cannot prove which pvalues were decided. The new log therefore
-/// treats every surviving pvalue as decided, and every slot without one as lost. The source logs are never changed.
+/// A slot for which a surviving log has a pvalue.
+struct surviving_slot {
+  slot_number number = 0;
+  /// The pvalue with the highest ballot. If the cluster has diverged, the other decided values follow.
+  std::vector<message<schema::Pvalue>> values;
+  /// True if nothing suggests that another value was chosen.
+  bool is_trusted = true;
+  /// True if a later slot has a higher ballot and an earlier time. A deposed leader has then probably proposed this value.
+  bool is_overtaken = false;
+};
+
+/// Reads the acceptor logs of stopped nodes, and selects the pvalue with the highest ballot for each slot. A minority's logs
+/// cannot prove that this value was chosen. If it was not, the value *hides* the chosen one. The logs are never changed.
 ///
-/// Memory: about 150 bytes per slot.
+/// Memory: about 200 bytes per slot.
 class surviving_slots {
 public:
   struct source {
@@ -27,64 +37,59 @@ public:
     std::string node;
   };
 
-  /// [first, end)
-  struct range {
-    slot_number first;
-    slot_number end;
-  };
-
   explicit surviving_slots(disk& files) : files_{files} {}
 
-  /// Reads a whole log. Blocks.
-  caf::error add(const source& from, progress reading);
-  /// Drops the slots below `first`: a snapshot contains their effects.
-  void drop_before(slot_number first);
+  /// Reads a whole log. Damage is a gap. Blocks.
+  caf::error add(const source& from, const progress& reading);
+  /// Records other evidence that all lower slots were decided.
+  void note_decided_below(slot_number slot) { decided_below_ = std::max(decided_below_, slot); }
+  /// Selects the values from slot `first` on; a snapshot has the effects of the lower slots. Call it once, after all logs were
+  /// added and before the functions below.
+  void select(slot_number first);
 
   size_t size() const { return slots_.size(); }
   bool has(slot_number slot) const { return slots_.contains(slot); }
   /// Returns the first slot with a pvalue, or `nullopt` if there is none.
   std::optional<slot_number> first() const { return slots_.empty() ? std::nullopt : std::optional{slots_.begin()->first}; }
   slot_number end() const { return slots_.empty() ? first_ : slots_.rbegin()->first + 1; }
-  /// Returns the ranges of lost slots before the last slot with a pvalue.
-  std::vector<range> gaps() const;
+  /// Returns the lost slots, then the damage and the divergence.
+  std::vector<restore_gap> gaps() const;
 
-  struct options {
-    node_id node;                      ///< of the new acceptor
-    uint64_t configuration;            ///< number of the new cluster's first configuration
-    slot_number first;                 ///< first slot of the new log
-    std::optional<slot_number> failed; ///< `--fail-slot`: the commands of this slot crash replicas, and are marked as failed
-  };
-  using append = std::function<caf::error(const message<schema::Pvalue>&)>;
-  /// Passes the new log's pvalues to `append`, one per slot, in order. Membership changes of the old cluster become empty
-  /// requests. Commands whose predecessors are lost are marked (schema::Operations::Lost), so that replicas execute them. Blocks.
-  caf::error restore(const options& opts, const append& to, const progress& writing);
+  /// Visits the slots that have a pvalue, in order. Stops at the first error. Blocks.
+  caf::error for_each(const std::function<caf::error(const surviving_slot&)>& visit, const progress& reading) const;
 
 private:
-  struct location {
+  struct accepted {
     ballot under;
+    uint64_t fingerprint = 0;
+    int64_t time = 0;
     size_t log = 0; // in logs_
     record_position where;
   };
-  struct commands {
-    slot_number slot;
-    uint64_t first_cid;
-    uint64_t end_cid;
+  struct slot_entry {
+    std::vector<accepted> values; // after `select`, as in `surviving_slot`
+    bool is_trusted = true;
+    bool is_overtaken = false;
+  };
+  /// The maximum values among the pvalues of one ballot.
+  struct ballot_entry {
+    slot_number decided_below = 1;
+    int64_t time = 0;
   };
 
-  using visitor = std::function<caf::error(slot_number, const message<schema::Pvalue>&)>;
-  caf::error for_each(slot_number first, const visitor& visit) const;
-  caf::error find_late_commands();
-  message<schema::Pvalue> restored(slot_number slot, const message<schema::Pvalue>& from, const options& opts);
-  void flag_lost_predecessors(schema::Commands::Builder target, slot_number slot);
-  bool is_lost(slot_number slot) const { return slot >= first_ && slot < end() && !has(slot); }
+  /// Returns whether the leader that proposed the value has later reported its slot as decided.
+  bool is_confirmed(slot_number slot, const accepted& value) const { return slot < ballots_.at(value.under).decided_below; }
+  void find_divergence();
+  void select_values(slot_number slot, std::vector<accepted>& values) const;
 
   disk& files_;
   std::vector<log_segments> logs_;
-  std::map<slot_number, location> slots_;
+  std::map<slot_number, slot_entry> slots_;
+  std::map<ballot, ballot_entry> ballots_;
   slot_number first_ = 1;
-  std::optional<slot_number> first_lost_;
-  std::unordered_map<uint64_t, std::vector<commands>> late_; // by session: decided after commands with higher cids
-  std::unordered_map<uint64_t, uint64_t> next_cids_;         // by session: the next cid that replicas will execute
+  slot_number decided_below_ = 1;
+  std::vector<restore_gap> damage_;
+  std::optional<restore_gap> divergence_;
 };
 
 } // namespace synod

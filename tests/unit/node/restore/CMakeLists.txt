@@ -1,4 +1,5 @@
 synod_sources(unit-tests
   restore_test.cpp
-  surviving_slots_test.cpp
+  restored_log_test.cpp
+  surviving_nodes_test.cpp
 )

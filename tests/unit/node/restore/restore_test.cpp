@@ -56,11 +56,8 @@ struct fixture {
   }
 
   std::string restore() {
-    if (auto failure = files->make_directory("/data"))
-      return text_of(failure);
-    auto failure = restore_data_directory(
-      built_in(), *files, "/data", config, config.nodes.front(), {backup, what.origin.machine, what.info.slot_out},
-      [this] { return random += 7; }, [](const std::string&) { return progress{}; });
+    auto failure = restore_from_backup({built_in(), *files, [this] { return random += 7; }}, config, config.nodes.front().name,
+                                       backup, "/data", [](auto&) {});
     return failure ? text_of(failure) : std::string{};
   }
 

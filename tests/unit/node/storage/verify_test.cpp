@@ -125,6 +125,7 @@ TEST_CASE_FIXTURE(fixture, "verify reports an unfinished write, but not as damag
   flip(log, static_cast<std::streamoff>(opened.positions.back().offset + 50));
   CHECK(verify());
   CHECK(all.find("cut an unfinished write") != std::string::npos);
+  CHECK(all.find("may have been acknowledged") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "verify reports missing parts") {

@@ -1,0 +1,37 @@
+// Checks that surviving data directories belong to one cluster.
+#pragma once
+
+#include "synod/actors/node/members/membership.hpp"
+#include "synod/messages/message.hpp"
+
+#include <span>
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// The identity of a stopped node, and its knowledge of the other nodes.
+struct surviving_node {
+  struct known_directory {
+    node_id id; ///< 0 in files of earlier development builds
+    std::string name;
+    uint64_t token;
+  };
+
+  std::filesystem::path directory;
+  std::string name;
+  node_id id = 0;
+  std::string shared_settings;
+  membership members{};                  ///< empty if no change of members was stored
+  std::vector<known_directory> known{};  ///< including its own
+  std::vector<std::string> unreadable{}; ///< errors about files that a restore can do without
+};
+
+/// Returns an error if the directory is not a data directory, or has other shared settings than `file`. Blocks.
+caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesystem::path& directory, const cluster& file);
+
+/// Returns an error if two of the nodes would refuse each other as members of different clusters. Otherwise returns warnings
+/// about nodes that were removed, or whose cluster cannot be confirmed.
+caf::expected<std::vector<std::string>> check_one_cluster(std::span<const surviving_node> nodes);
+
+} // namespace synod

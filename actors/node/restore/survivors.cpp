@@ -1,0 +1,180 @@
+#include "synod/actors/node/restore/survivors.hpp"
+
+#include "synod/actors/node/restore/restored_log.hpp"
+#include "synod/actors/node/restore/surviving_nodes.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
+
+#include <algorithm>
+
+namespace synod {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr slot_number max_lost_slots = 10'000'000; // Each takes a record in the new log.
+
+/// The steps of one restore.
+class survivor_restore {
+public:
+  survivor_restore(const restore_tools& tools, const cluster& file, const survivor_options& options)
+    : tools_{tools}, file_{file}, options_{options}, slots_{tools.files}, state_{state_before_restore(tools, file)} {}
+
+  caf::error read() {
+    auto failure = read_nodes();
+    if (!failure)
+      failure = read_logs();
+    if (failure)
+      return failure;
+    read_snapshot();
+    return select_commands();
+  }
+
+  const survivor_report& report() const { return report_; }
+
+  caf::expected<cluster> create(const fs::path& directory) {
+    auto& gaps = report_.gaps;
+    if (!gaps.empty() && !options_.past_gaps)
+      return runtime_failure(
+        fmt::format("stopped at a gap ({}): nothing was created; --past-gaps continues after gaps", gaps.front().text));
+    if (report_.snapshot.empty() && slots_.size() == 0)
+      return runtime_failure("nothing to restore: there is neither a snapshot nor an accepted slot");
+    if (options_.failed_slot && !slots_.has(*options_.failed_slot))
+      return runtime_failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", *options_.failed_slot));
+    // Skips a gap after the snapshot, which may be too large to fill.
+    auto first = report_.snapshot.empty() ? 1 : slots_.first().value_or(report_.slot_out);
+    if (auto lost = slots_.end() - first - slots_.size(); lost > max_lost_slots)
+      return runtime_failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
+    auto config = new_cluster();
+    auto& self = config.nodes.front();
+    restored_log_options log{self.id, config.decided.latest().number(), first, options_.failed_slot, state_.sessions};
+    auto decided = [&](const restore_context::append& append) {
+      return write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
+    };
+    if (auto failure = restore_data_directory(tools_, directory, config, self, {report_.snapshot, first, decided}))
+      return failure;
+    return config;
+  }
+
+private:
+  caf::error read_nodes() {
+    for (auto& directory : options_.directories) {
+      if (auto failure = tools_.lock(directory))
+        return failure;
+      auto node = read_surviving_node(tools_.files, directory, file_);
+      if (!node)
+        return node.error();
+      nodes_.push_back(std::move(*node));
+    }
+    auto warnings = check_one_cluster(nodes_);
+    if (!warnings)
+      return warnings.error();
+    report_.warnings = std::move(*warnings);
+    return caf::none;
+  }
+
+  caf::error read_logs() {
+    for (auto& node : nodes_) {
+      auto names = tools_.files.list(node.directory);
+      if (!names)
+        return names.error();
+      if (std::find(names->begin(), names->end(), "acceptor") == names->end())
+        continue;
+      if (auto failure = slots_.add({node.directory, file_.name, node.name},
+                                    tools_.progress_of("reading the log in " + node.directory.string())))
+        return failure;
+    }
+    return caf::none;
+  }
+
+  /// Selects the latest usable snapshot.
+  void read_snapshot() {
+    std::vector<std::pair<slot_number, fs::path>> all;
+    for (auto& node : nodes_)
+      if (auto names = tools_.files.list(node.directory / "replica"))
+        for (auto& name : *names)
+          if (auto slot = snapshot_slot(name))
+            all.emplace_back(*slot, node.directory / "replica" / name);
+    std::sort(all.begin(), all.end(), std::greater<>{});
+    for (auto& [slot, path] : all) {
+      slots_.note_decided_below(slot);
+      auto state = read_state(tools_, path, file_);
+      if (state) {
+        state_ = std::move(*state);
+        state_.machine.reset();
+        report_.snapshot = path;
+        return;
+      }
+      report_.warnings.push_back(text_of(state.error()));
+    }
+  }
+
+  caf::error select_commands() {
+    slots_.select(state_.slot_out);
+    surviving_commands::start start{state_.sessions, state_.slot_out, state_.log_time,
+                                    file_.options_of("replica").duration("session-lifetime").count()};
+    auto commands = options_.make_selection ? options_.make_selection(start) : std::make_unique<surviving_commands>(start);
+    auto add = [&](const surviving_slot& slot) {
+      commands->add(slot);
+      return caf::error{};
+    };
+    if (auto failure = slots_.for_each(add, tools_.progress_of("selecting the commands")))
+      return failure;
+    auto selected = commands->select(slots_);
+    pieces_ = std::move(selected.pieces);
+    report_.slot_out = state_.slot_out;
+    report_.accepted = slots_.size();
+    report_.end = slots_.end();
+    report_.gaps = slots_.gaps();
+    report_.gaps.insert(report_.gaps.end(), selected.gaps.begin(), selected.gaps.end());
+    report_.performed = selected.performed;
+    report_.skipped = selected.skipped;
+    if (!report_.gaps.empty() && selected.watching > 0)
+      report_.warnings.push_back(fmt::format("{} of the commands are transactions with WATCH. After a gap, keys have other "
+                                             "versions, so such a transaction may have no effect although it was acknowledged",
+                                             selected.watching));
+    return caf::none;
+  }
+
+  /// The configuration is decided, so other nodes of a cluster file are not members.
+  cluster new_cluster() const {
+    auto config = file_;
+    std::erase_if(config.nodes, [&](auto& node) { return node.name != options_.node; });
+    auto members = config.members().latest().nodes();
+    members.front().since = 1;
+    config.decided = config.first_members = configurations{configuration{1, members}};
+    std::vector<std::string> names;
+    for (auto& node : nodes_)
+      names.push_back(node.name);
+    config.origin = fmt::format("surviving data of {}, {:016x}", fmt::join(names, ", "), tools_.random());
+    return config;
+  }
+
+  const restore_tools& tools_;
+  const cluster& file_;
+  const survivor_options& options_;
+  std::vector<surviving_node> nodes_;
+  surviving_slots slots_;
+  replicated_state state_; // of the snapshot
+  std::vector<surviving_commands::piece> pieces_;
+  survivor_report report_;
+};
+
+} // namespace
+
+caf::expected<cluster> restore_survivors(const restore_tools& tools, const cluster& file, const survivor_options& options,
+                                         const fs::path& directory,
+                                         const std::function<void(const survivor_report&)>& on_report) {
+  if (auto problem = check_target(tools.files, directory))
+    return problem;
+  survivor_restore restore{tools, file, options};
+  if (auto failure = restore.read())
+    return failure;
+  on_report(restore.report());
+  return restore.create(directory);
+}
+
+} // namespace synod

@@ -1,0 +1,39 @@
+// Creates a new cluster from the data directories that have survived the loss of a majority.
+#pragma once
+
+#include "synod/actors/node/restore/restore.hpp"
+#include "synod/actors/node/restore/surviving_commands.hpp"
+
+#include <memory>
+
+namespace synod {
+
+struct survivor_options {
+  std::vector<std::filesystem::path> directories; ///< of stopped nodes of one cluster
+  std::string node;                               ///< the only member of the new cluster; has the three Paxos roles
+  bool past_gaps = false;                         ///< continue after gaps, instead of refusing
+  std::optional<slot_number> failed_slot{};       ///< the commands of this slot count as failed
+  /// Optional. Creates a variant of the selection, for mutants.
+  using selection_factory = std::unique_ptr<surviving_commands> (*)(const surviving_commands::start&);
+  selection_factory make_selection = nullptr;
+};
+
+/// The contents of the surviving directories, and what the new cluster will do with them.
+struct survivor_report {
+  std::filesystem::path snapshot; ///< empty if there is none
+  slot_number slot_out = 1;       ///< of the snapshot
+  uint64_t accepted = 0;          ///< slots from `slot_out` on that have a pvalue
+  slot_number end = 1;            ///< after the last of them
+  std::vector<restore_gap> gaps;
+  uint64_t performed = 0; ///< commands after the snapshot; a transaction counts as one
+  uint64_t skipped = 0;   ///< duplicates, and commands of sessions that had ended
+  std::vector<std::string> warnings;
+};
+
+/// Creates the data directory of a new cluster's only node. Calls `on_report` before it creates anything, also if it then stops
+/// at a gap. Never changes the surviving directories. Returns the new cluster. Blocks.
+caf::expected<cluster> restore_survivors(const restore_tools& tools, const cluster& file, const survivor_options& options,
+                                         const std::filesystem::path& directory,
+                                         const std::function<void(const survivor_report&)>& on_report);
+
+} // namespace synod

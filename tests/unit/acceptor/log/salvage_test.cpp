@@ -1,0 +1,111 @@
+#include "synod/actors/acceptor/log/salvage.hpp"
+
+#include "acceptor/log/logs.hpp"
+
+#include "synod/actors/simulation/world/simulated_disk.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::salvage_test {
+
+using namespace synod::test;
+
+namespace {
+
+struct fixture {
+  static constexpr int64_t count = 100; // fills three segments
+
+  fixture() {
+    opened_log opened{*files, options};
+    REQUIRE(opened.log);
+    for (int64_t i = 1; i <= count; ++i) {
+      positions.push_back(opened.log->append(record_kind::pvalue, numbered(i)).where);
+      REQUIRE(!opened.log->settle());
+    }
+    REQUIRE(positions.back().segment >= 3);
+  }
+
+  /// Returns the numbers of the intact pvalues.
+  std::vector<int64_t> salvage() {
+    std::vector<int64_t> found;
+    log_segments segments{{"/log", "test", "a"}};
+    auto visit = [&](record_kind kind, const block_ptr& content, const record_position&) {
+      if (kind == record_kind::pvalue)
+        found.push_back(number_of(content));
+    };
+    auto result = salvage_log(*files, segments, visit, {});
+    REQUIRE(result);
+    damage = *result;
+    return found;
+  }
+
+  std::filesystem::path path_of(uint64_t segment) const { return log_segments{options}.path_of(segment); }
+
+  void flip(uint64_t segment, size_t bit) {
+    auto file = std::move(*files->open(path_of(segment)));
+    std::byte changed[1];
+    REQUIRE(!file->read(bit / 8, changed));
+    changed[0] ^= std::byte{1} << bit % 8;
+    std::span<const std::byte> part{changed};
+    REQUIRE(!file->write(bit / 8, {&part, 1}));
+  }
+
+  simulation::simulated_disk on{1, 0};
+  std::unique_ptr<disk> files = on.plug();
+  log_segments::options options{"/log", "test", "a", log_segments::smallest_bytes, 0x5eed};
+  std::vector<record_position> positions;
+  std::vector<std::string> damage;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "an intact log is salvaged without a report of damage") {
+  CHECK(salvage() == numbers(1, count));
+  CHECK(damage.empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "any flipped bit in a record loses only that record, and is reported with its offset") {
+  for (auto number : {int64_t{1}, int64_t{50}, count}) {
+    auto where = positions[static_cast<size_t>(number - 1)];
+    auto others = numbers(1, count);
+    std::erase(others, number);
+    for (auto bit = where.offset * 8; bit < (where.offset + where.bytes) * 8; ++bit) {
+      flip(where.segment, bit);
+      REQUIRE(salvage() == others);
+      REQUIRE(damage.size() == 1);
+      REQUIRE(damage[0].starts_with(path_of(where.segment).string() + ": offset " + std::to_string(where.offset) + ":"));
+      flip(where.segment, bit);
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a damaged segment start or a missing extent loses no pvalue") {
+  SUBCASE("the first segment") {
+    flip(1, 400);
+  }
+  SUBCASE("a later segment") {
+    flip(2, 400);
+  }
+  SUBCASE("the extent") {
+    REQUIRE(!files->remove("/log/extent"));
+  }
+  CHECK(salvage() == numbers(1, count));
+  CHECK(damage.size() == 1);
+}
+
+TEST_CASE_FIXTURE(fixture, "a missing segment is reported, and the others are read") {
+  for (uint64_t missing : {positions.back().segment, uint64_t{1}}) {
+    REQUIRE(!files->remove(path_of(missing)));
+    std::erase_if(positions, [&](auto& where) { return where.segment == missing; });
+    CHECK(salvage().size() == positions.size());
+    REQUIRE(!damage.empty());
+    CHECK(damage[0].starts_with(path_of(missing).string() + ": is missing"));
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "the log of another node is not salvaged") {
+  log_segments segments{{"/log", "test", "b"}};
+  CHECK(!salvage_log(*files, segments, [](auto...) {}, {}));
+}
+
+} // namespace synod::salvage_test
