@@ -21,7 +21,8 @@ public:
   explicit node_group(const cluster& file) : file_{file} {}
   ~node_group() {
     for (auto& target : targets_)
-      self_->send_exit(target.connector, caf::exit_reason::user_shutdown);
+      if (target.connector)
+        self_->send_exit(target.connector, caf::exit_reason::user_shutdown);
   }
   node_group(const node_group&) = delete;
   node_group& operator=(const node_group&) = delete;
@@ -47,6 +48,9 @@ public:
       connecting.receive([&to = targets_[i]](const caf::strong_actor_ptr& actor) { to.actor = actor; },
                          [&to = targets_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
   }
+
+  /// Makes `select` report `problem` for the node instead of connecting to it.
+  void exclude(const node_description& node, std::string problem) { targets_.push_back({node, {}, {}, std::move(problem)}); }
 
   /// Sends a request to each selected node that is connected. Calls `on_reply` for each reply.
   template <class Reply, class... Request>
@@ -143,6 +147,9 @@ std::vector<node_description> nodes_to_ask(node_group& group, const cluster& fil
       auto* listed = found != running.end() ? &*found : any_has_moved ? file.find(node.name) : nullptr;
       group.checked_ids.insert(node.id);
       nodes.push_back({node.name, node.id, listed ? listed->address : endpoint{node.host, node.port}, {}, node.roles});
+      if (!listed && any_has_moved)
+        group.exclude(nodes.back(),
+                      "nodes have moved, so only the addresses of the cluster file are tried, and it lacks this node");
     }
     if (auto* named = file.find(only))
       running.push_back(*named);

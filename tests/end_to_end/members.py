@@ -232,12 +232,12 @@ def a_lost_disk(cluster):
         shutil.rmtree(cluster.data("c"))
         start_node(cluster, "c", cluster.config, "--join")
         wait_until(lambda: "replace-node c" in cluster.problems().get("not-reached", ""), "status names the next step")
-        for _ in range(2):  # The repeated command changes nothing.
-            check("configuration %d applies" % number in change(cluster, "replace-node", "c"), "there is another change")
+        check("configuration %d applies" % number in change(cluster, "replace-node", "c"), "there is another change")
         cluster.terminate("c")
         cluster.start("c")
         check(cluster.client("c").retry("GET", "k") == b"v", "the new node lacks the value")
         wait_until(lambda: not cluster.problems(), "status reports no problem")
+    check("nothing was changed" in change(cluster, "replace-node", "c"), "the repeated command hides that it changes nothing")
     client.close()
 
 

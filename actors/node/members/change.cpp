@@ -97,6 +97,12 @@ private:
   bool lacks_joiner_ = false;
 };
 
+std::string joining_node(schema::Change::Reader request) {
+  return request.isAddNode()       ? request.getAddNode().cStr()
+         : request.isReplaceNode() ? request.getReplaceNode().getBy().cStr()
+                                   : "";
+}
+
 } // namespace
 
 changed_configuration change(const configuration& current, schema::Change::Reader request, const joiner_finder& joiners) {
@@ -137,7 +143,16 @@ std::optional<configuration> as_decided(const configurations& members, schema::C
     auto* added = decided->find(name);
     return added ? std::vector{*added} : std::vector<member>{};
   });
-  return !made.refusal && made.next == *decided ? std::optional{*decided} : std::nullopt;
+  // Compare only what the request changes, because configuration 0 has the addresses and roles of this node's cluster file.
+  auto matches = !made.refusal && made.next.removed() == decided->removed();
+  if (auto* added = decided->find(joining_node(request)))
+    matches &= added->since == number;
+  if (request.isSetAddress()) {
+    auto wanted = request.getSetAddress();
+    auto* moved = decided->find(std::string{wanted.getNode().cStr()});
+    matches &= moved && wanted.getHost() == moved->host.c_str() && wanted.getPort() == moved->port;
+  }
+  return matches ? std::optional{*decided} : std::nullopt;
 }
 
 std::string leaving_node(schema::Change::Reader request) {
@@ -147,13 +162,8 @@ std::string leaving_node(schema::Change::Reader request) {
 }
 
 bool is_same_change(schema::Change::Reader first, schema::Change::Reader second) {
-  auto names = [](schema::Change::Reader request) {
-    std::string added = request.isAddNode()       ? request.getAddNode().cStr()
-                        : request.isReplaceNode() ? request.getReplaceNode().getBy().cStr()
-                                                  : "";
-    return std::pair{leaving_node(request), added};
-  };
-  return names(first) == names(second) && names(first) != decltype(names(first)){};
+  return leaving_node(first) == leaving_node(second) && joining_node(first) == joining_node(second)
+         && !(leaving_node(first) + joining_node(first)).empty();
 }
 
 std::optional<std::string> missing_quorum(const configuration& next, const node_set& reachable) {

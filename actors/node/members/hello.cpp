@@ -91,15 +91,35 @@ std::optional<std::string> hello_exchange::check(schema::Hello::Reader hello) co
   return check_directories(hello);
 }
 
+bool hello_exchange::is_expected(const member& stored, const endpoint& address, const cluster& file) const {
+  auto* listed = file.find(stored.name);
+  auto* known = known_->find(stored.id);
+  return (stored.host == address.host && stored.port == address.port)
+         || (listed && to_string(listed->address) == to_string(address)) || (known && known->was_at(address));
+}
+
+/// A node can join a cluster of clones only after a clone's address was changed. An unknown sender must not report such a change.
+std::optional<std::string> hello_exchange::check_moves(schema::Hello::Reader hello, const cluster& file) const {
+  auto reported = configurations_of(hello.getConfigurations());
+  for (auto number = configuration_number_of(hello); number > latest().number() && reported.find(number); --number)
+    for (auto& node : reported.find(number)->nodes()) {
+      auto* stored = latest().find(node.id);
+      auto* before = reported.find(number - 1) ? reported.find(number - 1)->find(node.id) : nullptr;
+      if (stored && (!before || *before != node) && !is_expected(*stored, {node.host, node.port}, file))
+        return fmt::format("the unknown node '{}' reports that node '{}' has moved to {}:{}, so it may belong to a copy of this "
+                           "cluster. If the node has moved, update the cluster file of node {}",
+                           hello.getNode().cStr(), node.name, node.host, node.port, self().name);
+    }
+  return std::nullopt;
+}
+
 std::optional<std::string> hello_exchange::check_address(schema::Hello::Reader hello, const cluster& file) const {
   auto* stored = last_description(members_, hello.getId());
   if (!stored)
+    return check_moves(hello, file);
+  if (is_expected(*stored, address_of(hello), file))
     return std::nullopt;
   auto announced = to_string(address_of(hello)), expected = to_string(endpoint{stored->host, stored->port});
-  auto* listed = file.find(stored->name);
-  auto* known = known_->find(stored->id);
-  if (announced == expected || (listed && announced == to_string(listed->address)) || (known && known->was_at(address_of(hello))))
-    return std::nullopt;
   return fmt::format("a process at {0} claims to be node '{1}', which is expected at {2}, so it may run on a copy of that node's "
                      "data directory. If the node has moved, run synod-ctl set-address {1} {0}, or update the cluster file of "
                      "node {3}",
@@ -115,9 +135,11 @@ std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader h
   if (!sender && (hello.getId() == 0 || hello.getId() == self_ || latest().find(hello.getId())))
     return fmt::format("node '{}' has id {}, which is invalid or belongs to another node", hello.getNode().cStr(), hello.getId());
   if (auto reported = configurations_of(hello.getConfigurations());
-      !same
-      && (reported.empty()
-          || !(configuration_number_of(hello) > latest().number() ? follows(reported, members_) : follows(members_, reported))))
+      contradict(reported, members_)
+      || (!same
+          && (reported.empty()
+              || !(configuration_number_of(hello) > latest().number() ? follows(reported, members_)
+                                                                      : follows(members_, reported)))))
     return fmt::format(
       "the nodes belong to different clusters: local configuration {} conflicts with the peer's configuration {}",
       latest().number(), configuration_number_of(hello));

@@ -41,8 +41,8 @@ public:
   /// Returns why this node refuses the sender, or `nullopt`.
   std::optional<std::string> check(schema::Hello::Reader hello) const;
 
-  /// Returns why a present or former member may be a clone, or `nullopt` if it announces its stored address, the one in `file`,
-  /// or the one of its last accepted start. A clone has the right token, so only its address distinguishes it.
+  /// Returns why the sender may belong to a copy of this cluster, or `nullopt`. A clone has the right token, so only its address
+  /// distinguishes it. A present or former member must announce its stored address, its previous one, or the one in `file`.
   std::optional<std::string> check_address(schema::Hello::Reader hello, const cluster& file) const;
 
   /// Returns a start or a record of this node that the sender knows and the data directory lacks, or `nullopt` if there is none.
@@ -55,6 +55,8 @@ public:
 private:
   message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal,
                               bool has_voted_as_copy = false) const;
+  bool is_expected(const member& stored, const endpoint& address, const cluster& file) const;
+  std::optional<std::string> check_moves(schema::Hello::Reader hello, const cluster& file) const;
   std::optional<std::string> check_members(schema::Hello::Reader hello) const;
   std::optional<std::string> check_directories(schema::Hello::Reader hello) const;
   const configuration& latest() const { return members_.latest(); }

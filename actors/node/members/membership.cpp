@@ -98,6 +98,14 @@ bool has_moved(const configurations& all, node_id node, const endpoint& runs_at)
   return stored && (stored->host != runs_at.host || stored->port != runs_at.port);
 }
 
+bool contradict(const configurations& first, const configurations& second) {
+  // Configuration 0 was not decided: each node takes it from its own cluster file.
+  for (auto number = first.empty() ? 0 : first.latest().number(); number > 0 && first.find(number); --number)
+    if (auto* other = second.find(number); other && *other != *first.find(number))
+      return true;
+  return false;
+}
+
 bool follows(const configurations& later, const configurations& earlier) {
   auto from = earlier.latest_from();
   if (later.first_slot() > from)

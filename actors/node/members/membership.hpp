@@ -93,6 +93,9 @@ const member* last_description(const configurations& all, node_id node);
 /// Returns whether a member with this id runs at another address than the stored one. Its directory may then be a copy.
 bool has_moved(const configurations& all, node_id node, const endpoint& runs_at);
 
+/// Returns whether the lists have different decided configurations with the same number.
+bool contradict(const configurations& first, const configurations& second);
+
 /// Returns whether `later` continues the history of `earlier`: it contains the latest configuration of `earlier`, or has already
 /// dropped it. Ignores addresses, because each node takes the initial ones from its own cluster file.
 bool follows(const configurations& later, const configurations& earlier);

@@ -108,6 +108,7 @@ private:
     uint64_t token = 0;           // identifies the peer's data directory; from its hello
     uint64_t start = 0;           // number of the peer's current start; from its hello
     uint64_t trusted_start = 0;   // a start of the peer whose address needs no check, because this node has reached it
+    node_id found_instead = 0;    // another node of the same name that the latest attempt has reached
     endpoint announced;           // the peer's address; from its hello
     cluster_version newest;       // the newest version that the peer supports; from its hello
     caf::strong_actor_ptr other;  // the peer's node actor; null while disconnected
@@ -204,7 +205,7 @@ private:
   std::optional<std::string> quorum_problem(const configuration& next, const node_set& reachable) const;
   std::optional<std::string> exposed_address(const configuration& next) const;
   std::vector<member> joiners_named(const std::string& name) const;
-  std::optional<configuration> earlier_removal(schema::Change::Reader requested) const;
+  std::optional<configuration> earlier_removal(const pending_change& pending) const;
   std::optional<std::string> missing_snapshots() const;
   uint64_t window() const { return static_cast<uint64_t>(config_->options_of("replica").number("window")); }
   std::optional<std::string> cannot_propose_now(const configuration& next) const;

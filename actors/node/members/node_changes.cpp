@@ -99,8 +99,21 @@ void node::propose(pending_change& pending) {
     pending.proposed = as_decided(members, *pending.requested, number);
     return pending.proposed ? await_decision(pending) : refuse(another_was_decided(number));
   }
-  if (pending.proposed = earlier_removal(*pending.requested); pending.proposed)
-    return await_decision(pending);
+  if (auto earlier = earlier_removal(pending)) {
+    auto* successor = members.latest().find(leaving_node(*pending.requested));
+    if (!successor || missing_snapshots()) {
+      pending.proposed = std::move(earlier);
+      return await_decision(pending);
+    }
+    // The operator may want to replace the successor too, so give a further node time to join.
+    auto has_waited = clock().now() - pending.started_at >= change_grace_period;
+    pending.outcome = has_waited ? schema::ChangeState::Outcome::DONE : schema::ChangeState::Outcome::WAITS;
+    pending.text = has_waited ? fmt::format("nothing was changed: node {} at {}:{} has already replaced its predecessor in "
+                                            "configuration {}, and is a working member",
+                                            successor->name, successor->host, successor->port, earlier->number())
+                              : fmt::format("checking whether another node named {} joins", successor->name);
+    return;
+  }
   auto performed = performed_.find(options_.self);
   if (!role("replica"))
     return refuse("this node has no replica: choose another node (--node)");
@@ -175,13 +188,15 @@ std::vector<member> node::joiners_named(const std::string& name) const {
 }
 
 /// Returns the configuration by which an earlier run of this command has removed the node, or `nullopt` if the command is new.
-std::optional<configuration> node::earlier_removal(schema::Change::Reader requested) const {
+std::optional<configuration> node::earlier_removal(const pending_change& pending) const {
+  auto requested = *pending.requested;
   auto& members = options_.members.all();
   auto name = leaving_node(requested);
   // A member of that name is the successor only if it works and no further successor waits.
   auto* present = members.latest().find(name);
   auto keeps_name = requested.isReplaceNode() && requested.getReplaceNode().getBy() == name.c_str();
-  if (name.empty() || (present && (!keeps_name || !reachable().contains(present->id) || !joiners_named(name).empty())))
+  if (name.empty()
+      || (present && (!keeps_name || !reachable(pending.started_at).contains(present->id) || !joiners_named(name).empty())))
     return std::nullopt;
   for (auto number = members.latest().number(); members.find(number); --number)
     if (auto decided = as_decided(members, requested, number))

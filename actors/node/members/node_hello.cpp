@@ -34,7 +34,7 @@ std::optional<endpoint> node::next_address(node_id other) {
     auto is_there = [&](auto& entry) { return entry.second.other && to_string(entry.second.announced) == to_string(address); };
     return address.port == 0 || std::any_of(links_.begin(), links_.end(), is_there);
   });
-  if (addresses.empty())
+  if (auto found = links_.find(link.found_instead); addresses.empty() || (found != links_.end() && found->second.other))
     return std::nullopt;
   link.uses_file_address = !link.uses_file_address && to_string(addresses.front()) != to_string(addresses.back());
   return link.uses_file_address ? addresses.front() : addresses.back();
@@ -148,6 +148,7 @@ void node::send_hello(node_id other, const node_actor& to, const message<schema:
 
 std::optional<std::string> node::check_reply(node_id other, const caf::strong_actor_ptr& from, schema::Hello::Reader hello) {
   auto& link = links_.at(other);
+  link.found_instead = hello.getId() == other ? 0 : hello.getId();
   if (hello.getId() != other) {
     if (hello.getNode() != link.name.c_str())
       return fmt::format("the address belongs to node '{}'", hello.getNode().cStr());

@@ -156,6 +156,8 @@ peer_identities::entries entries_of(schema::KnownNodes::Reader source, const con
   for (auto node : source.getNodes()) {
     std::string name = node.getNode().cStr();
     auto* named = node.getId() != 0 || members.empty() ? nullptr : members.latest().find(name);
+    if (named && named->token != 0 && named->token != node.getToken())
+      continue; // The entry belongs to an earlier node of that name.
     if (auto id = named ? named->id : node.getId(); id != 0)
       all[id] = {name,
                  node.getToken(),

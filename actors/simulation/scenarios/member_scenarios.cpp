@@ -45,6 +45,20 @@ void clone_of_running_node(scripted_cluster& cluster) {
   cluster.expect(a, "SET key value", "OK", 100ms);
 }
 
+// Nobody can distinguish this copy from a virtual machine that was restarted on another host.
+void copy_replaces_frozen_node(scripted_cluster& cluster) {
+  cluster.allow_lost_writes();
+  cluster.freeze(a);
+  cluster.wait(100ms);
+  auto copy = cluster.clone(a, clone_file::same);
+  cluster.wait(990ms);
+  cluster.check(contains(cluster.problems(copy), "not connected to b"), "the first process has a second to answer");
+  cluster.wait(100ms);
+  cluster.check(cluster.problems(copy).empty(), "the second process replaces the first");
+  cluster.host(a).pause(false);
+  cluster.wait_until("the first process exits", 2s, [&] { return !cluster.host(a).alive(); });
+}
+
 void clone_of_stopped_node(scripted_cluster& cluster) {
   cluster.kill(a);
   cluster.clone(a, clone_file::moved);
@@ -134,7 +148,7 @@ void lost_disk_is_replaced(scripted_cluster& cluster) {
   cluster.host(stray).destroy();
   cluster.wait(5s);
   cluster.ctl("replace-node c");
-  cluster.ctl("replace-node c", 1s); // The same command changes nothing.
+  cluster.ctl("replace-node c"); // The same command changes nothing.
   cluster.check(cluster.host(a).members().number() == 1, "there is one change");
   for (auto stopped : {a, new_c})
     cluster.kill(stopped);
@@ -177,6 +191,7 @@ constexpr scenario all[] = {
   {"staging-clone", "a cluster on copies of the data directories never meets the real one", staging_clone},
   {"clone-of-running-node", "a second process with a member's directory and address does not replace the first",
    clone_of_running_node},
+  {"copy-replaces-frozen-node", "a second process replaces a member that is silent for a second", copy_replaces_frozen_node},
   {"clone-of-stopped-node", "a copy at another address is refused, and the real node can return", clone_of_stopped_node},
   {"all-nodes-move", "nodes that have all moved find each other through their cluster files", all_nodes_move},
   {"older-copy-is-refused", "a node refuses an older copy on the evidence of a third node", older_copy_is_refused},

@@ -99,6 +99,20 @@ TEST_CASE_FIXTURE(fixture, "a node's address can change to a valid, unused addre
     has(ask([](schema::Change::Builder change) { change.initSetAddress().setNode("node-1"); }).refusal, "expected an address"));
 }
 
+TEST_CASE_FIXTURE(fixture, "a decided change is recognized although the earlier configuration has other addresses") {
+  auto request = [](const char* name) {
+    builder<schema::Change> built;
+    built->setRemoveNode(name);
+    return built.finish();
+  };
+  auto own_view = now.nodes();
+  own_view[0].host = "as-seen-from-here";
+  configurations members{configuration{4, own_view}};
+  members.add(change(now, *request("node-1"), {}).next, 300);
+  CHECK(as_decided(members, *request("node-1"), 5));
+  CHECK_FALSE(as_decided(members, *request("node-2"), 5));
+}
+
 TEST_CASE("the last acceptor cannot be removed") {
   configuration one{0, {{1, "a", "h", 1, {"acceptor"}, 0}, {2, "b", "h", 2, {"leader", "replica"}, 0}}};
   builder<schema::Change> request;

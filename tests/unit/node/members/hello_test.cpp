@@ -113,6 +113,26 @@ TEST_CASE("a member must announce its stored address or the one in the receiver'
   CHECK(has(a.subject->check_address(*clone.subject->opening(), *three_and_a_gateway()), "synod-ctl set-address b 127.0.0.1:9"));
 }
 
+TEST_CASE("a node that has joined a copy of the cluster is refused by the original") {
+  auto with_change = [](void (*edit)(std::vector<member>&)) {
+    auto config = three_and_a_gateway();
+    config->decided = config->members();
+    auto nodes = config->decided.latest().nodes();
+    edit(nodes);
+    config->decided.add({1, nodes}, 300);
+    config->nodes.push_back({"d", 78, {"127.0.0.2", 7304}, {}, {"acceptor"}});
+    return config;
+  };
+  auto staging = with_change([](auto& nodes) { nodes[1].host = "127.0.0.2"; });
+  side c{"c", 9}, d{"d", 11, staging}, changed_c{"c", 9, with_change([](auto&nodes) { nodes.erase(nodes.begin()); })};
+  CHECK(has(c.subject->check_address(*d.subject->opening(), *three_and_a_gateway()), "may belong to a copy of this cluster"));
+  CHECK(has(changed_c.refusal_for(d), "belong to different clusters"));
+  auto updated = three_and_a_gateway();
+  for (auto& node : updated->nodes)
+    node.address.host = "127.0.0.2";
+  CHECK_FALSE(c.subject->check_address(*d.subject->opening(), *updated));
+}
+
 TEST_CASE("a node with another cluster name, other members or an unlisted name is refused") {
   auto changed = [](void (*change)(cluster&)) {
     auto config = three_and_a_gateway();

@@ -204,20 +204,16 @@ TEST_CASE_FIXTURE(fixture, "a new identity is passed on to connected peers, and 
   CHECK_FALSE(last_peer_handle());
 }
 
-TEST_CASE_FIXTURE(fixture, "a second process replaces a connected one only if that one is silent for a second") {
+TEST_CASE_FIXTURE(fixture, "a connected process that fails the probe is notified when a second process replaces it") {
   other of_b{*this, "b", 7}, restarted{*this, "b", 7, 0, 2};
   connect(b, of_b);
   last_peer_handle();
   b->inbox.clear();
   probe second{in};
-  CHECK_FALSE(send_hello(second, restarted.hellos->opening()).first);
+  auto [reply, none] = send_hello(second, restarted.hellos->opening());
   CHECK(b->has<caf::get_atom>());
-  in.pass(std::chrono::milliseconds{990});
-  CHECK(role->count<peer>() == 0);
-  CHECK(tokens->find(config->find("b")->id)->seen.number == 1); // Evidence of the second start would stop the first process.
-  in.pass(std::chrono::milliseconds{20});
-  run_jobs();
-  CHECK(std::get<0>(second->take<message<schema::Hello>, handles>())->getRefusal().size() == 0);
+  REQUIRE(reply);
+  CHECK(reply->getRefusal().size() == 0);
   CHECK(has(std::get<0>(b->take<message<schema::Hello>, handles>())->getRefusal().cStr(), "another process"));
   CHECK(has(logged.str(), "lost connection to node b: it does not answer, and another process has connected as that node"));
 }

@@ -71,9 +71,11 @@ TEST_CASE_FIXTURE(fixture, "entries of a file without ids are assigned to the me
     list[i].setNode(i == 0 ? "b" : "removed");
     list[i].setToken(77);
   }
-  REQUIRE(!write_in_place(*files, "/data/nodes", old.finish().content()));
+  auto written = old.finish();
+  REQUIRE(!write_in_place(*files, "/data/nodes", written.content()));
   REQUIRE(!subject.open(*files, "/data", configurations{configuration{0, {{b, "b", "h", 1, {"acceptor"}}}}}));
   CHECK(subject.all() == peer_identities::entries{{b, {"b", 77}}});
+  CHECK(entries_of(*written, configurations{configuration{1, {{9, "b", "h", 1, {"acceptor"}, 1, 78}}}}).empty());
 }
 
 TEST_CASE("a history contains its own starts and records, but no later ones") {
