@@ -9,6 +9,7 @@ synod_sources(synod
   read_rounds.cpp
   replica.cpp
   replica_catch_up.cpp
+  replica_comparison.cpp
   replica_peers.cpp
   replica_reads.cpp
   replica_requests.cpp
@@ -16,5 +17,6 @@ synod_sources(synod
   replica_snapshots.cpp
   request_table.cpp
   sessions.cpp
+  state_comparison.cpp
 )
 add_subdirectory(snapshots)

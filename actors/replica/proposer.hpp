@@ -43,6 +43,7 @@ public:
     time_point now;
     node_id self = 0;                 ///< the node of this replica
     cluster_version version = {1, 1}; ///< of the batch
+    schema::Batch::Comparison comparison = schema::Batch::Comparison::NONE;
   };
 
   /// `requests` must outlive the proposer.

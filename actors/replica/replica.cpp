@@ -30,7 +30,9 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     followers_{clients_},
     snapshots_{environment_->files(), options_.snapshots, std::move(before.snapshots), environment_->random()},
     copy_{environment_->files(), {options_.snapshots.directory, options_.snapshots.origin, options_.snapshot_bytes_per_second}},
-    serving_{environment_->files(), options_.node, options_.snapshot_chunk_bytes} {}
+    serving_{environment_->files(), options_.node, options_.snapshot_chunk_bytes},
+    comparisons_{options_.compare_interval, clock().now()},
+    comparison_{std::move(before.comparison)} {}
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
@@ -63,8 +65,8 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::AskSnapshot>& request) { on_ask_snapshot(request); },
     [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
     [this](const message<schema::Raise>& raise) { on_raise(raise); },
-    [](const message<schema::Compare>&) {},
-    [](const message<schema::StateDigest>&) {},
+    [this](const message<schema::Compare>& request) { on_compare(request); },
+    [this](const message<schema::StateDigest>& report) { on_state_digest(report); },
     [](const io_completed& completion) { completion.then(completion.failure); },
     [this](wake_atom) {
       propose();
@@ -102,6 +104,8 @@ void replica::on_request(const request& request) {
   if (request->isCommands()
       && (request->getCommands().getOperations().getCount() == 0 || request->getCommands().getSession() == 0))
     return report_request(event_kind::ignored, request, "it has no commands or no session");
+  if (is_quarantined())
+    return turn_away(request, client);
   if (answer_if_performed(request, client))
     return;
   if (redirect_if_lagging(request, client))
@@ -134,11 +138,14 @@ void replica::propose() {
                                  options_.node};
   while (true) {
     current.version = versions_.next(execution_->state().version);
+    current.comparison = comparisons_.next(snapshots_.is_near(requests_.bytes()) && !replicas_.empty(), now);
     auto time_is_due = deadline && *deadline <= *log_time && proposer_.in_flight() == 0;
-    auto pvalue = proposer_.propose(current, time_is_due || versions_.is_raising());
+    auto pvalue = proposer_.propose(current, time_is_due || versions_.is_raising() || comparisons_.is_requested());
     if (!pvalue)
       break;
     versions_.forget_raise();
+    if (current.comparison != comparison_schedule::mark::NONE)
+      comparisons_.on_proposed(now);
     send_proposals({pvalue});
   }
   if (auto next = proposer_.next_proposal_time())
@@ -181,6 +188,8 @@ void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
   snapshots_.performed(decided.size_bytes());
+  if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
+    start_comparison(mark, now);
   auto skipped = followers_.next(decided.size_bytes(), now, [&](auto& size_byte, uint64_t ack_offset) {
     send(caf::actor_cast<follower_actor>(size_byte), decision_atom_v, decided, ack_offset);
   });

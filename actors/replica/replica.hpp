@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/catch_up.hpp"
 #include "synod/actors/replica/clients.hpp"
+#include "synod/actors/replica/comparison_schedule.hpp"
 #include "synod/actors/replica/decisions.hpp"
 #include "synod/actors/replica/execution.hpp"
 #include "synod/actors/replica/followers.hpp"
@@ -15,6 +16,7 @@
 #include "synod/actors/replica/snapshots/snapshot_copy.hpp"
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/replica/state_comparison.hpp"
 #include "synod/actors/replica/version_choice.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
@@ -50,6 +52,8 @@ namespace synod {
 ///     snapshots     snapshots          writes and keeps local snapshots (section 4.2); the format is in snapshot_file.hpp
 ///                   snapshot_copy      fetches a snapshot from another replica
 ///                   snapshot_serving   serves snapshots to other replicas and for backups
+///     comparing     comparison_schedule  marks the batches after which all replicas take a snapshot
+///                   state_comparison   compares the digests of those snapshots; quarantines a replica that differs
 ///     clients       clients            flow control for replies
 ///                   reply_packer       splits replies into messages
 ///                   followers          subscribers to decisions
@@ -63,6 +67,7 @@ namespace synod {
 ///     replica_reads.cpp      Query, AskHighest, Highest, Leased
 ///     replica_catch_up.cpp   Learn, Learned, DecideAgain
 ///     replica_snapshots.cpp  taking, serving, fetching and installing snapshots; Durable
+///     replica_comparison.cpp Compare, StateDigest
 ///     replica_peers.cpp      peers, acks, the timer, progress reports, status
 ///     replica_role.cpp       options, and recovery at the start
 ///
@@ -77,6 +82,7 @@ public:
     uint64_t snapshot_bytes_per_second;            ///< rate limit for fetching a snapshot
     size_t snapshot_chunk_bytes;                   ///< chunk size for serving a snapshot
     std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
+    std::chrono::milliseconds compare_interval{0}; ///< minimum time between routine comparisons; 0: none
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
@@ -87,6 +93,7 @@ public:
   struct recovered {
     std::unique_ptr<execution> performed;
     synod::snapshots::inventory snapshots;
+    state_comparison comparison = {};
   };
 
   replica(caf::actor_config& config, environment_ptr environment, recovered before, options opts);
@@ -108,6 +115,8 @@ public:
   }
   const synod::snapshots& snapshots() const { return snapshots_; }
   uint64_t max_unacknowledged_client_bytes() const { return clients_.max_unacknowledged_bytes(); }
+  bool is_quarantined() const { return comparison_.is_quarantined(); }
+  state_comparison::verdict verdict() const;
   const options& limits() const { return options_; }
 
 private:
@@ -125,7 +134,10 @@ private:
       return client_ != nullptr;
     }
     bool can_send() override { return self_.clients_.can_send_command_replies(client_); }
-    void send(builder<schema::CommandReplies>& part) override { self_.send_to_client(client_, part); }
+    void send(builder<schema::CommandReplies>& part) override {
+      if (!self_.is_quarantined())
+        self_.send_to_client(client_, part);
+    }
 
   private:
     replica& self_;
@@ -188,6 +200,8 @@ private:
   void send_requests();
   bool forward(const request& request);
   bool redirect_if_lagging(const request& request, const caf::strong_actor_ptr& client);
+  void redirect(const request& request, const caf::strong_actor_ptr& client);
+  void turn_away(const request& request, const caf::strong_actor_ptr& client);
   bool answer_if_performed(const request& request, const caf::strong_actor_ptr& client);
   void refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason);
   /// Builds the reply to an open request. `session` is 0 if the session table is full.
@@ -230,6 +244,18 @@ private:
   void dispose(replicated_state obsolete);
   slot_number first_needed_slot();
   void report_durable();
+
+  // -- comparing states
+
+  void on_compare(const message<schema::Compare>& request);
+  void start_comparison(comparison_schedule::mark mark, time_point now);
+  bool is_comparing() const { return snapshots_.taking() && snapshots_.last_started() == comparisons_.marked(); }
+  void set_digest(state_digest digest);
+  void on_state_digest(const message<schema::StateDigest>& report);
+  bool judge_state();
+  std::string differing_replicas() const;
+  void publish_digest();
+  void report_digest();
 
   // -- peers and timer
 
@@ -284,6 +310,11 @@ private:
   snapshot_serving serving_;
   backoff repeat_durable_{report_interval, report_interval};
   std::pair<slot_number, slot_number> reported_durable_; // at the last report: durable_below, slot of the fetched snapshot
+  comparison_schedule comparisons_;
+  state_comparison comparison_;
+  backoff repeat_digest_{report_interval, report_interval};
+  bool is_digest_stored_ = true;
+  slot_number logged_dispute_ = 0;
   log_clock log_clock_;
   full_disks full_;
   bool reported_full_ = false;                     // in the last event

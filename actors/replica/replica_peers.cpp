@@ -29,6 +29,9 @@ void replica::on_peer(const peer& change) {
     serve_reads();
   } else if (change.role == "replica" && change.node != options_.node) {
     replicas_.renew(change);
+    comparison_.forget(change.node); // The replica may have been repaired.
+    repeat_digest_ = {report_interval, report_interval};
+    report_digest();
     if (change.handle && active_ && change.node == active_->leader) // Requests on the old connection may be lost.
       resend_requests();
   }
@@ -105,6 +108,7 @@ void replica::on_tick() {
   take_snapshot();
   fetch_snapshot();
   report_durable();
+  report_digest();
   report_full_disks();
 }
 
@@ -159,6 +163,8 @@ message<schema::RoleStatus> replica::status() const {
   auto number = [](uint64_t value) { return static_cast<int64_t>(value); };
   auto performed = execution_->commands_performed();
   auto collisions = proposer_.collisions();
+  auto yes_or_no = [](bool holds) { return std::string{holds ? "yes" : "no"}; };
+  auto& digest = comparison_.own();
   auto in_use = execution_->state().version, newest = execution_->state().newest_version();
   return role_status("replica",
                      {{"slot_in", number(proposer_.slot_in())},
@@ -176,7 +182,7 @@ message<schema::RoleStatus> replica::status() const {
                       {"commands failed", number(execution_->state().commands_failed)},
                       {"slot collisions", number(collisions)},
                       {"collisions per 10000 commands", performed ? number(collisions * 10000 / performed) : int64_t{0}},
-                      {"refuses writes", std::string{full_.refuses_writes(clock().now()) ? "yes" : "no"}},
+                      {"refuses writes", yes_or_no(full_.refuses_writes(clock().now()))},
                       {"sessions", number(execution_->sessions().size())},
                       {"requests waiting", number(requests_.queued())},
                       {"outstanding bytes", number(requests_.client_bytes())},
@@ -193,6 +199,14 @@ message<schema::RoleStatus> replica::status() const {
                       {"snapshot bytes fetched", number(copy_.fetched_bytes())},
                       {"snapshot bytes to fetch", number(copy_.bytes())},
                       {"repeated snapshot installs", number(copy_.repeated_installs())},
+                      {"comparison slot", number(std::max(comparisons_.marked(), digest.slot_out))},
+                      {"comparing", yes_or_no(is_comparing())},
+                      {"digest slot", number(digest.slot_out)},
+                      {"digest", digest.slot_out != 0 ? fmt::format("{:016x}", digest.hash) : "-"},
+                      {"digest format", fmt::format("{}.{}", digest.format >> 32, digest.format & UINT32_MAX)},
+                      {"differs from", differing_replicas()},
+                      {"disputed", yes_or_no(verdict() == state_comparison::verdict::disputed)},
+                      {"quarantined", yes_or_no(is_quarantined())},
                       {"decision time us", proposer_.decision_time().count()},
                       {"log time", execution_->state().log_time}});
 }

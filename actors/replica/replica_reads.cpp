@@ -24,6 +24,8 @@ void replica::on_query(const message<schema::Query>& query) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
+  if (is_quarantined()) // After a refusal, the client would not try another replica.
+    return events_.ignored("Query", "this replica is quarantined", {{"number", query->getNumber()}});
   if (query->getOperations().getCount() > max_operations)
     return refuse_query(query->getNumber(), client, "it has too many operations");
   if (!reads_.add(query, client))
@@ -101,6 +103,10 @@ void replica::serve_reads() {
 }
 
 void replica::answer(read_rounds::read query) {
+  if (is_quarantined()) {
+    events_.ignored("Query", "this replica is quarantined", {{"number", query.content->getNumber()}});
+    return reads_.done(query);
+  }
   query_sink sink{*this, query};
   query.first = execution_->answer(*query.content, query.first, sink);
   query.first < query.content->getOperations().getCount() ? hold(std::move(query)) : reads_.done(query);

@@ -69,11 +69,23 @@ bool replica::redirect_if_lagging(const request& request, const caf::strong_acto
   auto lags = copy_.wanted() || copy_.catching_up() || catch_up_.is_lagging(clock().now());
   if (!request->isOpen() || replicas_.empty() || !lags)
     return false;
+  redirect(request, client);
+  return true;
+}
+
+void replica::redirect(const request& request, const caf::strong_actor_ptr& client) {
   builder<schema::Opened> reply;
   reply->setNumber(request->getOpen().getNumber());
   reply->setLagging();
   send(caf::actor_cast<client_actor>(client), reply.finish());
-  return true;
+}
+
+/// Makes the client of a quarantined replica use another one.
+void replica::turn_away(const request& request, const caf::strong_actor_ptr& client) {
+  if (!request->isOpen())
+    return refuse(request, client, "this replica is quarantined");
+  report_request(event_kind::refused, request, "this replica is quarantined");
+  redirect(request, client);
 }
 
 message<schema::Opened> replica::opened_reply(uint64_t number, uint64_t session) {

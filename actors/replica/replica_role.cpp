@@ -1,5 +1,6 @@
 #include "synod/actors/replica/replica_role.hpp"
 
+#include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/spdlog.h>
@@ -24,8 +25,34 @@ replica::options replica_options(const role_context& context) {
           [here = std::weak_ptr{context.environment}, lifetime = own.duration("session-lifetime"),
            members = config.initial_members(), window = static_cast<uint64_t>(own.number("window"))] {
             return replicated_state{here.lock()->make_state_machine(), session_table{lifetime.count()}, 0, 1, members, window};
-          }};
+          },
+          own.duration("compare-interval")};
 }
+
+namespace {
+
+/// The stored digest describes the state in the replica's snapshots. An operator who removes them therefore ends a quarantine.
+caf::expected<state_comparison> restored_comparison(environment& here, const std::filesystem::path& directory,
+                                                    bool has_snapshots) {
+  auto stored = read_comparison(here.files(), directory);
+  if (!stored && stored.error() != caf::sec::invalid_argument)
+    return stored;
+  if (!stored) {
+    here.log().error("replica: {}; run synod-ctl compare-states", text_of(stored.error()));
+    return state_comparison{};
+  }
+  if (stored->own().slot_out != 0 && !has_snapshots) {
+    stored = state_comparison{};
+    if (auto failure = write_in_place(here.files(), digest_path(directory), stored->report(0).content()))
+      return failure;
+  }
+  if (stored->is_quarantined())
+    here.log().error("replica: is quarantined and serves no clients, because its state differs from that of a majority; the "
+                     "runbook has the repair");
+  return stored;
+}
+
+} // namespace
 
 caf::expected<restored_snapshots> restored_state(const role_context& context, const replica::options& options) {
   auto& here = *context.environment;
@@ -65,6 +92,14 @@ void verify_snapshots(const stored_context& stored) {
                                                + std::to_string(found->slot_out)}
                         : finding{"replica", text_of(found.error()), true});
   }
+  if (auto comparison = read_comparison(stored.files, directory); !comparison)
+    stored.report({"replica", text_of(comparison.error()), true});
+  else if (comparison->is_quarantined()
+           && std::any_of(names->begin(), names->end(), [](auto& name) { return snapshot_slot(name).has_value(); }))
+    stored.report({"replica",
+                   "is quarantined: its state before slot " + std::to_string(comparison->own().slot_out)
+                     + " differed from that of a majority",
+                   true});
 }
 
 /// Writes the backup's state as a snapshot of the new cluster.
@@ -94,6 +129,8 @@ role_definition replica_role() {
            {"session-lifetime", kind::duration, "1h", "idle time after which a session expires", 1000},
            {"snapshot-after", kind::bytes, "64MiB",
             "decided bytes between snapshots; at least a quarter of the last snapshot's size", 4096},
+           {"compare-interval", kind::duration, "10min",
+            "minimum time between snapshots at which the replicas compare their states; 0 means only on request"},
            {"snapshot-rate", kind::bytes, "64MiB", "maximum bytes per second when fetching a snapshot", 64 << 10},
            {"snapshot-chunk", kind::bytes, "256KiB", "chunk size when sending a snapshot to another replica", 1024,
             snapshot_serving::max_chunk_bytes}},
@@ -102,9 +139,14 @@ role_definition replica_role() {
             auto before = restored_state(context, options);
             if (!before)
               return before.error();
+            auto comparison = restored_comparison(*context.environment, options.snapshots.directory, !before->found.kept.empty());
+            if (!comparison)
+              return comparison.error();
             return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
               context.environment,
-              replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)}, options));
+              replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found),
+                                 std::move(*comparison)},
+              options));
           },
           [](const cluster& config) -> std::optional<std::string> {
             auto& own = config.options_of("replica");

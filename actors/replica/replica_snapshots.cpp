@@ -21,6 +21,8 @@ void replica::submit(disk_work work, std::function<void(const caf::error&)> then
 
 /// Starts a snapshot if one is due, and submits the next disk job.
 void replica::take_snapshot() {
+  if (is_quarantined())
+    return; // The snapshots stay as they are, because the operator may find that this replica was the correct one.
   auto now = clock().now();
   snapshots_.expire_pins(now);
   if (snapshots_.due(slot_out(), now)) {
@@ -39,6 +41,8 @@ void replica::take_snapshot() {
         environment_->log().error("replica: {}", text_of(problem));
       if (snapshots_.taken() > taken_before)
         events_.changed("done with its snapshot", "the file is synced", {{"durable_below", snapshots_.durable_below()}});
+      if (snapshots_.taken() > taken_before && snapshots_.last_started() == comparisons_.marked())
+        set_digest(snapshots_.last_digest());
       report_durable();
       take_snapshot();
     });
@@ -59,7 +63,7 @@ slot_number replica::first_needed_slot() {
 /// `first_needed_slot` on.
 void replica::report_durable() {
   auto now = clock().now();
-  auto below = snapshots_.durable_below();
+  auto below = is_quarantined() ? 1 : snapshots_.durable_below(); // A wrong state must not count as a copy of the log.
   auto keep_from = first_needed_slot();
   if (reported_durable_ == std::pair{below, copy_.slot_out()} && !repeat_durable_.due(now))
     return;
@@ -69,7 +73,7 @@ void replica::report_durable() {
   durable->setNode(options_.node);
   if (!execution_->members().empty())
     write(execution_->members(), durable->initConfigurations());
-  if (auto* latest = snapshots_.latest())
+  if (auto* latest = snapshots_.latest(); latest && !is_quarantined())
     durable->setLatest(latest->slot_out);
   durable->setBelow(below);
   durable->setKeepFrom(keep_from);
@@ -87,6 +91,10 @@ void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
   auto& from = current_sender();
   if (!from)
     return events_.ignored("AskSnapshot", "it has no sender");
+  if (is_quarantined()) {
+    events_.refused("AskSnapshot", "this replica is quarantined");
+    return send(caf::actor_cast<replica_actor>(from), serving_.empty_reply());
+  }
   auto* latest = snapshots_.latest();
   if (slot_out() > request->getAbove() && (!latest || latest->slot_out <= request->getAbove()))
     snapshots_.want(request->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
@@ -94,7 +102,8 @@ void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
     return submit(std::move(*work), [this, from](auto& failure) {
       if (failure)
         events_.refused("AskSnapshot", "the snapshot file cannot be read");
-      send(caf::actor_cast<replica_actor>(from), serving_.done(from, failure));
+      auto chunk = serving_.done(from, failure);
+      send(caf::actor_cast<replica_actor>(from), is_quarantined() ? serving_.empty_reply() : chunk);
     });
   if (serving_.is_reading_for(from))
     return events_.ignored("AskSnapshot", "a chunk is already being read for this sender", {{"offset", request->getOffset()}});
@@ -107,7 +116,7 @@ void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
 /// Requests the next snapshot chunk, if the replica can catch up only with a snapshot.
 void replica::fetch_snapshot() {
   auto was_wanted = copy_.wanted();
-  if (catch_up_.needs_snapshot(slot_out()))
+  if (catch_up_.needs_snapshot(slot_out()) && !is_quarantined())
     copy_.want(slot_out());
   else if (copy_.wanted())
     copy_.give_up();
@@ -168,6 +177,8 @@ void replica::on_copied(const caf::error& failure) {
 
 /// Replaces the state by a fetched one, unless the replica has passed that state in the meantime (R4).
 void replica::install(snapshot_copy::restored fetched) {
+  if (is_quarantined()) // The fetch has started before the quarantine.
+    return dispose(std::move(fetched.state));
   auto now = clock().now();
   snapshots_.add(fetched.info);
   if (fetched.state.slot_out <= slot_out()) {
@@ -181,6 +192,8 @@ void replica::install(snapshot_copy::restored fetched) {
   snapshots_.give_up(now); // A snapshot in progress refers to the old state.
   copy_.installed();
   dispose(execution_->install(std::move(fetched.state)));
+  if (comparison_.own().slot_out != 0)
+    set_digest({});
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
   log_clock_.on_log_time(execution_->state().log_time, now);

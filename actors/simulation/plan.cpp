@@ -43,6 +43,7 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"rollback", "a host temporarily starts with an older copy of its data directory"},
     {"clone", "copies of data directories run on other hosts, as a second cluster or with the real peers' addresses"},
     {"reused-name", "with members: a new node gets the name of a lost or removed one"},
+    {"releases", "nodes change between two releases of the state machine, and an operator raises the version"},
   }};
   return all;
 }
@@ -138,6 +139,7 @@ std::string write_cluster(random_stream& random, const plan& plan, const std::ve
   add_option("snapshot-after", snapshots.of<int>({4, 16, 64, 65536}), "KiB");
   add_option("snapshot-rate", snapshots.of<int>({64, 1024, 65536}), "KiB");
   add_option("snapshot-chunk", snapshots.of<int>({1, 4, 256}), "KiB");
+  add_option("compare-interval", snapshots.of<int>({0, 200, 2000, 600'000}), "ms");
   text += "\n[leader]\n";
   add_option("ping-interval", duel ? 20 : 100, "ms");
   add_option("min-timeout", duel ? random.between(40, 100) : 500, "ms");
@@ -243,6 +245,10 @@ plan draw(const run_options& options, const registry& known) {
     plan.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
     plan.faults.reset(static_cast<size_t>(fault::rollback));  // A node that has just joined cannot recognize an older copy.
   }
+  if (options.user_workload) // The user's checks expect their own state machine.
+    plan.faults.reset(static_cast<size_t>(fault::releases));
+  if (plan.has(fault::releases))
+    plan.first_release.emplace();
   plan.clones = plan.has(fault::clone) ? 3 : 0;
   if (options.user_workload)
     for (auto& role : options.user_workload->roles)

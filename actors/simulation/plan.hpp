@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/simulation/random.hpp"
+#include "synod/actors/simulation/workloads/orders.hpp"
 
 #include <algorithm>
 #include <array>
@@ -48,9 +49,10 @@ enum class fault : uint8_t {
   rollback,    ///< a host temporarily starts with an older copy of its data directory
   clone,       ///< copies of data directories run on other hosts
   reused_name, ///< with `members`: a new node gets the name of a lost or removed one
+  releases,    ///< nodes change between two releases of the state machine, and an operator raises the version
 };
 
-constexpr size_t fault_count = 24;
+constexpr size_t fault_count = 25;
 using fault_set = std::bitset<fault_count>;
 
 struct fault_description {
@@ -97,6 +99,8 @@ struct plan {
   /// Nodes that are exempt from faults, as are the links between them. They include a majority of the acceptors, a leader and a
   /// replica. May be empty.
   std::vector<uint32_t> spared;
+  /// If set, the state machine has the commands of orders.hpp, and all hosts start with this release.
+  std::optional<orders_release> first_release;
   unsigned clients = 0;
   duration latency{0};
   duration jitter{0};

@@ -14,6 +14,7 @@ add_executable(synod-ctl)
 synod_sources(synod-ctl
   backup.cpp
   changes.cpp
+  compare.cpp
   main.cpp
   node_connection.cpp
   restore.cpp

@@ -170,10 +170,11 @@ private:
   uint64_t bytes_per_second_;
 };
 
-/// Returns the reachable nodes that have a replica. The active leader's node is last.
+/// Returns the reachable nodes that have a replica which is not quarantined. The active leader's node is last.
 std::vector<node_report> sources(const cluster& file, const std::string& only) {
   auto found = ask_nodes(file, only);
-  std::erase_if(found, [](auto& report) { return !role_of(report, "replica"); });
+  std::erase_if(found,
+                [](auto& report) { return !role_of(report, "replica") || text_of(report, "replica", "quarantined") == "yes"; });
   std::stable_partition(found.begin(), found.end(), [](auto& report) { return text_of(report, "leader", "state") != "active"; });
   return found;
 }
@@ -264,7 +265,7 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     return bad_arguments("unknown node '" + only + "'");
   if (from.empty())
     return failure(only.empty() ? "no node with a replica is reachable; check the addresses in the cluster file"
-                                : "node " + only + " is unreachable or has no replica");
+                                : "node " + only + " is unreachable, or its replica is missing or quarantined");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
   auto suffix = fmt::format(".{:016x}", random_number()); // Concurrent backups use different temporary files.
   std::string problems;

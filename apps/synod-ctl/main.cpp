@@ -1,6 +1,7 @@
 // synod-ctl: inspects a cluster and its data directories, makes and restores backups, and changes the members.
 #include "backup.hpp"
 #include "changes.hpp"
+#include "compare.hpp"
 #include "explain.hpp"
 #include "restore.hpp"
 #include "secrets.hpp"
@@ -119,6 +120,8 @@ int run(int argc, char** argv) {
   explain->add_option("SLOT", slot, "The slot's number")
     ->required()
     ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT")); // CLI11 reads -1 as UINT64_MAX.
+  auto* compare = app.add_subcommand("compare-states", "Makes all replicas take a snapshot at the same slot, and compares their "
+                                                       "states; exits with 1 if they differ or a replica is missing");
   auto* verify =
     app.add_subcommand("verify", "Checks the data directory of a stopped node, or a backup, for damage; changes nothing");
   verify->add_option("DIR", directory, "The data directory or the backup file")->required();
@@ -163,7 +166,8 @@ int run(int argc, char** argv) {
   bool own_password = false;
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
-  for (auto* subcommand : {status, explain, verify, backup, restore, add, remove, replace, move, lead, raise, secret, hash})
+  for (auto* subcommand :
+       {status, explain, compare, verify, backup, restore, add, remove, replace, move, lead, raise, secret, hash})
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
@@ -195,6 +199,9 @@ int run(int argc, char** argv) {
     return show_status(*config, node, json);
   if (explain->parsed())
     return show_slot(*config, node, slot, json);
+  if (compare->parsed())
+    return node.empty() ? synod::ctl::compare_states(*config, json)
+                        : synod::bad_arguments("compare-states always compares all replicas: omit --node");
   if (lead->parsed())
     return synod::ctl::move_leader(*config, name, json);
   synod::builder<synod::schema::Change> change{1024};

@@ -312,6 +312,17 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
     if (auto newest = version_of(node_status, "newest "); newest.is_set() && !newest.includes(version_in_use(reports)))
       report("release-too-old", fmt::format("node {} supports up to version {}, but version {} is in use; upgrade that node",
                                             name, to_string(newest), to_string(version_in_use(reports))));
+    if (auto slot = cell(number_of(node_status, "replica", "digest slot"));
+        text_of(node_status, "replica", "quarantined") == "yes")
+      report("replica-quarantined",
+             fmt::format("the replica of node {} serves no clients, because its state before slot {} differs from that of a "
+                         "majority; repair it as the runbook describes",
+                         name, slot));
+    else if (text_of(node_status, "replica", "disputed") == "yes")
+      report("states-differ",
+             fmt::format("the state of node {} before slot {} differs from that of node {}, and no state has a majority, so "
+                         "clients may get different replies; see the runbook",
+                         name, slot, cell(text_of(node_status, "replica", "differs from"))));
     if (auto count = number_of(node_status, "replica", "repeated snapshot installs"); count && *count >= 3)
       report("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots without catching up; raise "
                                               "snapshot-rate of [replica], or spare-limit of [acceptor]",

@@ -10,7 +10,8 @@ target_precompile_headers(orders-node REUSE_FROM synod_messages)
 # These tests run in parallel, each on its own ports. The slowest ones start first.
 add_test(NAME end-to-end-soak COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/../soak/run --minutes=1)
 set(end_to_end identity rejoin backup survivors old_copies lost_cache network members bench clients threads bad_input faults full_disks leases readme simulator
-  links secret_change logins certificates floods service failovers placement clocks differential unauthenticated snapshots large_replies inspection upgrades)
+  links secret_change logins certificates floods service failovers placement clocks differential unauthenticated snapshots large_replies inspection upgrades
+  different_states)
 foreach(test ${end_to_end})
   add_test(NAME end-to-end-${test} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
 endforeach()

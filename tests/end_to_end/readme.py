@@ -103,12 +103,13 @@ def application_examples(folder):
 
 def backup_and_disaster(folder):
     restore, start = blocks(BACKUP, "After losing a majority of disks")[0].splitlines()
+    compare, repair = blocks(RUNBOOK, "Replicas that differ")
     # Node c may have connected late and missed slots. The page then advises --past-gaps.
     accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
     output = run(folder, *blocks(OPERATIONS, "Starting nodes"), accepted, *blocks(RUNBOOK, "Runbook"),
-                 *blocks(UPGRADES, "Raising the version"),
+                 *blocks(UPGRADES, "Raising the version"), compare,
                  *blocks(BACKUP, "Backup and restore"), STOP_NODES, *blocks(RUNBOOK, "Older copies of several nodes"),
-                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES)
+                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES, repair)
     check("\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output)
     check(sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node")
 

@@ -22,6 +22,7 @@ def install(cluster, release, *names):
         cluster.start(name)
         cluster.wait_for_service([name])
         wait_until(lambda: not cluster.problems(), "status has no problem")
+        change(cluster, "compare-states")
 
 
 def reply(cluster, name, *command):

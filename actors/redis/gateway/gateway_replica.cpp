@@ -98,9 +98,15 @@ void gateway::poll_replica_status(time_point now) {
   status_requested_ = now;
   request(replicas_.current(), interval, status_atom_v)
     .then(
-      [this](const message<schema::RoleStatus>& status) {
+      [this, asked = replicas_.node()](const message<schema::RoleStatus>& status) {
         leader_ = text_in(*status, "active leader");
         slots_behind_ = number_in(*status, "missing slots");
+        // Otherwise reads would wait for request-timeout, because such a replica ignores them.
+        if (text_in(*status, "quarantined") == "yes" && replicas_.current() && replicas_.node() == asked
+            && replicas_.size() > 1) {
+          leave_replica("the replica is quarantined", clock().now());
+          flush();
+        }
       },
       [this](const caf::error&) { events_.ignored("failed status request", "the request is repeated every second"); });
 }

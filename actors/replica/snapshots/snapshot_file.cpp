@@ -323,6 +323,7 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
 state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token)
   : slot_out_{state.slot_out},
     token_{token},
+    format_{uint64_t{snapshot_format_version} << 32 | state.machine->snapshot_format()},
     machine_{state.machine->begin_snapshot()},
     sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)} {
   write_head(*head_, {origin, token_, slot_out_, state.log_time, state.sessions.expired_at(), state.members,
@@ -375,6 +376,7 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
   auto list = body->initSessions(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     auto& [id, session] = batch[i];
+    sessions_digest_ += hash_for_digest(std::to_string(session.next_cid), id); // A sum, because the order varies.
     list[i].setId(id);
     list[i].setNumber(session.number);
     list[i].setNextCid(session.next_cid);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/execution.hpp"
+#include "synod/actors/replica/state_comparison.hpp"
 #include "synod/actors/role/internal/record.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/messages/snapshot.capnp.h"
@@ -81,6 +82,8 @@ public:
   log_token token() const { return token_; }
   /// Returns the memory that the state machine retains only for this snapshot.
   size_t held_bytes() const { return machine_->held_bytes(); }
+  /// Returns the digest of the state machine and of each session's next cid. Valid after `next` has reached the end.
+  state_digest digest() const { return {slot_out_, format_, machine_->digest() + sessions_digest_}; }
 
 private:
   template <class S>
@@ -93,12 +96,14 @@ private:
 
   slot_number slot_out_;
   log_token token_;
+  uint64_t format_;
   builder<schema::SnapshotHead> head_;
   std::unique_ptr<snapshot_source> machine_;
   std::unique_ptr<session_table::snapshot_view> sessions_;
   part next_ = part::head;
   record_number sequence_ = 0;
   uint64_t sessions_written_ = 0;
+  uint64_t sessions_digest_ = 0;
 };
 
 } // namespace synod

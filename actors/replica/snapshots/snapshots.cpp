@@ -7,26 +7,19 @@
 
 namespace synod {
 
-namespace {
-
-constexpr std::chrono::milliseconds first_snapshot_pause{1000}; // until a failed snapshot is retried
-constexpr std::chrono::milliseconds last_snapshot_pause{60'000};
-
-} // namespace
-
 snapshots::snapshots(disk& files, options opts, inventory existing, uint64_t seed)
   : files_{files},
     options_{std::move(opts)},
     random_{static_cast<std::minstd_rand::result_type>(seed)},
     kept_{std::move(existing.kept)},
-    retry_{first_snapshot_pause, last_snapshot_pause},
+    retry_{first_pause, last_pause},
     refused_{std::move(existing.refused)} {
   set_threshold();
   retire_old();
 }
 
 void snapshots::set_threshold() {
-  auto min_bytes = std::max<uint64_t>(options_.after_bytes, kept_.empty() ? 0 : kept_.back().bytes / 4);
+  auto min_bytes = min_threshold_bytes();
   threshold_bytes_ = min_bytes + std::uniform_int_distribution<uint64_t>{0, min_bytes / 4}(random_);
 }
 
@@ -101,6 +94,7 @@ caf::error snapshots::done(const caf::error& failure, time_point now) {
   }
   if (what != work::finish)
     return caf::none;
+  last_digest_ = source_->digest();
   source_.reset();
   file_.reset();
   retry_.reset();

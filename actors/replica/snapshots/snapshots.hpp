@@ -50,6 +50,14 @@ public:
   void performed(uint64_t bytes) { since_bytes_ += bytes; }
   /// Requests a snapshot at `slot_out` or later, regardless of the bytes performed.
   void want(slot_number slot_out) { wanted_ = std::max(wanted_, slot_out); }
+  /// Makes a snapshot due at once, and aborts the one in progress. `slot_out` is the replica's present one.
+  void restart_at(slot_number slot_out, time_point now) {
+    give_up(now);
+    retry_ = {first_pause, last_pause};
+    want(slot_out);
+  }
+  /// Returns whether a snapshot may be due on some replica once `pending_bytes` more are performed. Errs on the early side.
+  bool is_near(uint64_t pending_bytes) const { return !source_ && since_bytes_ + pending_bytes >= min_threshold_bytes() / 8 * 7; }
   /// Returns whether a snapshot should start now.
   bool due(slot_number slot_out, time_point now) const {
     auto newest = kept_.empty() ? 0 : kept_.back().slot_out;
@@ -58,6 +66,10 @@ public:
   }
   void begin(std::unique_ptr<state_snapshot> content);
   bool taking() const { return source_ != nullptr; }
+  /// Returns the slot_out of the snapshot that was started last.
+  slot_number last_started() const { return in_progress_.slot_out; }
+  /// Returns the digest of the snapshot that was completed last.
+  const state_digest& last_digest() const { return last_digest_; }
   /// Returns true if the disk is too slow. `held_bytes` then exceeds the largest of `held_limit_bytes`, a third of the last
   /// snapshot, and a third of the current one.
   bool exceeds_memory_limit() const;
@@ -97,6 +109,9 @@ public:
   std::chrono::microseconds max_stall() const { return max_stall_; }
 
 private:
+  static constexpr std::chrono::milliseconds first_pause{1000}; // until a failed snapshot is retried
+  static constexpr std::chrono::milliseconds last_pause{60'000};
+
   /// Files that wait for removal.
   struct obsolete_files {
     std::vector<std::filesystem::path> files;
@@ -104,6 +119,9 @@ private:
     bool empty() const { return files.empty() && unfinished.empty(); }
   };
 
+  uint64_t min_threshold_bytes() const {
+    return std::max<uint64_t>(options_.after_bytes, kept_.empty() ? 0 : kept_.back().bytes / 4);
+  }
   void set_threshold();
   void retire_old();
   disk_work remove_obsolete();
@@ -121,6 +139,7 @@ private:
   bool has_failed_ = false;
   uint64_t count_ = 0;
   std::chrono::microseconds max_stall_{0};
+  state_digest last_digest_;
 
   std::unique_ptr<state_snapshot> source_;
   snapshot_info in_progress_;             // describes the file that is being written

@@ -157,6 +157,8 @@ void invariants::check_replica(uint32_t node) {
       fail("R4", fmt::format("replica {} went back from slot_out {} to {}", name(node), view.slot_out, role.slot_out()));
     view.slot_out = role.slot_out();
     trace_.record(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
+    if (role.is_quarantined() || role.verdict() == state_comparison::verdict::disputed)
+      fail("one state", fmt::format("replica {} reports that its state differs from that of another replica", name(node)));
     if (view.next_slot != view.slot_out)
       fail("R3", fmt::format("replica {} has slot_out {}, but performed the slots below {}", name(node), view.slot_out,
                              view.next_slot));

@@ -55,8 +55,9 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   auto batch = chosen->getValue();
   log_time_ = std::max(log_time_, batch.getTime());
   current_ = {slot, log_time_, 0, 0};
-  if (batch.getMachineVersion() > machine_->version_in_use())
-    machine_->use_version(batch.getMachineVersion());
+  version_ = cluster_version::higher(version_, cluster_version::of(batch));
+  if (version_.machine > machine_->version_in_use())
+    machine_->use_version(version_.machine);
   machine_->begin_batch(log_time_, slot);
   evaluate_open_reads();
   expire_sessions();
@@ -155,6 +156,8 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
 }
 
 void reference::apply(arguments command, reply result, uint64_t& sum) {
+  if (auto* spec = commands_.find(command[0]); spec && spec->since > machine_->version_in_use())
+    return result.error(unknown_command_error(command[0]));
   current_.add(command);
   sum = add_to_sum(sum, command);
   auto taken = result.taken();

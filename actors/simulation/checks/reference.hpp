@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/sessions.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/actors/simulation/random.hpp"
 #include "synod/messages/roles.hpp"
@@ -122,6 +123,8 @@ public:
   /// Returns all decided configurations, keyed by the first slot to which each applies.
   const std::map<slot_number, configuration>& members() const { return members_; }
 
+  /// Returns the highest version of any chosen batch.
+  cluster_version version() const { return version_; }
   size_t sessions() const { return sessions_.size(); }
   uint64_t commands_failed() const { return commands_failed_; }
   const state_machine& machine() const { return *machine_; }
@@ -143,6 +146,8 @@ private:
   void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const;
 
   std::unique_ptr<state_machine> machine_;
+  command_table<> commands_{machine_->commands()};
+  cluster_version version_;
   int64_t session_lifetime_ms_;
   std::map<slot_number, configuration> members_; // by first slot
   uint64_t window_;

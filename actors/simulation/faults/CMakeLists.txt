@@ -4,4 +4,5 @@ synod_sources(synod_simulation
   nemesis.cpp
   nemesis_copies.cpp
   nemesis_members.cpp
+  upgrades.cpp
 )

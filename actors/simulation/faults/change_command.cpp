@@ -25,6 +25,8 @@ message<schema::Change> change_of(const std::string& words) {
     request->initSetAddress().setNode(name);
     request->getSetAddress().setHost("127.0.0.1");
     request->getSetAddress().setPort(static_cast<uint16_t>(std::stoi(argument)));
+  } else if (verb == "raise-version") {
+    request->setRaiseVersion();
   } else {
     throw std::invalid_argument{"unknown command: " + words};
   }

@@ -11,8 +11,8 @@ class change_command : public std::enable_shared_from_this<change_command> {
 public:
   using outcome_type = schema::ChangeState::Outcome;
 
-  /// Starts "add-node NAME", "remove-node NAME", "replace-node NAME [BY]" or "set-address NAME PORT". Asks `first` if it is not
-  /// null. Calls `on_done` as soon as synod-ctl would exit with status 0.
+  /// Starts "add-node NAME", "remove-node NAME", "replace-node NAME [BY]", "set-address NAME PORT" or "raise-version". Asks
+  /// `first` if it is not null. Calls `on_done` as soon as synod-ctl would exit with status 0.
   static std::shared_ptr<change_command> run(run_context& context, const std::string& words, simulated_host* first = nullptr,
                                              std::function<void()> on_done = {});
 

@@ -3,6 +3,7 @@
 namespace synod::simulation {
 
 void start_clone(simulated_host& clone, simulated_host& original, clone_file kind) {
+  clone.installed = original.installed;
   auto file = *original.file();
   for (auto& node : file.nodes)
     if (kind == clone_file::staging || (kind == clone_file::moved && node.name == original.node_name()))

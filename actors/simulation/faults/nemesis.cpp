@@ -37,6 +37,7 @@ void nemesis::start() {
   start_host_faults();
   start_membership_changes();
   start_copies();
+  start_upgrades();
 }
 
 void nemesis::stop() {
@@ -44,6 +45,8 @@ void nemesis::stop() {
   context_.tracer.record(context_.time.now(), "FAULTS STOP");
   end_rollback();
   stop_clones();
+  if (upgrades_)
+    upgrades_->stop();
   for (auto& [from, to] : std::exchange(cuts_, {}))
     context_.net->repair(from, to);
   for (uint32_t i = 0; i < participants_; ++i)
@@ -307,6 +310,21 @@ void nemesis::start_node(uint32_t node) {
     hosts_[node]->start(random.below(40));
   else
     hosts_[node]->start();
+}
+
+void nemesis::start_upgrades() {
+  if (!has(fault::releases))
+    return;
+  upgrades_.emplace(context_, hosts_, static_cast<uint32_t>(participants_ - 1), [this](uint32_t node, orders_release release) {
+    auto& host = *hosts_[node];
+    if (host.runs())
+      later(stream(fault::releases).around(milliseconds{200}), [this, node] { start_node(node); });
+    host.stop(simulated_host::stop_mode::kill);
+    context_.tracer.record(context_.time.now(), "{} GETS THE {} RELEASE", host.name(), release.is_later ? "LATER" : "EARLIER");
+    host.installed = release;
+  });
+  every(fault::releases, stream(fault::releases).of<milliseconds>({milliseconds{400}, milliseconds{1500}}),
+        [this](auto& random) { upgrades_->step(random); });
 }
 
 void nemesis::start_disk_faults() {

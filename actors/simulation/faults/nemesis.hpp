@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/simulation/faults/change_command.hpp"
+#include "synod/actors/simulation/faults/upgrades.hpp"
 #include "synod/actors/simulation/world/simulated_host.hpp"
 
 namespace synod::simulation {
@@ -39,6 +40,7 @@ private:
   void start_message_faults();
   void start_link_faults();
   void start_process_faults();
+  void start_upgrades();
   void start_disk_faults();
   void fill_disks(random_stream& random);
   bool is_only_acceptor(uint32_t node) const;
@@ -81,6 +83,7 @@ private:
   uint64_t clock_turns_ = 0;
   std::vector<std::pair<uint32_t, uint32_t>> cuts_;
   std::vector<std::shared_ptr<change_command>> commands_;
+  std::optional<upgrades> upgrades_;
   std::optional<std::pair<uint32_t, simulated_disk::image>> latest_directory_; // of the node that runs an older copy
 };
 

@@ -5,4 +5,5 @@ synod_sources(synod_simulation
   scenarios.cpp
   scripted_cluster.cpp
   scripted_operator.cpp
+  upgrade_scenarios.cpp
 )

@@ -31,6 +31,7 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
         : fmt::format("resp = \"{}\"\nroles = [\"replica\", \"leader\", \"acceptor\", \"gateway\"]\n", 7201 + i);
   }
   fixed.config = parse();
+  fixed.first_release = shape.release;
   fixed.clients = 1;
   fixed.latency = std::chrono::microseconds{200};
   fixed.jitter = fixed.latency / 4;

@@ -11,9 +11,10 @@ class scripted_cluster;
 
 /// The initial members of a scenario, named a, b, c, ... Three idle hosts for new nodes follow them.
 struct scenario_cluster {
-  unsigned full_nodes = 3;  ///< with all roles
-  unsigned witnesses = 0;   ///< with only an acceptor
-  const char* options = ""; ///< tables of the cluster file; `[acceptor]` is open at the start
+  unsigned full_nodes = 3;                 ///< with all roles
+  unsigned witnesses = 0;                  ///< with only an acceptor
+  const char* options = "";                ///< tables of the cluster file; `[acceptor]` is open at the start
+  std::optional<orders_release> release{}; ///< if set, the state machine has the commands of orders.hpp
 };
 
 /// A script of commands and faults with exact limits. The seed varies only the order of steps and the small delays, so the claim
@@ -30,6 +31,7 @@ std::span<const scenario> scenarios();
 /// The parts of `scenarios` that have a file of their own.
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
+std::span<const scenario> upgrade_scenarios();
 
 /// Runs `options.story` with `options.seed`. A false claim is reported as a violation of "scenario".
 run_result run_scenario(const run_options& options, const registry& known, tracing traced);

@@ -111,6 +111,9 @@ public:
   /// Stops checking invariants, because the story breaks an assumption of Paxos.
   void allow_lost_writes() { world_.checks->suspend(); }
 
+  /// Stops checking invariants, because the story has a state machine that is not deterministic.
+  void allow_different_states() { world_.checks->suspend(); }
+
 private:
   simulated_host& idle_host(const std::vector<std::unique_ptr<simulated_host>>& among);
 

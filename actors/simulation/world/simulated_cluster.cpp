@@ -21,10 +21,13 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
     tracer.start(traced.file);
   auto& config = *drawn.config;
   auto& replicas = config.options_of("replica");
-  checks = std::make_unique<invariants>(time, tracer, simulated_host::start_time_ms(), config,
-                                        reference{known.machine(config.state_machine)->make(config.machine_options, 1),
-                                                  replicas.duration("session-lifetime"), drawn.initial_config->members(),
-                                                  static_cast<uint64_t>(replicas.number("window"))});
+  auto machine = known.machine(config.state_machine)->make(config.machine_options, 1);
+  if (drawn.first_release)
+    machine = with_orders(std::move(machine), {.is_later = true});
+  checks =
+    std::make_unique<invariants>(time, tracer, simulated_host::start_time_ms(), config,
+                                 reference{std::move(machine), replicas.duration("session-lifetime"),
+                                           drawn.initial_config->members(), static_cast<uint64_t>(replicas.number("window"))});
   context.checks = checks.get();
   previous_handler_ = set_violation_handler([this](std::string_view invariant, const std::string& seen) {
     checks->fail(std::string{invariant}, "detected by a role: " + seen);
@@ -32,6 +35,7 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
   });
   for (uint32_t i = 0; i < config.nodes.size(); ++i) {
     context.hosts.push_back(hosts.emplace_back(std::make_unique<simulated_host>(context, i, config.nodes[i].name)).get());
+    hosts.back()->installed = drawn.first_release;
     if (i < config.nodes.size() - drawn.idle_hosts)
       hosts.back()->assign(drawn.joins(i) ? drawn.config : drawn.initial_config, config.nodes[i].name, drawn.joins(i));
   }

@@ -116,8 +116,7 @@ public:
     return host_.context_.connections->listen(host_.index_, host_.main_);
   }
   std::unique_ptr<state_machine> make_state_machine() override {
-    auto& config = *host_.start_->config();
-    auto made = host_.context_.known.machine(config.state_machine)->make(config.machine_options, random());
+    auto made = host_.make_machine(random());
     // A replica also creates state machines after it was spawned, to restore snapshots.
     auto is_replica = host_.spawning_ == "replica" || host_.spawning_.empty();
     return is_replica && !host_.runs_copy ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
@@ -131,6 +130,12 @@ private:
   std::filesystem::path directory_;
   std::unique_ptr<synod::disk> files_;
 };
+
+std::unique_ptr<state_machine> simulated_host::make_machine(uint64_t seed) const {
+  auto& config = *start_->config();
+  auto made = context_.known.machine(config.state_machine)->make(config.machine_options, seed);
+  return installed ? with_orders(std::move(made), *installed) : std::move(made);
+}
 
 caf::expected<caf::actor> simulated_host::spawn(const std::string& role_name) {
   spawning_ = role_name;
@@ -231,6 +236,7 @@ void simulated_host::spawn_node() {
     options.roles.push_back({role.name, caf::actor_cast<caf::actor>(context_.net->local_handle(index_, role.handle))});
   options.links = transport_of(context_, *this);
   options.seed = random_.next();
+  options.own_release = release{*make_machine(0)};
   options.host = environment_.get();
   options.files = &environment_->files();
   options.log = log_;

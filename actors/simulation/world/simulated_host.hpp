@@ -73,6 +73,9 @@ public:
   /// Whether the process announces the address of its cluster file although that address leads to another host.
   bool is_hidden = false;
 
+  /// The installed release, if the plan has releases. Change it only while no process runs.
+  std::optional<orders_release> installed;
+
   enum class stop_mode {
     kill,  ///< only the process dies; written data survives
     power, ///< the host loses power; unsynced data may be lost
@@ -164,6 +167,7 @@ private:
     duration free_at{0};
   };
 
+  std::unique_ptr<state_machine> make_machine(uint64_t seed) const;
   void start_roles();
   caf::error prepare_start();
   uint64_t durable_record();

@@ -114,6 +114,41 @@ role_definition fails_here() {
   return role;
 }
 
+/// Checks commands against the newest version of its release instead of the version in use.
+class performs_later_commands : public execution {
+public:
+  performs_later_commands(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
+
+  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
+    auto in_use = cluster_version::higher(state().version, cluster_version::of(decided->getValue()));
+    if (in_use != state().version)
+      return execution::perform(decided, to);
+    state().version = state().newest_version();
+    auto outcomes = execution::perform(decided, to);
+    state().version = in_use;
+    return outcomes;
+  }
+};
+
+/// Starts without the version of its snapshot, so that it may propose the version for a new cluster.
+class forgets_the_version : public execution {
+public:
+  forgets_the_version(replicated_state initial, const role_context&) : execution{std::move(initial)} { state().version = {}; }
+};
+
+struct ignores_formats {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* incoming = part<message<schema::StateDigest>>(content);
+    if (!incoming)
+      return content;
+    builder<schema::StateDigest> report;
+    report.setRoot(**incoming);
+    report.getRoot<schema::StateDigest>().setFormat(uint64_t{snapshot_format_version} << 32
+                                                    | self.performed().state().machine->snapshot_format());
+    return caf::make_message(report.finish());
+  }
+};
+
 /// Passes the replica's incoming decisions through `Alter`.
 template <class Alter>
 struct of_decisions {
@@ -332,6 +367,11 @@ std::vector<mutant> wrong_replicas() {
     {"snapshot-without-sessions", "a snapshot has no sessions", replica_that<restores_no_sessions>},
     {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", replica_that<restores_a_slot_too_far>},
     {"fails-alone", "a state machine throws at only one replica", fails_here},
+    {"performs-later-commands", "a replica performs every command that its release knows",
+     execution_variant<performs_later_commands>},
+    {"forgets-version", "a replica forgets the version in use on restart", execution_variant<forgets_the_version>,
+     "releases,power"},
+    {"compares-across-formats", "a replica compares digests of different snapshot formats", filtered<ignores_formats>},
     {"configuration-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
     {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},
     {"reads-at-once", "a replica answers reads without waiting for the highest slot",

@@ -17,6 +17,7 @@ synod_sources(unit-tests
   replica_test.cpp
   request_table_test.cpp
   sessions_test.cpp
+  state_comparison_test.cpp
   version_choice_test.cpp
 )
 add_subdirectory(snapshots)

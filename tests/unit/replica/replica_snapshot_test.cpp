@@ -278,4 +278,80 @@ TEST_CASE_FIXTURE(single_chunk_replicas, "R4: a completely fetched snapshot is i
   CHECK(number("slot_out") == 70);
 }
 
+namespace {
+
+/// The replica has its digest of the slots below 21. Nodes 1 and 2 have the other replicas.
+struct comparing_fixture : snapshot_fixture {
+  comparing_fixture() {
+    start();
+    caf::anon_send(subject, peer{2, "replica", third.ptr()});
+    leads(first_ballot);
+    decide_below(20);
+    builder<schema::Pvalue> marked;
+    write(first_ballot, marked->initBallot());
+    marked->setSlot(20);
+    marked->initValue().setComparison(schema::Batch::Comparison::ROUTINE);
+    decide(marked.finish());
+    own = std::get<0>(other->take<message<schema::StateDigest>>());
+  }
+  ~comparing_fixture() { third->inbox.clear(); }
+
+  void report_another_digest(probe& from, node_id node) {
+    builder<schema::StateDigest> report;
+    report->setSlotOut(own->getSlotOut());
+    report->setFormat(own->getFormat());
+    report->setNode(node);
+    report->setDigest(own->getDigest() + 1);
+    from.send(subject, report.finish());
+    run();
+  }
+
+  probe third{*this};
+  message<schema::StateDigest> own;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(comparing_fixture, "a replica that differs from only one other replica continues to serve") {
+  CHECK(own->getSlotOut() == 21);
+  report_another_digest(other, 1);
+  report_another_digest(other, 2); // A replica has one vote.
+  CHECK(last_durable(acceptors[0])->getBelow() > 1);
+  CHECK(ask_for(other, 1, 0, 0)->getSlotOut() == 21);
+}
+
+TEST_CASE_FIXTURE(comparing_fixture, "a replica that differs from a majority serves nothing and keeps its snapshots") {
+  query({"GET", "k1"});
+  ask(19, {{"GET", "k1"}});
+  auto in_flight = proposal();
+  report_another_digest(other, 1);
+  report_another_digest(third, 2);
+  auto files = *disk.files().list("/data/replica");
+  CHECK(read_comparison(disk.files(), "/data/replica")->is_quarantined());
+
+  send_highest(0, 20);
+  send_highest(1, 20);
+  decide(in_flight);
+  CHECK(number("slot_out") == 22);
+  CHECK_FALSE(client->has<message<schema::QueryReplies>>());
+  CHECK_FALSE(client->has<message<schema::CommandReplies>>());
+  ask(19, {{"GET", "k1"}});
+  CHECK(response()->getRefused());
+  client.send(subject, open_request(78));
+  run();
+  CHECK(std::get<0>(client->take<message<schema::Opened>>())->isLagging());
+
+  CHECK(ask_for(other, 1, 0, 0)->getToken() == 0);
+  auto durable = last_durable(acceptors[0]);
+  CHECK(durable->getBelow() == 1);
+  CHECK(durable->getLatest() == 0);
+  for (slot_number slot = 22; slot < 60; ++slot)
+    decide(slot, {set_request(slot - 2, "k", std::string(1000, 'y'))});
+  CHECK(*disk.files().list("/data/replica") == files);
+
+  other.send(subject, forward_atom_v, open_request(79), uint64_t{0});
+  run();
+  CHECK(has_proposal()); // The other replicas depend on this one while its leader is active.
+}
+
 } // namespace synod::replica_snapshot_test

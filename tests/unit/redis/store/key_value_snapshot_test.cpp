@@ -199,4 +199,26 @@ TEST_CASE("the default begin_snapshot captures the whole state at its start") {
   CHECK(source->next().empty());
 }
 
+TEST_CASE_FIXTURE(fixture, "the digest depends on the state at the start of a snapshot, and not on later commands") {
+  auto digest_with = [&](const std::function<void()>& before, const std::function<void()>& meanwhile) {
+    fill();
+    before();
+    auto source = subject.begin_snapshot();
+    source->next();
+    meanwhile();
+    while (!source->next().empty()) {
+    }
+    return source->digest();
+  };
+  auto nothing = [] {};
+  auto overwrite = [&] {
+    for (int i = 0; i < 10'000; i += 3)
+      set(i, "changed");
+  };
+  auto quiet = digest_with(nothing, nothing);
+  CHECK(digest_with(nothing, overwrite) == quiet);
+  CHECK(digest_with(nothing, [&] { run({"FLUSHALL"}); }) == quiet);
+  CHECK(digest_with([&] { set(5, "one"); }, nothing) != digest_with([&] { set(5, "two"); }, nothing));
+}
+
 } // namespace synod::key_value_snapshot_test

@@ -1,0 +1,63 @@
+// Decides after which batches the replicas compare their states.
+#pragma once
+
+#include "synod/actors/role/backoff.hpp"
+#include "synod/messages/configuration.hpp"
+#include "synod/messages/paxos.capnp.h"
+
+#include <chrono>
+
+namespace synod {
+
+/// The proposing replica marks a batch, and all replicas start a snapshot directly after that batch. A routine comparison takes
+/// the place of a snapshot that is about to be due, at most once per `interval`. The other snapshots keep their jitter, so that
+/// the disks of all nodes are rarely busy together. A cluster with few writes compares with its first batch after `max_interval`.
+class comparison_schedule {
+public:
+  using time_point = backoff::time_point;
+  using mark = schema::Batch::Comparison;
+
+  static constexpr std::chrono::hours max_interval{24};
+
+  /// An `interval` of 0 turns routine comparisons off.
+  comparison_schedule(std::chrono::milliseconds interval, time_point now)
+    : interval_{interval}, earliest_{now}, latest_{now + longest()} {}
+
+  /// Asks for a comparison at a slot_out above `above`. Returns false if there already was one.
+  bool request(slot_number above) {
+    is_requested_ |= marked_ <= above;
+    return marked_ <= above;
+  }
+  /// Returns whether a batch is needed even without requests.
+  bool is_requested() const { return is_requested_; }
+
+  /// Returns the mark for the next batch.
+  mark next(bool snapshot_is_near, time_point now) const {
+    auto is_due = interval_.count() > 0 && now >= (snapshot_is_near ? earliest_ : latest_);
+    return is_requested_ ? mark::REQUESTED : is_due ? mark::ROUTINE : mark::NONE;
+  }
+  /// Call after proposing a marked batch. If another value wins the slot, synod-ctl asks again, and a routine waits its turn.
+  void on_proposed(time_point now) {
+    is_requested_ = false;
+    earliest_ = now + interval_;
+    latest_ = now + longest();
+  }
+  /// Call when the snapshot for a comparison starts.
+  void on_started(slot_number slot_out, time_point now) {
+    marked_ = slot_out;
+    on_proposed(now);
+  }
+  /// Returns the slot_out of the latest comparison that has started, or 0.
+  slot_number marked() const { return marked_; }
+
+private:
+  std::chrono::milliseconds longest() const { return std::max<std::chrono::milliseconds>(interval_, max_interval); }
+
+  std::chrono::milliseconds interval_;
+  time_point earliest_;
+  time_point latest_;
+  slot_number marked_ = 0;
+  bool is_requested_ = false;
+};
+
+} // namespace synod

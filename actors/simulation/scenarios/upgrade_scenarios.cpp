@@ -1,0 +1,224 @@
+// Scenarios about releases, versions and comparisons of states. The state machine has the commands of workloads/orders.hpp.
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+#include "synod/messages/status.hpp"
+
+namespace synod::simulation {
+
+namespace upgrade_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+
+constexpr node a = 0, b = 1, c = 2;
+constexpr orders_release earlier{}, later{.is_later = true};
+constexpr const char* refusal =
+  "ERR unknown command 'ORDER' in version 1 of the state machine; a command of a later version needs "
+  "synod-ctl raise-version";
+
+void install(scripted_cluster& cluster, orders_release release, std::initializer_list<node> nodes) {
+  for (auto each : nodes) {
+    cluster.terminate(each);
+    cluster.host(each).installed = release;
+    cluster.start(each);
+    cluster.expect(each, "SET installed yes", "OK");
+    cluster.wait(1s); // The operator waits until all nodes are connected.
+  }
+}
+
+void restart_all(scripted_cluster& cluster) {
+  for (auto each : {a, b, c})
+    cluster.kill(each);
+  for (auto each : {a, b, c})
+    cluster.start(each);
+}
+
+void expect_everywhere(scripted_cluster& cluster, const std::string& command, const std::string& expected) {
+  for (auto each : {a, b, c})
+    cluster.expect(each, command, expected);
+}
+
+/// Returns an entry of the replica's status as text.
+std::string entry_of(scripted_cluster& cluster, node at, const char* name) {
+  auto status = cluster.status(at);
+  for (auto role : status->getRoles())
+    if (role.getRole() == "replica")
+      return text_in(role, name).empty() ? std::to_string(number_in(role, name)) : text_in(role, name);
+  return "no replica";
+}
+
+/// Requests a comparison as synod-ctl compare-states does, and allows 100 ms for it.
+void compare_states(scripted_cluster& cluster, node asked) {
+  auto above = *cluster.host(cluster.nodes().leader).slot_out();
+  builder<schema::Compare> request;
+  request->setAbove(above);
+  cluster.host(asked).ask(caf::make_message(request.finish()), [](const caf::message&) {});
+  cluster.wait(100ms);
+  cluster.check(std::stoull(entry_of(cluster, asked, "digest slot")) > above, "the replica has a new digest");
+}
+
+/// Writes enough for two snapshots.
+void write_a_lot(scripted_cluster& cluster, node at) {
+  for (int i = 0; i < 12; ++i) {
+    cluster.expect(at, "SET filler " + std::string(1000, 'x'), "OK");
+    cluster.wait(20ms);
+  }
+}
+
+// -- versions -------------------------------------------------------------------
+
+void new_command_waits(scripted_cluster& cluster) {
+  install(cluster, later, {a, b});
+  cluster.expect(a, "ORDER 7", refusal);
+  cluster.ctl_fails("raise-version", "node c supports only up to version 1");
+  install(cluster, later, {c});
+  expect_everywhere(cluster, "TOTAL", "0");
+  cluster.kill(b);
+  cluster.ctl_fails("raise-version", "node b does not answer");
+  cluster.start(b);
+  cluster.expect(b, "ORDER 7", refusal);
+  cluster.ctl("raise-version", 2s);
+  cluster.expect(c, "ORDER 7", "7");
+  expect_everywhere(cluster, "TOTAL", "7");
+}
+
+void all_nodes_go_back(scripted_cluster& cluster) {
+  install(cluster, later, {a, b, c});
+  restart_all(cluster); // No replica has a snapshot, so the first proposer knows no version.
+  expect_everywhere(cluster, "ORDER 7", refusal);
+  write_a_lot(cluster, a);
+  restart_all(cluster); // Now the version comes from the snapshots.
+  expect_everywhere(cluster, "ORDER 7", refusal);
+  install(cluster, earlier, {a, b, c});
+  expect_everywhere(cluster, "TOTAL", "0");
+}
+
+void version_never_falls(scripted_cluster& cluster) {
+  install(cluster, later, {a, b, c});
+  cluster.ctl("raise-version", 2s);
+  write_a_lot(cluster, a);
+  restart_all(cluster);
+  cluster.kill(c);
+  cluster.expect(a, "ORDER 7", "7");
+  cluster.start(c);
+  expect_everywhere(cluster, "TOTAL", "7");
+}
+
+void old_release_joins(scripted_cluster& cluster) {
+  cluster.expect(a, "ORDER 7", "7"); // A new cluster needs no raise-version.
+  constexpr node d = 3;
+  cluster.host(d).installed = earlier;
+  cluster.join();
+  cluster.ctl_fails("add-node d", "node d supports up to version 1 (rules 2), but version 2 (rules 2) is in use");
+  install(cluster, later, {d});
+  cluster.ctl("add-node d");
+  cluster.expect(d, "TOTAL", "7");
+}
+
+void command_lacks_version(scripted_cluster& cluster) {
+  cluster.terminate(c);
+  cluster.host(c).installed = {.is_later = true, .forgets_version = true};
+  cluster.start(c);
+  cluster.wait(2s);
+  for (auto each : {a, b, c})
+    cluster.check(cluster.problems(each).find("order, arity 2, write, since version 1") != std::string::npos,
+                  "status names the command");
+  cluster.expect(a, "SET key value", "OK", 30ms);
+}
+
+// -- comparing states -----------------------------------------------------------
+
+void one_replica_differs(scripted_cluster& cluster) {
+  cluster.allow_different_states();
+  auto [wrong, follower, other] = cluster.nodes();
+  install(cluster, {.host_amount = 7}, {wrong});
+  install(cluster, earlier, {follower, other});
+  cluster.expect(follower, "ORDER.LOCAL", "OK");
+  cluster.expect(wrong, "TOTAL", "7");
+  write_a_lot(cluster, follower); // No command of an operator is needed.
+  cluster.check(entry_of(cluster, wrong, "quarantined") == "yes", "the replica that differs is quarantined");
+  cluster.expect(wrong, "TOTAL", "0", 1100ms);
+
+  cluster.kill(other);
+  cluster.kill(wrong);
+  cluster.start(wrong); // The quarantine lasts without the majority's digests, and the node's acceptor is needed.
+  for (int i = 1; i <= 100; ++i) {
+    cluster.expect(wrong, "INCR n", std::to_string(i), i == 1 ? 2s : 150ms);
+    cluster.expect(wrong, "TOTAL", "0", 150ms);
+    cluster.wait(200ms);
+  }
+  cluster.start(other);
+
+  cluster.kill(wrong);
+  auto files = cluster.host(wrong).disk().plug();
+  auto snapshots = std::filesystem::path{simulated_host::directory} / "replica";
+  auto names = files->list(snapshots).value();
+  for (auto& name : names)
+    cluster.check(!name.ends_with(".snapshot") || !files->remove(snapshots / name), "the operator removes the snapshots");
+  cluster.host(wrong).installed = earlier;
+  cluster.start(wrong);
+  cluster.wait(3s);
+  compare_states(cluster, wrong);
+  cluster.check(entry_of(cluster, wrong, "quarantined") == "no"
+                  && entry_of(cluster, wrong, "digest") == entry_of(cluster, other, "digest"),
+                "the repaired replica has the state of the others");
+}
+
+void all_replicas_differ(scripted_cluster& cluster) {
+  cluster.allow_different_states();
+  for (auto each : {a, b, c})
+    install(cluster, {.host_amount = each}, {each});
+  cluster.expect(a, "ORDER.LOCAL", "OK");
+  compare_states(cluster, cluster.nodes().follower);
+  for (int round = 0; round < 2; ++round) {
+    for (auto each : {a, b, c}) {
+      cluster.check(entry_of(cluster, each, "disputed") == "yes" && entry_of(cluster, each, "quarantined") == "no",
+                    "each replica reports the difference");
+      cluster.expect(each, "TOTAL", std::to_string(each));
+    }
+    restart_all(cluster);
+    cluster.wait(2s);
+  }
+}
+
+// The check "one state" fails if a replica reports a difference.
+void upgrade_raises_no_alarm(scripted_cluster& cluster) {
+  for (auto each : {a, b, c}) {
+    install(cluster, {.is_later = true, .snapshot_format = 2}, {each});
+    write_a_lot(cluster, each);
+    compare_states(cluster, each);
+    auto are_equal = entry_of(cluster, a, "digest") == entry_of(cluster, c, "digest");
+    cluster.check(are_equal == (each == c), "the releases have different digests");
+  }
+  cluster.ctl("raise-version");
+  write_a_lot(cluster, a);
+}
+
+constexpr scenario_cluster on_earlier{.release = earlier};
+constexpr scenario_cluster with_snapshots{.options = "[replica]\nsnapshot-after = \"4KiB\"\ncompare-interval = \"1ms\"",
+                                          .release = earlier};
+
+constexpr scenario all[] = {
+  {"new-command-waits", "a new command is refused until all replicas support it and the operator raises the version",
+   new_command_waits, on_earlier},
+  {"all-nodes-go-back", "upgrading and restarting all nodes does not raise the version, so they can go back", all_nodes_go_back,
+   with_snapshots},
+  {"version-never-falls", "a raised version stays in use after a restart with one node down", version_never_falls,
+   with_snapshots},
+  {"old-release-joins", "add-node refuses a replica below the version in use", old_release_joins, {.release = later}},
+  {"command-lacks-version", "a release that adds a command to an existing version is refused", command_lacks_version, on_earlier},
+  {"one-replica-differs", "a replica that differs is quarantined, its node keeps working, and removing its snapshots repairs it",
+   one_replica_differs, with_snapshots},
+  {"all-replicas-differ", "without a majority for one state, all replicas report the difference and keep serving",
+   all_replicas_differ, on_earlier},
+  {"upgrade-raises-no-alarm", "replicas with different snapshot formats are not compared", upgrade_raises_no_alarm,
+   with_snapshots},
+};
+
+} // namespace upgrade_stories
+
+std::span<const scenario> upgrade_scenarios() {
+  return upgrade_stories::all;
+}
+
+} // namespace synod::simulation

@@ -1,0 +1,77 @@
+#!/usr/bin/python3
+"""Makes replicas differ with a command whose effect depends on the host, and checks that they notice it."""
+
+import glob
+import json
+import os
+import shutil
+
+from cluster import check, wait_until
+from members import change, ctl, refused
+from upgrades import orders_cluster, totals
+
+
+def cluster_with(amounts, extra=""):
+    cluster = orders_cluster("111", extra)
+    for name, amount in zip("abc", amounts):
+        cluster.environment[name]["ORDERS_HOST_AMOUNT"] = amount
+    return cluster
+
+
+def finds(cluster, text, *command):
+    status, out, _ = ctl(cluster, *command)
+    check(status == 1 and text in out, "%s gave %d, %r: expected %r" % (command, status, out, text))
+
+
+def one_differs():
+    with cluster_with("007", '[replica]\nsnapshot-after = "64KiB"\ncompare-interval = "1ms"\n') as cluster:
+        cluster.wait_for_service()
+        change(cluster, "move-leader", "c")
+        check("all replicas have the same state" in change(cluster, "compare-states"), "equal states are reported")
+        client = cluster.client("a")
+        client("ORDER.LOCAL")
+        check(totals(cluster) == [0, 0, 7], "the replicas differ")
+        wait_until(lambda: client("SET", "filler", "x" * 40000) and "replica-quarantined" in cluster.problems(),
+                   "a routine comparison notices the difference")
+        check(list(cluster.problems()) == ["replica-quarantined"] and ctl(cluster, "status")[0] == 1, "status has one problem")
+        check(totals(cluster) == [0, 0, 0], "the clients of c get the majority's replies")
+        finds(cluster, "node c is quarantined", "compare-states")
+        refused(cluster, "quarantined", "--node=c", "backup", os.path.join(cluster.dir, "backup"))
+
+        cluster.kill("c")
+        finds(cluster, "is quarantined", "verify", cluster.data("c"))
+        finds(cluster, "node c does not answer", "compare-states")
+        cluster.environment["c"]["ORDERS_HOST_AMOUNT"] = "0"
+        for path in glob.glob(cluster.data("c") + "/replica/*.snapshot"):
+            shutil.move(path, cluster.dir)
+        cluster.start("c")
+        wait_until(lambda: ctl(cluster, "compare-states")[0] == 0, "the repaired replica has the same state", limit=60)
+        cluster.kill("c")
+        cluster.start("c")
+        wait_until(lambda: not cluster.problems(), "the quarantine does not return")
+
+
+def all_differ():
+    with cluster_with("123") as cluster:
+        cluster.wait_for_service()
+        cluster.client("a")("ORDER.LOCAL")
+        status, out, _ = ctl(cluster, "--json", "compare-states")
+        check(status == 1 and len({replica["digest"] for replica in json.loads(out)["replicas"]}) == 3, out)
+        wait_until(lambda: list(cluster.problems()) == ["states-differ"], "status reports the difference")
+        check(totals(cluster) == [1, 2, 3], "all replicas keep serving")
+
+        backup = os.path.join(cluster.dir, "backup")
+        change(cluster, "--node=b", "backup", backup)
+        cluster.kill(*"abc")
+        for name in "abc":
+            shutil.rmtree(cluster.data(name))
+            change(cluster, "--node=" + name, "restore", backup, cluster.data(name))
+        cluster.start(*"abc")
+        cluster.wait_for_service()
+        change(cluster, "compare-states")
+        check(totals(cluster) == [2, 2, 2], "the new cluster has the chosen state")
+
+
+for test in one_differs, all_differ:
+    test()
+    print(test.__name__ + ": done", flush=True)
