@@ -138,7 +138,7 @@ void replica::propose() {
                                  options_.node};
   while (true) {
     current.version = versions_.next(execution_->state().version);
-    current.comparison = comparisons_.next(snapshots_.is_near(requests_.bytes()) && !replicas_.empty(), now);
+    current.comparison = comparisons_.next(snapshots_.is_near(requests_.bytes()) && !replicas_.empty() && !is_quarantined(), now);
     auto time_is_due = deadline && *deadline <= *log_time && proposer_.in_flight() == 0;
     auto pvalue = proposer_.propose(current, time_is_due || versions_.is_raising() || comparisons_.is_requested());
     if (!pvalue)

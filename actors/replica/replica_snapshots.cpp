@@ -77,7 +77,7 @@ void replica::report_durable() {
     durable->setLatest(latest->slot_out);
   durable->setBelow(below);
   durable->setKeepFrom(keep_from);
-  durable->setCannotSnapshot(snapshots_.has_failed());
+  durable->setCannotSnapshot(snapshots_.has_failed() || is_quarantined());
   auto report = durable.finish();
   for (auto& to : acceptors_)
     send(to.handle, report);

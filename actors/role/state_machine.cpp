@@ -13,6 +13,7 @@ namespace {
 class buffered_snapshot : public snapshot_source {
 public:
   explicit buffered_snapshot(const state_machine& machine) {
+    XXH3_64bits_reset(hash_.get());
     machine.snapshot([this](std::string_view chunk) {
       if (!chunk.empty()) // An empty chunk would signal the end.
         chunks_.emplace_back(chunk);
@@ -24,16 +25,16 @@ public:
       return {};
     current_ = std::move(chunks_.front());
     chunks_.pop_front();
-    digest_ = hash_for_digest(current_, digest_);
+    XXH3_64bits_update(hash_.get(), current_.data(), current_.size());
     return current_;
   }
 
-  uint64_t digest() const override { return digest_; }
+  uint64_t digest() const override { return XXH3_64bits_digest(hash_.get()); }
 
 private:
   std::deque<std::string> chunks_;
   std::string current_;
-  uint64_t digest_ = 0;
+  std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash_{XXH3_createState(), XXH3_freeState}; // ignores chunk boundaries
 };
 
 } // namespace

@@ -84,6 +84,9 @@ std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& fi
       return described.address; // If this node cannot propose, its refusal explains why.
     if (!node || !node->has("replica"))
       continue;
+    // A quarantined replica may lag for good, and would never see the change.
+    if (text_of({{}, node_connection{self, file, described.address}.status(), {}}, "replica", "quarantined") == "yes")
+      continue;
     last = described.address;
     if (node->name != leaving)
       return last;

@@ -22,6 +22,7 @@ namespace {
 
 constexpr std::chrono::seconds comparison_idle_limit{15}; // while no replica writes its snapshot
 constexpr std::chrono::milliseconds comparison_poll_interval{200};
+constexpr std::chrono::seconds comparison_note_interval{5};
 constexpr int max_comparisons = 3; // A replica misses a comparison if it fetches a snapshot or cannot write one.
 
 using replica_reports = std::vector<node_report>;
@@ -59,12 +60,19 @@ replica_reports await_digests(const cluster& file, replica_reports reports, int6
   };
   auto above = start;
   auto comparisons = 1;
+  auto next_note = steady::now() + comparison_note_interval;
   for (auto active_at = steady::now(); steady::now() - active_at < comparison_idle_limit; reports = ask_replicas(file)) {
     auto slot = highest_of(reports, "comparison slot");
     if (all([&](auto& report) { return slot > start && replica_number(report, "digest slot") == slot; }))
       break;
     if (!all([](auto& report) { return text_of(report, "replica", "comparing") == "no"; })) {
       active_at = steady::now();
+      if (active_at >= next_note) {
+        next_note = active_at + comparison_note_interval;
+        for (auto& report : reports)
+          if (text_of(report, "replica", "comparing") == "yes")
+            std::cerr << "waiting for node " << report.node.name << " to write its snapshot" << std::endl;
+      }
     } else if (slot > above && all([&](auto& report) { return replica_number(report, "slot_out") >= slot; })) {
       if (++comparisons > max_comparisons)
         break;

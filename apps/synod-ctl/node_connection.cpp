@@ -27,6 +27,8 @@ message<schema::ChangeState> node_connection::ask(const message<schema::Change>&
 
 message<schema::NodeStatus> node_connection::status() {
   message<schema::NodeStatus> got;
+  if (!node_)
+    return got;
   self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, status_atom_v)
     .receive([&](const message<schema::NodeStatus>& status) { got = status; }, [&](const caf::error& why) { problem_ = why; });
   return got;

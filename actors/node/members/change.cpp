@@ -163,7 +163,7 @@ std::string leaving_node(schema::Change::Reader request) {
 
 bool is_same_change(schema::Change::Reader first, schema::Change::Reader second) {
   return leaving_node(first) == leaving_node(second) && joining_node(first) == joining_node(second)
-         && !(leaving_node(first) + joining_node(first)).empty();
+         && (!(leaving_node(first) + joining_node(first)).empty() || (first.isRaiseVersion() && second.isRaiseVersion()));
 }
 
 std::optional<std::string> missing_quorum(const configuration& next, const node_set& reachable) {

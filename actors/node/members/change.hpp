@@ -29,7 +29,7 @@ std::optional<configuration> as_decided(const configurations& members, schema::C
 /// Returns the name of the member that the request removes or replaces, or an empty string.
 std::string leaving_node(schema::Change::Reader request);
 
-/// Returns whether both requests add, remove or replace the same nodes.
+/// Returns whether both requests add, remove or replace the same nodes, or both raise the version.
 bool is_same_change(schema::Change::Reader first, schema::Change::Reader second);
 
 /// Returns `nullopt` if `reachable` contains a quorum of the acceptors, a leader and a replica of `next`. Otherwise returns
