@@ -44,6 +44,8 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"clone", "copies of data directories run on other hosts, as a second cluster or with the real peers' addresses"},
     {"reused-name", "with members: a new node gets the name of a lost or removed one"},
     {"releases", "nodes change between two releases of the state machine, and an operator raises the version"},
+    {"lost-majority", "a cluster is restored from copies of a minority of the disks, some with a flipped bit"},
+    {"volume-snapshots", "a cluster is restored from copies of all disks, taken at different moments"},
   }};
   return all;
 }
@@ -249,7 +251,7 @@ plan draw(const run_options& options, const registry& known) {
     plan.faults.reset(static_cast<size_t>(fault::releases));
   if (plan.has(fault::releases))
     plan.first_release.emplace();
-  plan.clones = plan.has(fault::clone) ? 3 : 0;
+  plan.clones = plan.has(fault::clone) ? 3 : plan.has(fault::lost_majority) || plan.has(fault::volume_snapshots) ? 1 : 0;
   if (options.user_workload)
     for (auto& role : options.user_workload->roles)
       assign_role(random_stream{options.seed, "user's role " + role}, role, layout);

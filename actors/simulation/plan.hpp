@@ -19,40 +19,43 @@ class message;
 
 namespace synod {
 class registry;
-}
+struct survivor_options;
+} // namespace synod
 
 namespace synod::simulation {
 
 /// Kinds of faults. Each can be switched off. `fault_descriptions` has their names, in the same order.
 enum class fault : uint8_t {
-  drop,        ///< messages between roles are lost
-  delay,       ///< some links are temporarily slow
-  duplicate,   ///< messages arrive twice
-  reorder,     ///< messages overtake each other
-  cut,         ///< a link is temporarily blocked in one or both directions; connections break
-  partition,   ///< nodes split into two groups, isolated or connected through a single node
-  flap,        ///< a link fails and recovers many times in a row
-  kill,        ///< processes are killed and started again
-  power,       ///< one host or all hosts lose power; unsynced data may be lost
-  torn,        ///< any subset of the unsynced writes survives a power cut
-  stall,       ///< a disk is temporarily slow
-  disk_error,  ///< a write or a sync fails
-  lost_disk,   ///< a host restarts with an empty disk, so its peers refuse it
-  clock,       ///< one wall clock at a time jumps and drifts
-  slow_node,   ///< every step of a node is slow
-  pause,       ///< processes are paused and resumed
-  slow_client, ///< clients and their connections are slow
-  duel,        ///< leaders have short timeouts and preempt each other
-  members,     ///< nodes are added, removed and replaced
-  full,        ///< one disk or all disks are temporarily full or nearly full
-  drift,       ///< lease clocks run fast or slow, within lease-clock-drift
-  rollback,    ///< a host temporarily starts with an older copy of its data directory
-  clone,       ///< copies of data directories run on other hosts
-  reused_name, ///< with `members`: a new node gets the name of a lost or removed one
-  releases,    ///< nodes change between two releases of the state machine, and an operator raises the version
+  drop,             ///< messages between roles are lost
+  delay,            ///< some links are temporarily slow
+  duplicate,        ///< messages arrive twice
+  reorder,          ///< messages overtake each other
+  cut,              ///< a link is temporarily blocked in one or both directions; connections break
+  partition,        ///< nodes split into two groups, isolated or connected through a single node
+  flap,             ///< a link fails and recovers many times in a row
+  kill,             ///< processes are killed and started again
+  power,            ///< one host or all hosts lose power; unsynced data may be lost
+  torn,             ///< any subset of the unsynced writes survives a power cut
+  stall,            ///< a disk is temporarily slow
+  disk_error,       ///< a write or a sync fails
+  lost_disk,        ///< a host restarts with an empty disk, so its peers refuse it
+  clock,            ///< one wall clock at a time jumps and drifts
+  slow_node,        ///< every step of a node is slow
+  pause,            ///< processes are paused and resumed
+  slow_client,      ///< clients and their connections are slow
+  duel,             ///< leaders have short timeouts and preempt each other
+  members,          ///< nodes are added, removed and replaced
+  full,             ///< one disk or all disks are temporarily full or nearly full
+  drift,            ///< lease clocks run fast or slow, within lease-clock-drift
+  rollback,         ///< a host temporarily starts with an older copy of its data directory
+  clone,            ///< copies of data directories run on other hosts
+  reused_name,      ///< with `members`: a new node gets the name of a lost or removed one
+  releases, ///< nodes change between two releases of the state machine, and an operator raises the version
+  lost_majority,    ///< a majority of the disks is lost, and the cluster is restored from the others
+  volume_snapshots, ///< all disks are rolled back to different moments, and the cluster is restored from all
 };
 
-constexpr size_t fault_count = 25;
+constexpr size_t fault_count = 27;
 using fault_set = std::bitset<fault_count>;
 
 struct fault_description {
@@ -82,8 +85,9 @@ struct run_options {
   /// For tests only: makes `fault::drift` exceed the configured bound. The active leader's lease clock is slower by this factor,
   /// and all others are faster by it. With 0, clocks stay within the bound.
   unsigned drift_beyond = 0;
-  std::function<void(caf::message&)> tamper; ///< for tests only: changes the messages between node actors
-  std::chrono::seconds virtual_time{60};     ///< length of the phase with faults and load
+  std::function<void(caf::message&)> tamper;                ///< for tests only: changes the messages between node actors
+  void (*tamper_with_restore)(survivor_options&) = nullptr; ///< for tests only
+  std::chrono::seconds virtual_time{60};                    ///< length of the phase with faults and load
 };
 
 /// All parameters of one run. Nodes are identified by their index in `config`.

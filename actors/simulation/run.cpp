@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/run.hpp"
 
 #include "synod/actors/simulation/checks/end_checks.hpp"
+#include "synod/actors/simulation/faults/disasters.hpp"
 #include "synod/actors/simulation/faults/nemesis.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/workloads/resp_client.hpp"
@@ -53,6 +54,7 @@ public:
     tracer.record(time.now(), "seed {}, faults {}, {} clients\n{}", drawn.options.seed, to_string(drawn.faults), drawn.clients,
                   drawn.cluster_file);
     nemesis_->start();
+    disasters_.start();
     random_stream random{drawn.options.seed, "begin"};
     for (auto& host : hosts)
       time.after(random.between(milliseconds{0}, milliseconds{300}), [&host] {
@@ -81,6 +83,7 @@ public:
       check_histories(histories_, *checks, drawn.options.user_workload, undecided_);
     for (auto& host : hosts)
       host->stop(simulated_host::stop_mode::quiet);
+    disasters_.restore_all(acknowledged_in(histories_));
     for (auto& client : clients_)
       client->end_process();
     if (time.running() > 0)
@@ -250,6 +253,7 @@ private:
   std::vector<std::unique_ptr<workload_client>> clients_;
   std::unique_ptr<steady_client> steady_;
   std::unique_ptr<nemesis> nemesis_;
+  disasters disasters_{*this};
   uint64_t undecided_ = 0;
 };
 

@@ -54,6 +54,7 @@ bool find(const mutant& variant, bool as_table, uint64_t first_seed) {
   auto known = registry_with(variant);
   simulation::run_options options;
   options.tamper = variant.tamper;
+  options.tamper_with_restore = variant.tamper_with_restore;
   for (auto& story : simulation::scenarios())
     if (variant.scenario && std::string_view{story.name} == variant.scenario)
       options.story = &story;
@@ -93,7 +94,7 @@ int main(int argc, char** argv) {
   std::vector<std::string_view> names(argv + 1, argv + argc);
   if (names.size() > 1 && names[0] == "--run") {
     auto* variant = mutant_of(names[1]);
-    if (variant && variant->tamper) {
+    if (variant && (variant->tamper || variant->tamper_with_restore)) {
       fmt::print(stderr, "error: --run supports only mutants of roles; run find-mutants {}\n", names[1]);
       return 2;
     }

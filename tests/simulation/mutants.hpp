@@ -6,15 +6,20 @@
 #include <functional>
 #include <vector>
 
+namespace synod {
+struct survivor_options;
+}
+
 namespace synod::test {
 
 struct mutant {
   const char* name;
-  const char* what;                        ///< describes the bug
-  std::function<role_definition()> role;   ///< replaces the built-in role of the same name
-  const char* faults = nullptr;            ///< the faults needed to expose the bug quickly; null: drawn as usual
-  void (*tamper)(caf::message&) = nullptr; ///< instead of `role`: changes what node actors send to each other
-  const char* scenario = nullptr;          ///< runs instead of random faults; may be null
+  const char* what;                                         ///< describes the bug
+  std::function<role_definition()> role;                    ///< replaces the built-in role of the same name
+  const char* faults = nullptr;                             ///< the faults needed to expose the bug quickly; null: drawn as usual
+  void (*tamper)(caf::message&) = nullptr;                  ///< instead of `role`: changes what node actors send to each other
+  const char* scenario = nullptr;                           ///< runs instead of random faults; may be null
+  void (*tamper_with_restore)(survivor_options&) = nullptr; ///< instead of `role`
 };
 
 const std::vector<mutant>& mutants();
@@ -25,6 +30,7 @@ std::vector<mutant> wrong_leaders();
 std::vector<mutant> wrong_replicas();
 std::vector<mutant> wrong_gateways();
 std::vector<mutant> wrong_nodes();
+std::vector<mutant> wrong_restores();
 
 /// Returns the built-in roles, with one replaced by the mutant.
 registry registry_with(const mutant& variant);

@@ -6,4 +6,5 @@ synod_sources(synod_simulation
   linearizability.cpp
   model.cpp
   reference.cpp
+  restore_checks.cpp
 )

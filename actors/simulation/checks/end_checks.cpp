@@ -218,6 +218,14 @@ void check_user_workload(const workload& user_workload, const history& all, inva
 
 } // namespace
 
+acknowledged_writes acknowledged_in(const client_histories& histories) {
+  acknowledged_writes all;
+  for (auto& group : histories.groups)
+    for (auto& [sum, same] : count(group))
+      all[sum] += same.acknowledged;
+  return all;
+}
+
 void check_histories(client_histories& histories, invariants& checks, const workload* user_workload, uint64_t& undecided) {
   for (auto& all : histories.groups)
     if (!check_once(all, checks))

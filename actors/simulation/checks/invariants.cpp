@@ -231,6 +231,22 @@ invariants::slot_view& invariants::view_of(slot_number slot) {
   return slots_[slot - 1];
 }
 
+bool invariants::is_chosen(schema::Pvalue::Reader pvalue) {
+  auto& view = view_of(pvalue.getSlot());
+  return view.chosen != SIZE_MAX && view.values[view.chosen].fingerprint == fingerprint(pvalue.getValue());
+}
+
+slot_number invariants::last_hidden_slot(uint32_t node) {
+  auto& accepted = acceptors_[node].accepted;
+  for (auto slot = std::min<slot_number>(accepted.size(), reference_.slot_out()); slot-- > std::max<slot_number>(1, durable_[node]);) {
+    auto& view = view_of(slot);
+    for (auto& value : view.values)
+      if (accepted[slot - 1].exists && value.under == accepted[slot - 1].under && value.fingerprint != view.values[view.chosen].fingerprint)
+        return slot;
+  }
+  return 0;
+}
+
 void invariants::on_propose(const message<schema::Pvalue>& pvalue) {
   auto& first_ms = view_of(pvalue->getSlot()).proposed_ms;
   if (first_ms == 0)

@@ -72,6 +72,11 @@ public:
   reference& expected() { return reference_; }
   /// Returns the latest time in any batch that a leader has proposed.
   int64_t latest_time() const { return latest_time_; }
+  /// Returns whether this pvalue has the value that was chosen for its slot.
+  bool is_chosen(schema::Pvalue::Reader pvalue);
+  /// Returns the last slot in which the node's acceptor has another value than the chosen one, although the acceptor has later
+  /// slots and the node has no snapshot of it. Returns 0 if there is none.
+  slot_number last_hidden_slot(uint32_t node);
   uint64_t chosen() const { return reference_.slot_out() - 1; }
 
 private:

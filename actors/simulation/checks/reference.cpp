@@ -109,7 +109,7 @@ void reference::reconfigure(schema::Configuration::Reader members) {
 }
 
 void reference::open(schema::Open::Reader opening, uint64_t id) {
-  sessions_.erase(opening.getReplaces());
+  end_session(opening.getReplaces());
   auto exists =
     std::any_of(sessions_.begin(), sessions_.end(), [&](auto& entry) { return entry.second.number == opening.getNumber(); });
   if (!exists)
@@ -125,6 +125,7 @@ void reference::perform(schema::Commands::Reader commands) {
       continue;
     ++found->second.next_cid;
     found->second.used = log_time_;
+    histories_[found->first].slots.push_back(slot_out());
     apply(*operations, commands.getSession());
   }
 }
@@ -137,7 +138,7 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
   if (op.what() == kind::command)
     apply(op.texts(), result, sum);
   if (op.what() == kind::close)
-    sessions_.erase(session_id);
+    end_session(session_id);
   if (op.what() == kind::transaction) {
     for (auto& [key, version] : op.watched())
       if (machine_->version(key) != version)
@@ -174,7 +175,22 @@ void reference::expire_sessions() {
   if (log_time_ - expired_at_ < session_lifetime_ms_ / 100)
     return;
   expired_at_ = log_time_;
-  std::erase_if(sessions_, [&](auto& entry) { return log_time_ - entry.second.used > session_lifetime_ms_; });
+  for (auto next = sessions_.begin(); next != sessions_.end();)
+    if (auto [id, known] = *next++; log_time_ - known.used > session_lifetime_ms_) {
+      end_session(id);
+      histories_[id].has_expired = true;
+    }
+}
+
+void reference::end_session(uint64_t id) {
+  if (sessions_.erase(id) > 0)
+    histories_[id].ended_in = slot_out();
+}
+
+const reference::session_history& reference::history_of(uint64_t session_id) const {
+  static const session_history unused;
+  auto found = histories_.find(session_id);
+  return found == histories_.end() ? unused : found->second;
 }
 
 } // namespace synod::simulation

@@ -111,6 +111,13 @@ public:
   /// Returns when and how often the command or transaction with this hash (`add_to_sum` from 0) was performed.
   occurrence find(uint64_t sum) const;
 
+  struct session_history {
+    std::vector<slot_number> slots; ///< by cid - 1: the slot in which the operation was performed
+    slot_number ended_in = UINT64_MAX;
+    bool has_expired = false; ///< at the start of slot `ended_in`
+  };
+  const session_history& history_of(uint64_t session_id) const;
+
   /// Evaluates the read `command` in every state from now until `end_read`.
   void begin_read(uint64_t number, std::vector<std::string> command);
   /// Returns all replies that the read has produced since `begin_read`.
@@ -142,6 +149,7 @@ private:
   void apply(const synod::operation& op, uint64_t session_id);
   void apply(arguments command, reply result, uint64_t& sum);
   void expire_sessions();
+  void end_session(uint64_t id);
   void evaluate_open_reads();
   void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const;
 
@@ -155,6 +163,7 @@ private:
   performed_slot current_;
   std::map<slot_number, uint64_t> digests_;
   std::map<uint64_t, session> sessions_;
+  std::map<uint64_t, session_history> histories_;
   uint64_t commands_failed_ = 0;
   int64_t log_time_ = 0;
   int64_t expired_at_ = 0;

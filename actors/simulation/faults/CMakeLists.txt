@@ -1,6 +1,7 @@
 synod_sources(synod_simulation
   change_command.cpp
   clones.cpp
+  disasters.cpp
   nemesis.cpp
   nemesis_copies.cpp
   nemesis_members.cpp

@@ -1,6 +1,7 @@
 synod_sources(synod_simulation
   limit_scenarios.cpp
   member_scenarios.cpp
+  restore_scenarios.cpp
   scenario.cpp
   scenarios.cpp
   scripted_cluster.cpp

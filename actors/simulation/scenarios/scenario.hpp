@@ -31,6 +31,7 @@ std::span<const scenario> scenarios();
 /// The parts of `scenarios` that have a file of their own.
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
+std::span<const scenario> restore_scenarios();
 std::span<const scenario> upgrade_scenarios();
 
 /// Runs `options.story` with `options.seed`. A false claim is reported as a violation of "scenario".

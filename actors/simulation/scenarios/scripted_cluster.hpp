@@ -4,6 +4,7 @@
 #include "synod/actors/simulation/faults/change_command.hpp"
 #include "synod/actors/simulation/faults/clones.hpp"
 #include "synod/actors/simulation/world/simulated_cluster.hpp"
+#include "synod/actors/simulation/world/simulated_restore.hpp"
 
 #include <functional>
 #include <map>
@@ -107,6 +108,14 @@ public:
 
   /// Kills the node and puts a copy of its disk back. The checks then require that the node never takes part.
   void roll_back(node victim, const simulated_disk::image& copy);
+
+  /// Runs synod-ctl restore with copies of disks.
+  simulated_restore restore(const std::vector<simulated_disk::image>& survivors, bool past_gaps) {
+    return {world_.context, survivors, past_gaps, true};
+  }
+
+  /// Checks that the restore has succeeded, and starts its node on a further host.
+  node start(const simulated_restore& restored);
 
   /// Stops checking invariants, because the story breaks an assumption of Paxos.
   void allow_lost_writes() { world_.checks->suspend(); }

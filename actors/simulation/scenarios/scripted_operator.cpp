@@ -68,6 +68,13 @@ scripted_cluster::node scripted_cluster::clone(node original, clone_file kind) {
   return copy.index();
 }
 
+scripted_cluster::node scripted_cluster::start(const simulated_restore& restored) {
+  check(!restored.refusal, fmt::format("the restore succeeds (it has printed '{}')", restored.refusal.value_or("")));
+  auto& further = idle_host(world_.clones);
+  restored.start_on(further);
+  return further.index();
+}
+
 void scripted_cluster::roll_back(node victim, const simulated_disk::image& copy) {
   kill(victim);
   world_.tracer.record(now(), "{} IS ROLLED BACK to an older copy", host(victim).name());

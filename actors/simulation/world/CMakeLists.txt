@@ -3,6 +3,7 @@ synod_sources(synod_simulation
   simulated_cluster.cpp
   simulated_disk.cpp
   simulated_host.cpp
+  simulated_restore.cpp
   simulated_transport.cpp
   tcp.cpp
   timeline.cpp

@@ -119,6 +119,8 @@ public:
     auto made = host_.make_machine(random());
     // A replica also creates state machines after it was spawned, to restore snapshots.
     auto is_replica = host_.spawning_ == "replica" || host_.spawning_.empty();
+    if (is_replica && host_.observer)
+      return std::make_unique<observed_machine>(std::move(made), host_.observer);
     return is_replica && !host_.runs_copy ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
   spdlog::logger& log() override { return *host_.log_; }
@@ -377,6 +379,11 @@ slot_number simulated_host::durable_below() const {
 std::optional<slot_number> simulated_host::slot_out() const {
   auto* found = find<replica>();
   return found ? std::optional{found->slot_out()} : std::nullopt;
+}
+
+uint64_t simulated_host::commands_performed() const {
+  auto* found = find<replica>();
+  return found ? found->performed().commands_performed() : 0;
 }
 
 uint64_t simulated_host::leased_since_start() const {

@@ -76,6 +76,9 @@ public:
   /// The installed release, if the plan has releases. Change it only while no process runs.
   std::optional<orders_release> installed;
 
+  /// Observes the state machine of a copy. May be null.
+  std::shared_ptr<observed_machine::observer> observer;
+
   enum class stop_mode {
     kill,  ///< only the process dies; written data survives
     power, ///< the host loses power; unsynced data may be lost
@@ -148,6 +151,8 @@ public:
   bool leads() const;
   /// Returns the local replica's slot_out, or `nullopt` if no replica is running.
   std::optional<slot_number> slot_out() const;
+  /// Returns the number of operations that the local replica has performed since its start.
+  uint64_t commands_performed() const;
   /// Returns the slot below which the local replica's state is durable, or 0 if no replica is running.
   slot_number durable_below() const;
 

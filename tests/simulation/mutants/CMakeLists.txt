@@ -4,4 +4,5 @@ synod_sources(find-mutants
   leaders.cpp
   nodes.cpp
   replicas.cpp
+  restores.cpp
 )

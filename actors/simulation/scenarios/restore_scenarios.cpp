@@ -1,0 +1,170 @@
+// Scenarios about restores from surviving data directories.
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace restore_stories {
+
+using namespace std::chrono_literals;
+using kind = restore_gap::kind;
+
+constexpr scripted_cluster::node a = 0, b = 1, c = 2;
+
+bool contains(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
+
+/// Increments the key `n` from `first` to `last`.
+void count(scripted_cluster& cluster, scripted_cluster::node at, int first, int last) {
+  for (auto i = first; i <= last; ++i)
+    cluster.expect(at, "INCR n", std::to_string(i));
+}
+
+/// Returns a copy of the disk after the node's acceptor has received all slots.
+simulated_disk::image survivor(scripted_cluster& cluster, scripted_cluster::node node) {
+  cluster.wait(1s);
+  return cluster.host(node).disk().copy();
+}
+
+void opening_is_hidden(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.cut(leader, follower);
+  cluster.cut(leader, other);
+  for (int i = 0; i < 2; ++i) {
+    cluster.send(leader, "SET never chosen");
+    cluster.wait(50ms);
+  }
+  for (auto node : {a, b, c})
+    cluster.kill(node);
+  for (auto node : {follower, other})
+    cluster.start(node); // Their gateways open new sessions, in the slots of the two writes.
+  for (auto node : {follower, other})
+    cluster.expect(node, "SET lost yes", "OK");
+  cluster.wait(2s);
+  // If the old leader reached only the new one at first, its replica would have the hidden slots decided again.
+  auto now = cluster.nodes();
+  cluster.repair(leader, now.leader == follower ? other : follower);
+  cluster.start(leader);
+  cluster.wait(20ms);
+  cluster.repair(leader, now.leader);
+  cluster.wait(3s);
+  count(cluster, follower, 1, 500);
+  count(cluster, other, 501, 1000);
+  auto left = survivor(cluster, leader);
+  auto stopped = cluster.restore({left}, false);
+  cluster.check(stopped.has_gap(kind::opening) && stopped.refusal && stopped.created.empty(), "the restore stops at the gap");
+  auto restored = cluster.restore({left}, true);
+  cluster.check(restored.report.performed >= 1000 && restored.report.performed <= 1007, "the report counts the writes");
+  cluster.expect(cluster.start(restored), "GET n", "1000");
+}
+
+void two_clusters_with_one_name(scripted_cluster& cluster) {
+  std::vector<scripted_cluster::node> twins;
+  for (auto node : {a, b}) {
+    twins.push_back(cluster.clone(node, clone_file::staging));
+    cluster.kill(twins.back());
+    cluster.host(twins.back()).disk().erase();
+  }
+  for (auto node : twins)
+    cluster.start(node);
+  cluster.expect(twins[0], "SET key other", "OK");
+  auto blended = cluster.restore({survivor(cluster, c), survivor(cluster, twins[0])}, true);
+  cluster.check(contains(blended.refusal.value_or(""), "belongs to a different cluster") && blended.created.empty(),
+                "the restore refuses the directories");
+}
+
+void survivor_had_left(scripted_cluster& cluster) {
+  auto before_removal = survivor(cluster, c);
+  auto d = cluster.join();
+  cluster.ctl("replace-node c d");
+  cluster.expect(a, "SET key later", "OK");
+  auto is_named = [](const simulated_restore& restored) {
+    return restored.report.warnings.size() == 1
+           && contains(restored.report.warnings[0], "/0/data: node 'c' had left the cluster");
+  };
+  cluster.check(is_named(cluster.restore({survivor(cluster, c)}, true)), "the removed node's own directory shows the removal");
+  auto restored = cluster.restore({before_removal, survivor(cluster, d)}, true);
+  cluster.check(is_named(restored), "another directory shows the removal");
+  cluster.expect(cluster.start(restored), "GET key", "later");
+}
+
+void bit_is_flipped(scripted_cluster& cluster) {
+  auto leader = cluster.nodes().leader;
+  count(cluster, leader, 1, 10);
+  cluster.expect(leader, "SET damaged in-the-middle", "OK");
+  count(cluster, leader, 11, 20);
+  cluster.expect(leader, "SET damaged at-the-end", "OK");
+  auto left = survivor(cluster, leader);
+  for (auto* text : {"at-the-end", "in-the-middle"}) {
+    cluster.check(damage_log(left, text), "the log has the write");
+    auto stopped = cluster.restore({left}, false);
+    cluster.check(stopped.has_gap(kind::damage) && stopped.refusal, "the restore stops at the damage");
+  }
+  auto node = cluster.start(cluster.restore({left}, true));
+  cluster.expect(node, "GET n", "20");
+  cluster.expect(node, "GET damaged", "(nil)");
+}
+
+/// Puts back snapshots of all volumes. Those of a and b are `spacing` apart. That of c is the last, and has counted to 30.
+void roll_all_back(scripted_cluster& cluster, duration spacing) {
+  count(cluster, a, 1, 10);
+  std::vector snapshots{survivor(cluster, a)};
+  if (spacing > 0s)
+    count(cluster, a, 11, 20);
+  cluster.wait(spacing);
+  snapshots.push_back(cluster.host(b).disk().copy());
+  count(cluster, a, spacing > 0s ? 21 : 11, 30);
+  cluster.wait(2s);
+  snapshots.push_back(survivor(cluster, c));
+  count(cluster, a, 31, 40);
+  cluster.allow_lost_writes();
+  for (auto node : {a, b, c})
+    cluster.roll_back(node, snapshots[node]);
+}
+
+void follow_the_advice(scripted_cluster& cluster, std::optional<kind> gap) {
+  auto advises = [&](auto node) { return contains(cluster.host(node).exit_reason(), "run synod-ctl restore"); };
+  cluster.wait_until("a and b exit, and advise a restore", 10s, [&] { return advises(a) && advises(b); });
+  cluster.kill(c);
+  auto restored = cluster.restore({survivor(cluster, a), survivor(cluster, b), survivor(cluster, c)}, gap.has_value());
+  cluster.check(!gap || restored.has_gap(*gap), "the restore reports the gap");
+  cluster.expect(cluster.start(restored), "INCR n", "31");
+}
+
+void all_are_rolled_back(scripted_cluster& cluster) {
+  roll_all_back(cluster, 2s);
+  for (auto node : {c, a, b})
+    cluster.start(node);
+  follow_the_advice(cluster, std::nullopt);
+}
+
+void older_copies_form_a_majority(scripted_cluster& cluster) {
+  roll_all_back(cluster, 0s);
+  for (auto node : {a, b})
+    cluster.start(node);
+  cluster.expect(b, "SET other history", "OK");
+  cluster.start(c);
+  follow_the_advice(cluster, kind::diverged);
+}
+
+constexpr scenario all[] = {
+  {"restore-opening-is-hidden",
+   "a restore keeps 1,000 writes of sessions whose openings are hidden by values that were never chosen", opening_is_hidden},
+  {"restore-two-clusters", "a restore refuses the directories of two clusters that have the same name",
+   two_clusters_with_one_name},
+  {"restore-survivor-had-left", "a restore names a directory of a node that had left", survivor_had_left},
+  {"restore-bit-is-flipped", "a flipped bit in the only log is a gap, and loses only the write in its record", bit_is_flipped},
+  {"restore-all-rolled-back", "after all nodes were rolled back, the advised restore has the writes of the latest copy",
+   all_are_rolled_back},
+  {"restore-copies-form-a-majority",
+   "the advised restore also has these writes if older copies have decided the same slots again", older_copies_form_a_majority},
+};
+
+} // namespace restore_stories
+
+std::span<const scenario> restore_scenarios() {
+  return restore_stories::all;
+}
+
+} // namespace synod::simulation
