@@ -43,7 +43,7 @@ std::optional<std::string> check_history(const surviving_node& earlier, const su
   }
   auto is_consistent = earlier.members.empty() ? later.members.is_member(earlier.id) || later.members.was_removed(earlier.id)
                                                : later.members.empty() || follows(later.members.all(), earlier.members.all());
-  if (is_consistent)
+  if (is_consistent && !contradict(earlier.members.all(), later.members.all()))
     return std::nullopt;
   return fmt::format("configuration {} conflicts with configuration {}", earlier.members.number(), later.members.number());
 }

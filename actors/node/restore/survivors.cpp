@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/restore/restored_log.hpp"
 #include "synod/actors/node/restore/surviving_nodes.hpp"
+#include "synod/actors/replica/state_comparison.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -90,22 +91,29 @@ private:
     return caf::none;
   }
 
-  /// Selects the latest usable snapshot.
+  /// Selects the latest usable snapshot. Those of a quarantined replica are the last choice.
   void read_snapshot() {
-    std::vector<std::pair<slot_number, fs::path>> all;
-    for (auto& node : nodes_)
-      if (auto names = tools_.files.list(node.directory / "replica"))
+    std::vector<std::tuple<bool, slot_number, fs::path>> all;
+    for (auto& node : nodes_) {
+      auto folder = node.directory / "replica";
+      auto comparison = read_comparison(tools_.files, folder);
+      if (auto names = tools_.files.list(folder))
         for (auto& name : *names)
           if (auto slot = snapshot_slot(name))
-            all.emplace_back(*slot, node.directory / "replica" / name);
+            all.emplace_back(!comparison || !comparison->is_quarantined(), *slot, folder / name);
+    }
     std::sort(all.begin(), all.end(), std::greater<>{});
-    for (auto& [slot, path] : all) {
+    for (auto& [is_trusted, slot, path] : all) {
       slots_.note_decided_below(slot);
       auto state = read_state(tools_, path, file_);
       if (state) {
         state_ = std::move(*state);
         state_.machine.reset();
         report_.snapshot = path;
+        if (!is_trusted)
+          report_.warnings.push_back(path.string()
+                                     + ": is used for lack of another snapshot, although its replica was quarantined: its state "
+                                       "differed from that of a majority");
         return;
       }
       report_.warnings.push_back(text_of(state.error()));

@@ -106,6 +106,23 @@ void bit_is_flipped(scripted_cluster& cluster) {
   cluster.expect(node, "GET damaged", "(nil)");
 }
 
+void survivor_is_quarantined(scripted_cluster& cluster) {
+  cluster.allow_different_states();
+  cluster.kill(c);
+  cluster.host(c).installed = {.host_amount = 7};
+  cluster.start(c);
+  cluster.expect(c, "ORDER.LOCAL", "OK");
+  count(cluster, a, 1, 100);
+  auto wrong = survivor(cluster, c);
+  auto alone = cluster.restore({wrong}, true);
+  cluster.check(alone.report.warnings.size() == 1 && contains(alone.report.warnings[0], "quarantined"), "the restore warns");
+  auto right = survivor(cluster, a);
+  // The name makes the wrong snapshot the latest one.
+  wrong[fmt::format("{}/replica/{}", simulated_host::directory, snapshot_path({}, 1'000'000).string())] =
+    wrong.at(alone.report.snapshot.string().substr(2));
+  cluster.expect(cluster.start(cluster.restore({right, wrong}, true)), "TOTAL", "0");
+}
+
 /// Puts back snapshots of all volumes. Those of a and b are `spacing` apart. That of c is the last, and has counted to 30.
 void roll_all_back(scripted_cluster& cluster, duration spacing) {
   count(cluster, a, 1, 10);
@@ -155,6 +172,10 @@ constexpr scenario all[] = {
    two_clusters_with_one_name},
   {"restore-survivor-had-left", "a restore names a directory of a node that had left", survivor_had_left},
   {"restore-bit-is-flipped", "a flipped bit in the only log is a gap, and loses only the write in its record", bit_is_flipped},
+  {"restore-survivor-is-quarantined",
+   "a restore avoids the snapshot of a quarantined replica, or else warns",
+   survivor_is_quarantined,
+   {.options = "[replica]\nsnapshot-after = \"4KiB\"\ncompare-interval = \"1ms\"", .release = orders_release{}}},
   {"restore-all-rolled-back", "after all nodes were rolled back, the advised restore has the writes of the latest copy",
    all_are_rolled_back},
   {"restore-copies-form-a-majority",
