@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Large replies and many unread replies use bounded memory. A client that reads its replies is never disconnected."""
 
+import signal
 import socket
 
 from cluster import Client, Cluster, ReplyError, check
@@ -62,6 +63,20 @@ def many_replies(cluster):
     check(grown < 600 * MIB, "pipelined large replies cost %d MiB" % (grown // MIB))
 
 
+def clients_take_turns(cluster):
+    """The reads of several clients share a query. Each client must get its own replies, in order."""
+    clients = [cluster.client("a", timeout=60) for _ in range(6)]
+    for each in clients:
+        each("PING")
+    sizes = [[2 * MIB + 10 * i + j for j in range(6)] for i in range(len(clients))]
+    cluster.signal("a", signal.SIGSTOP)  # The node then reads all commands in one turn.
+    for each, own in zip(clients, sizes):
+        each.send(*[("GETRANGE", "big", 1, size) for size in own])
+    cluster.signal("a", signal.SIGCONT)
+    received = [[len(each.read()) for _ in own] for each, own in zip(clients, sizes)]
+    check(received == sizes, "replies are mixed up: %s" % received)
+
+
 def large_replies_during_watch(cluster):
     """Reads in the same round as a WATCH respect the reply budget. The scenario clients-read-nothing checks the delay of WATCH."""
     before = peak_bytes(cluster, "a", since_now=True)
@@ -102,6 +117,7 @@ with Cluster(extra="[gateway]\nrequest-timeout = \"300s\"\n") as cluster:
     setup.close()
     one_reply(cluster)
     many_replies(cluster)
+    clients_take_turns(cluster)
     large_replies_during_watch(cluster)
 # In a cluster of its own, because the first one still performs the reads of clients that have closed their connections.
 with Cluster() as cluster:

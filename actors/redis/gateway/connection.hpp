@@ -74,6 +74,7 @@ public:
   }
   /// Returns the size of the replies that the connection holds, including `output`.
   size_t waiting_bytes() const { return output_.size() + held_bytes_; }
+  size_t last_reply_bytes() const { return last_reply_bytes_; }
   /// Returns whether the next command waits because the gateway's session has too much in flight.
   bool waits_for_session() const { return waits_for_session_; }
   /// Returns whether the connection ignores further input, for example after QUIT or a protocol error.
@@ -152,6 +153,7 @@ private:
   size_t held_bytes_ = 0;             // of complete replies that wait for earlier ones
   size_t pending_limit_ = initial_pending;
   size_t reply_bytes_ = pending_limit_bytes / initial_pending; // moving average of the reply size
+  size_t last_reply_bytes_ = 0;
   uint64_t next_ticket_ = 1;
   size_t commands_without_login_ = 0; // since the last login
   size_t reads_in_flight_ = 0;

@@ -110,6 +110,7 @@ std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
 
 /// The larger the replies, the fewer commands are in flight.
 void connection::note_reply_size(size_t bytes) {
+  last_reply_bytes_ = bytes;
   reply_bytes_ = (7 * reply_bytes_ + bytes) / 8;
   pending_limit_ = std::clamp<size_t>(pending_limit_bytes / (reply_bytes_ + 1), 2, max_pending);
 }

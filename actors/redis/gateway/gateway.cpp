@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
 constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
+constexpr size_t large_reply_bytes = 64u << 10;
+constexpr std::chrono::seconds max_pause_of_reader{1};
 constexpr const char* not_performed =
   "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
 
@@ -197,6 +199,10 @@ void gateway::count_unread(uint64_t id, client_entry& entry) {
   // Pause a client whose unread bytes exceed the unused part of the shared budget. A quarter of the limit is reserved for replies
   // to commands that started before the pause.
   auto has_too_many = unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3;
+  // Clients that read nothing may use up the budget. A client that has read everything must not wait for their unread-timeout.
+  if (has_too_many && unread == 0)
+    has_too_many =
+      entry.state.last_reply_bytes() >= large_reply_bytes && clock().now() - entry.state.used() < max_pause_of_reader;
   auto paused = has_too_many || (unsent > 0 && entry.state.awaits_login());
   if (paused && !entry.state.paused())
     events_.delayed("commands", "the client is paused because of unread replies", {{"client", id}, {"unread_bytes", unread}});

@@ -35,8 +35,9 @@ namespace synod {
 /// - While the session is full (`outstanding_limit_bytes`), commands wait. They fail after `request_timeout`.
 /// - Unread replies have a budget of three quarters of `unread_limit_bytes`. A client that has more than the free part of the
 ///   budget is paused: the gateway stops reading from it. So a single client may have three eighths of the limit, and two clients
-///   a quarter each. A paused client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client
-///   with the most unread bytes is disconnected.
+///   a quarter each. A client without unread replies is paused only after a large reply, and for a second at most. A paused
+///   client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client with the most unread bytes
+///   is disconnected.
 /// - Users without the right to write together put about `logged_read_bytes_per_tick` into the log. Further commands wait.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 ///   Only clients with a login count against `max_clients`, so that strangers cannot lock others out. The sockets limit them.
