@@ -228,6 +228,8 @@ void nemesis::flap(random_stream& random) {
 void nemesis::start_process_faults() {
   every(fault::kill, stream(fault::kill).of<seconds>({seconds{3}, seconds{10}, seconds{10}}), [this](auto& random) {
     auto node = worst_victim(random);
+    if (random.below(4) == 0)
+      return terminate(node, downtime(random));
     stop_node(node, simulated_host::stop_mode::kill, downtime(random));
   });
   every(fault::power, stream(fault::power).of<seconds>({seconds{4}, seconds{15}, seconds{15}}), [this](auto& random) {
@@ -299,6 +301,25 @@ void nemesis::stop_node(uint32_t node, simulated_host::stop_mode how, duration l
     if (std::exchange(host.on_next_write, nullptr))
       now(); // The node has not written for a second.
   });
+}
+
+/// Stops a node for `length` as SIGTERM does: its leader hands over first.
+void nemesis::terminate(uint32_t node, duration length) {
+  auto& host = *hosts_[node];
+  if (host.alive())
+    await_handover(node, host.starts(), host.retire(), context_.time.now() + leader::max_handover_time, length);
+}
+
+/// Continues after the faults have stopped, because a process whose leader has retired must not keep running.
+void nemesis::await_handover(uint32_t node, uint32_t start, std::shared_ptr<const bool> is_done, duration deadline,
+                             duration length) {
+  auto& host = *hosts_[node];
+  if (!host.alive() || host.starts() != start)
+    return; // Another fault has stopped the process.
+  if (!*is_done && context_.time.now() < deadline)
+    return context_.time.after(milliseconds{2}, [=, this] { await_handover(node, start, is_done, deadline, length); });
+  host.stop(simulated_host::stop_mode::kill);
+  stopped_ ? start_node(node) : later(length, [this, node] { start_node(node); });
 }
 
 /// Starts a node. The power may fail again during startup.

@@ -55,6 +55,8 @@ private:
   static duration downtime(random_stream& random);
   void power_cut(random_stream& random, uint32_t node);
   void stop_node(uint32_t node, simulated_host::stop_mode how, duration length);
+  void terminate(uint32_t node, duration length);
+  void await_handover(uint32_t node, uint32_t start, std::shared_ptr<const bool> is_done, duration deadline, duration length);
   void start_node(uint32_t node);
 
   // nemesis_members.cpp
