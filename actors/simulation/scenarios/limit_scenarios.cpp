@@ -1,6 +1,8 @@
 // Scenarios about the time that service needs to return, and about the work that a fault may cause.
+#include "synod/actors/leader/pvalues.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+#include "synod/messages/status.hpp"
 
 namespace synod::simulation {
 
@@ -39,6 +41,25 @@ void follower_never_reaches_leader(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 1, "there is one election");
 }
 
+void connection_is_reset(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  for (int i = 1; i <= 8; ++i) {
+    cluster.reset_connection(leader, follower);
+    cluster.wait(60ms);
+    cluster.expect(i % 2 == 0 ? leader : other, "INCR n", std::to_string(i), 150ms);
+    cluster.wait(2s);
+  }
+  cluster.check(cluster.elections() == 0, "there is no election");
+}
+
+void leader_of_five_is_killed(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.kill(leader);
+  cluster.expect(other, "INCR n", "1", 30ms);
+  cluster.wait(2s);
+  cluster.check(cluster.elections() == 1, "there is one election");
+}
+
 void leader_freezes(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
   cluster.freeze(leader);
@@ -72,9 +93,9 @@ void all_nodes_restart(scripted_cluster& cluster) {
     cluster.kill(node);
   for (auto node : {leader, follower, other})
     cluster.start(node);
-  cluster.expect(other, "INCR n", "1", 1s);
-  cluster.expect(follower, "INCR n", "2", 400ms);
-  cluster.expect(leader, "INCR n", "3", 400ms);
+  cluster.expect(other, "INCR n", "1", 150ms);
+  cluster.expect(follower, "INCR n", "2", 150ms);
+  cluster.expect(leader, "INCR n", "3", 150ms);
 }
 
 void majority_returns(scripted_cluster& cluster) {
@@ -85,6 +106,100 @@ void majority_returns(scripted_cluster& cluster) {
   cluster.start(other);
   cluster.wait(2100ms); // Nodes retry a connection after 1.5 s at most, and gateways probe every 500 ms.
   cluster.expect(leader, "INCR n", "1", 10ms);
+}
+
+// Only the leader's acceptor has the missed slots, so the replica cannot learn them.
+void slots_are_decided_again_once(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.kill(follower);
+  for (int i = 1; i <= 50; ++i)
+    cluster.expect(leader, "INCR n", std::to_string(i));
+  cluster.kill(other);
+  std::map<slot_number, std::set<uint64_t>> scouts;
+  cluster.on_message = [&](auto, const caf::message& content) {
+    if (!content.match_elements<message<schema::P1a>>())
+      return;
+    auto& p1a = content.get_as<message<schema::P1a>>(0);
+    for (auto slot = p1a->getFirstSlot(); slot < p1a->getEndSlot(); ++slot)
+      scouts[slot].insert(p1a->getScout());
+  };
+  cluster.start(follower);
+  cluster.expect(follower, "GET n", "50", 2s);
+  cluster.wait(1s);
+  cluster.check(scouts.size() >= 50, "the leader decides the missed slots again");
+  for (auto& [slot, numbers] : scouts)
+    cluster.check(numbers.size() == 1, fmt::format("slot {} is decided again only once", slot));
+}
+
+// -- placement ------------------------------------------------------------------
+
+void leader_without_acceptor_is_killed(scripted_cluster& cluster) {
+  auto [leader, follower, acceptor] = cluster.nodes();
+  cluster.kill(acceptor);
+  cluster.expect(follower, "INCR n", "1", 150ms);
+  cluster.kill(leader); // No third leader can confirm the loss, so the follower waits for its timeout.
+  cluster.expect(follower, "INCR n", "2", 850ms);
+}
+
+void gateway_loses_replica(scripted_cluster& cluster) {
+  constexpr scripted_cluster::node gateway = 3;
+  for (scripted_cluster::node lost = 0; lost < 3; ++lost) { // The gateway uses the replica of one of them.
+    cluster.kill(lost);
+    cluster.wait(30ms);
+    cluster.expect(gateway, "INCR n", std::to_string(lost + 1), 150ms);
+    cluster.start(lost);
+    cluster.wait(3s);
+  }
+}
+
+std::string acceptor_entry(scripted_cluster& cluster, scripted_cluster::node at, const char* name) {
+  auto status = cluster.status(at);
+  for (auto role : status->getRoles())
+    if (role.getRole() == "acceptor")
+      return text_in(role, name);
+  return {};
+}
+
+void replica_cannot_write_snapshots(scripted_cluster& cluster) {
+  constexpr scripted_cluster::node a = 0, b = 1, witness = 2;
+  cluster.host(b).disk().fill(0);
+  for (int i = 0; i < 8; ++i)
+    cluster.expect(a, large_set(24 << 10), "OK");
+  cluster.wait(11s);
+  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "b", "status names the replica");
+  cluster.host(b).disk().fill(std::nullopt);
+  cluster.wait(10s);
+  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "-", "status names no replica");
+}
+
+// Truncation needs snapshots of both replicas. With a WINDOW of 4, blocked writes occupy all slots.
+void replacement_on_full_disks(scripted_cluster& cluster) {
+  constexpr scripted_cluster::node a = 0, b = 1, witness = 2;
+  cluster.cut_power(b);
+  cluster.wait(10s);
+  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "b", "status names the lost replica");
+  for (auto node : {a, witness})
+    cluster.host(node).disk().fill(1536 << 10);
+  for (int i = 0; i < 80; ++i) {
+    cluster.send(a, large_set(24 << 10));
+    cluster.wait(500us);
+  }
+  cluster.wait(6s);
+  cluster.expect(a, "SET key value", "DISKFULL", 1s);
+  auto are_disks_full = true, has_write_used_reserve = false;
+  cluster.on_message = [&](auto, const caf::message& content) {
+    if (content.match_elements<message<schema::Leading>>())
+      are_disks_full &= content.get_as<message<schema::Leading>>(0)->getFull().size() > 0;
+    else if (are_disks_full && content.match_elements<p2a_atom, message<schema::Pvalue>, uint64_t>())
+      has_write_used_reserve |= has_client_requests(content.get_as<message<schema::Pvalue>>(1)->getValue());
+  };
+  auto successor = cluster.join_as(b, true);
+  cluster.ctl("replace-node b");
+  cluster.wait(3s);
+  for (int i = 0; i < 200; ++i) // These writes need three times the space of a disk.
+    cluster.expect(i % 2 == 0 ? a : successor, large_set(24 << 10), "OK", 100ms);
+  cluster.check(!has_write_used_reserve, "no write of a client uses the reserve");
+  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "-", "status names no replica");
 }
 
 // -- clocks, slow links and slow clients ------------------------------------------
@@ -128,20 +243,64 @@ void clients_read_nothing(scripted_cluster& cluster) {
   cluster.check(cluster.reply_to(watch, 30ms) == "OK", "WATCH succeeds");
 }
 
+// The unread replies stay below unread-limit, so no client is disconnected, but exceed the part at which clients are paused.
+void unread_replies_fill_budget(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.expect(leader, "SETRANGE large 1048575 x", "1048576");
+  for (int i = 0; i < 60; ++i)
+    cluster.send_without_reading(leader, "GET large");
+  cluster.wait(1s);
+  auto client = cluster.send(leader, "GET started");
+  for (auto* next : {"GET large", "GET started"})
+    cluster.send_next(client, next, 5ms);
+  cluster.check(cluster.reply_to(client, 1200ms) == "yes", "a client that has read a large reply continues after a second");
+}
+
 constexpr scenario all_limit_scenarios[] = {
   {"follower-reaches-leader-late", "a restarted follower that needs 8 s to reach the leader causes no election",
    follower_reaches_leader_late},
   {"follower-never-reaches-leader", "a restarted follower that cannot reach the leader causes one election, after 10 s",
    follower_never_reaches_leader},
+  {"connection-is-reset", "a reset connection of the leader causes no election", connection_is_reset},
+  {"leader-of-five-is-killed",
+   "with five nodes, one election lets writes resume within 30 ms",
+   leader_of_five_is_killed,
+   {.full_nodes = 5}},
   {"leader-freezes", "writes resume within 850 ms after the leader has frozen", leader_freezes},
   {"stop-during-election", "a candidate that gets SIGTERM hands over too", stop_during_election},
   {"all-nodes-are-stopped", "a stopping leader waits for no successor once the other nodes have stopped", all_nodes_are_stopped},
-  {"all-nodes-restart", "writes resume within a second after all nodes were killed and started", all_nodes_restart},
+  {"all-nodes-restart", "writes resume within 150 ms after all nodes were killed and started", all_nodes_restart},
   {"majority-returns", "writes resume within 2.1 s after a second node has returned", majority_returns},
+  {"slots-are-decided-again-once",
+   "a restarted replica that cannot learn 50 slots makes the leader decide each only once more",
+   slots_are_decided_again_once,
+   {.options = "[replica]\nwindow = 8"}},
+  {"separate-acceptors",
+   "with two leaders apart from the acceptors, writes resume within 850 ms after a kill",
+   leader_without_acceptor_is_killed,
+   {.full_nodes = 2, .witnesses = 3, .full_nodes_vote = false}},
+  {"gateway-loses-replica",
+   "a gateway-only node serves again within 180 ms after its replica was killed",
+   gateway_loses_replica,
+   {.gateways = 1}},
+  {"replica-cannot-write-snapshots",
+   "status names a running replica whose snapshots fail, if truncation needs them",
+   replica_cannot_write_snapshots,
+   {.full_nodes = 2, .witnesses = 1, .options = "disk-reserve = \"0\"\n[replica]\nsnapshot-after = \"64KiB\""}},
+  {"replacement-on-full-disks",
+   "if the logs fill the disks because a replica is lost, writes resume 3 s after replace-node",
+   replacement_on_full_disks,
+   {.full_nodes = 2,
+    .witnesses = 1,
+    .options = "disk-reserve = \"512KiB\"\n[replica]\nwindow = 4\nbatch-limit = \"32KiB\"\nsnapshot-after = \"64KiB\""}},
   {"clock-jumps", "expiry and PTTL stay correct within 20 ms while the leader's clock jumps", clock_jumps},
   {"write-after-large-value", "at 100 MB/s, a value of 8 MiB delays the next write by at most 100 ms", write_after_large_value},
   {"clients-read-nothing", "40 clients that do not read their large replies delay another client's reads by at most 30 ms",
    clients_read_nothing},
+  {"unread-replies-fill-budget",
+   "clients that read nothing do not pause a client that reads its replies",
+   unread_replies_fill_budget,
+   {.options = "[gateway]\nunread-limit = \"64MiB\""}},
 };
 
 } // namespace

@@ -13,7 +13,7 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
   fixed.options = options;
   fixed.idle_hosts = fixed.clones = 3;
   auto& shape = options.story->cluster;
-  auto members = shape.full_nodes + shape.witnesses;
+  auto members = shape.full_nodes + shape.witnesses + shape.gateways;
   auto parse = [&] {
     return std::make_shared<const cluster>(parse_cluster(fixed.cluster_file, options.story->name, known).value());
   };
@@ -25,10 +25,13 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
       fixed.joiners.push_back(i);
     fixed.cluster_file +=
       fmt::format("[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\n", static_cast<char>('a' + i), i + 1, 7301 + i);
-    fixed.cluster_file +=
-      i >= shape.full_nodes && i < members
-        ? "roles = [\"acceptor\"]\n"
-        : fmt::format("resp = \"{}\"\nroles = [\"replica\", \"leader\", \"acceptor\", \"gateway\"]\n", 7201 + i);
+    auto is_full = i < shape.full_nodes || i >= members;
+    if (!is_full && i < shape.full_nodes + shape.witnesses)
+      fixed.cluster_file += "roles = [\"acceptor\"]\n";
+    else
+      fixed.cluster_file +=
+        fmt::format("resp = \"{}\"\nroles = [{}{}\"gateway\"]\n", 7201 + i, is_full ? "\"replica\", \"leader\", " : "",
+                    is_full && shape.full_nodes_vote ? "\"acceptor\", " : "");
   }
   fixed.config = parse();
   fixed.first_release = shape.release;

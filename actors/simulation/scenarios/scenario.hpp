@@ -15,6 +15,8 @@ struct scenario_cluster {
   unsigned witnesses = 0;                  ///< with only an acceptor
   const char* options = "";                ///< tables of the cluster file; `[acceptor]` is open at the start
   std::optional<orders_release> release{}; ///< if set, the state machine has the commands of orders.hpp
+  unsigned gateways = 0;                   ///< with only a gateway; they follow the witnesses
+  bool full_nodes_vote = true;             ///< false: only the witnesses have acceptors
 };
 
 /// A script of commands and faults with exact limits. The seed varies only the order of steps and the small delays, so the claim

@@ -88,7 +88,7 @@ void follower_restarts(scripted_cluster& cluster) {
     cluster.kill(restarted);
     cluster.expect(leader, "SET key value", "OK", 30ms);
     cluster.start(restarted);
-    cluster.expect(restarted, "GET key", "value", 1500ms);
+    cluster.expect(restarted, "GET key", "value", 400ms);
     cluster.wait(2s);
   }
   cluster.check(cluster.elections() == 0, "there is no election");
@@ -129,7 +129,7 @@ constexpr scenario all_scenarios[] = {
   {"leader-loses-power", "writes resume within 850 ms after a leader has become silent, and do not stop again",
    leader_loses_power},
   {"leader-is-stopped", "after SIGTERM, the leader hands over and no write waits for more than 30 ms", leader_is_stopped},
-  {"follower-restarts", "a restarted follower serves within 1.5 s, and causes no election", follower_restarts},
+  {"follower-restarts", "a restarted follower serves within 400 ms, and causes no election", follower_restarts},
   {"follower-freezes", "a frozen follower delays a read by at most 15 ms", follower_freezes},
   {"key-expires-on-time", "a key expires within 50 ms of its time, although the leader's clock is an hour ahead",
    key_expires_on_time},

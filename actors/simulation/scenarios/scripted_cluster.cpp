@@ -43,7 +43,9 @@ void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
   longest_wait_ = {};
   world_.tracer.record(now(), "THE SCRIPT STARTS");
   script(*this);
+  on_message = {};              // It may refer to variables of the script.
 } catch (const script_ended&) { // The violation is recorded.
+  on_message = {};
 }
 
 simulated_host& scripted_cluster::host(node index) {
@@ -95,7 +97,7 @@ scripted_cluster::request scripted_cluster::send(node to, const std::string& com
   return connection;
 }
 
-std::string scripted_cluster::reply_to(request sent, duration limit) {
+std::string scripted_cluster::await_reply(request sent, duration limit) {
   auto& pending = requests_.at(sent);
   wait_until(fmt::format("'{:.80}' is answered within {} ms", pending.command, limit / std::chrono::milliseconds{1}),
              std::max(duration{0}, pending.sent_at + limit - now()),
@@ -103,8 +105,19 @@ std::string scripted_cluster::reply_to(request sent, duration limit) {
   longest_wait_ = std::max(longest_wait_, now() - pending.sent_at);
   auto reply = text_of_reply(pending.received).value_or("(connection closed)");
   world_.tracer.record(now(), "client: {:.80} returns {:.200}", pending.command, reply);
+  return reply;
+}
+
+std::string scripted_cluster::reply_to(request sent, duration limit) {
+  auto reply = await_reply(sent, limit);
   world_.connections->close(sent);
   return reply;
+}
+
+void scripted_cluster::send_next(request sent, const std::string& command, duration limit) {
+  await_reply(sent, limit);
+  requests_.at(sent) = {command, now()};
+  on_connected(sent);
 }
 
 void scripted_cluster::expect(node at, const std::string& command, const std::string& expected, duration limit) {

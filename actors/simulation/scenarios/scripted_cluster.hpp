@@ -62,6 +62,8 @@ public:
   }
   /// Waits for the reply, and returns it as redis-cli prints it. Supports no arrays. `limit` counts from the `send`.
   std::string reply_to(request sent, duration limit = patience);
+  /// Waits for the reply like `reply_to`, and then sends another command on the same connection.
+  void send_next(request sent, const std::string& command, duration limit = patience);
   /// Sends a command, and checks that the reply starts with `expected`.
   void expect(node at, const std::string& command, const std::string& expected, duration limit = patience);
 
@@ -147,6 +149,7 @@ private:
   void on_bytes(uint64_t connection, std::string_view bytes) override { requests_.at(connection).received += bytes; }
   void on_closed(uint64_t connection) override { requests_.at(connection).is_closed = true; }
 
+  std::string await_reply(request sent, duration limit);
   void on_send(node from, const caf::message& content);
 
   simulated_cluster& world_;

@@ -3,6 +3,7 @@
 #include "simulation/rewriting.hpp"
 
 #include "synod/actors/leader/leader_role.hpp"
+#include "synod/actors/leader/pvalues.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <limits>
@@ -209,6 +210,17 @@ struct with_the_acceptors_before {
   }
 };
 
+/// Drops a proposed change of members while the latest p2b reports a full disk.
+struct blocks_changes_on_full_disks {
+  std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
+    if (auto* p2b = part<message<schema::P2b>>(content))
+      is_full = (*p2b)->getFull();
+    auto* proposal = part<message<schema::Pvalue>>(content, 1);
+    return is_full && proposal && is_change_of_members((*proposal)->getValue()) ? std::nullopt : std::optional{content};
+  }
+  bool is_full = false;
+};
+
 } // namespace
 
 std::vector<mutant> wrong_leaders() {
@@ -235,6 +247,10 @@ std::vector<mutant> wrong_leaders() {
     {"lease-kept-beyond-its-bound", "a leader holds its lease for four times as long as acceptors grant it",
      with_options([](auto& item) { item.leasing.length *= 4; })},
     {"two-commanders", "a leader has two commanders for one ballot and slot", with_filter<with_two_commanders>},
+    {.name = "keeps-the-reserve",
+     .what = "a leader decides no change of members while disks are full",
+     .role = with_filter<blocks_changes_on_full_disks>,
+     .scenario = "replacement-on-full-disks"},
   };
 }
 
