@@ -49,8 +49,6 @@ reference::reference(std::unique_ptr<state_machine> machine, std::chrono::millis
     window_{window} {}
 
 void reference::decide(const message<schema::Pvalue>& chosen) {
-  if (slot_out() % digest_every == 0)
-    digests_[slot_out()] = digest(*machine_);
   auto slot = slot_out();
   auto batch = chosen->getValue();
   log_time_ = std::max(log_time_, batch.getTime());
@@ -58,6 +56,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   version_ = cluster_version::higher(version_, cluster_version::of(batch));
   if (version_.machine > machine_->version_in_use())
     machine_->use_version(version_.machine);
+  if (slot % digest_every == 0) // Replicas are compared at the same point: after the conversion to the batch's version.
+    digests_[slot] = digest(*machine_);
   machine_->begin_batch(log_time_, slot);
   evaluate_open_reads();
   expire_sessions();
