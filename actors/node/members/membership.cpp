@@ -62,7 +62,7 @@ bool membership::learn(const configurations& reported) {
 
 void membership::note_durable(node_id replica, slot_number latest) {
   if (is_member(replica))
-    snapshots_[replica] = latest; // It falls if the replica is quarantined or has lost its snapshots.
+    snapshots_[replica] = latest; // The slot falls if the replica is quarantined or has lost its snapshots.
 }
 
 node_set membership::replicas_without_snapshot() const {

@@ -221,7 +221,7 @@ std::optional<std::string> node::missing_snapshots() const {
 /// Returns a text that names a new replica that lags by more than WINDOW slots, or `nullopt`.
 std::optional<std::string> node::lagging_replica(const configuration& next) const {
   auto own = performed_.at(options_.self);
-  if (own == 1) // Before the first slot there is no snapshot that a new replica could fetch.
+  if (own == 1) // A new replica cannot fetch a snapshot before the first slot is decided.
     return std::nullopt;
   for (auto replica : next.replicas()) {
     auto found = performed_.find(replica);

@@ -1,4 +1,4 @@
-// What a node reads from its data directory and writes to it before it takes part.
+// The steps in which a node reads and updates its data directory before it takes part.
 #pragma once
 
 #include "synod/actors/node/members/node.hpp"

@@ -88,7 +88,7 @@ void restore_checks::add_operations(const message<schema::Pvalue>& pvalue, schem
     auto performed_in = cid <= session.slots.size() ? session.slots[cid - 1] : 0;
     if (performed_in != 0 && performed_in < snapshot_slot_)
       continue;
-    // Identical writes cannot be told apart, so they count as acknowledged only if all of them are.
+    // Identical writes cannot be distinguished, so they count as acknowledged only if all of them are.
     auto found = acknowledged_.find(sum);
     auto is_acknowledged = performed_in != 0 && found != acknowledged_.end() && found->second >= truth_.find(sum).times;
     known.is_required |= is_acknowledged && !known.is_watching && pvalue->getSlot() <= session.ended_in;

@@ -57,7 +57,7 @@ void nemesis::run_command(random_stream& random, const std::string& words, simul
   commands_.push_back(change_command::run(context_, words, first->has("replica") ? first : nullptr, on_done));
 }
 
-/// Returns whether the workload and the other faults can go on without the node, even if all waiting commands succeed too.
+/// Returns whether the workload and the other faults can continue without the node, even if all waiting commands succeed too.
 bool nemesis::can_do_without(const simulated_host& leaving, const simulated_host* successor) const {
   auto& members = context_.checks->expected().latest().nodes();
   auto count = [&](const char* role, bool after) {

@@ -45,7 +45,7 @@ void clone_of_running_node(scripted_cluster& cluster) {
   cluster.expect(a, "SET key value", "OK", 100ms);
 }
 
-// Nobody can distinguish this copy from a virtual machine that was restarted on another host.
+// This copy looks exactly like a virtual machine that was restarted on another host.
 void copy_replaces_frozen_node(scripted_cluster& cluster) {
   cluster.allow_lost_writes();
   cluster.freeze(a);
