@@ -5,12 +5,56 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
+#include <set>
 
 namespace synod {
 
 namespace {
+
+/// A view of a file whose `read` never fails: unreadable blocks read as zeros.
+class salvaged_file : public disk::file {
+public:
+  explicit salvaged_file(const disk::file& source) : source_{source} {}
+
+  size_t size() const override { return source_.size(); }
+  caf::error write(size_t, std::span<const std::span<const std::byte>>) override {
+    return runtime_failure("the file is read-only");
+  }
+  caf::error sync() override { return runtime_failure("the file is read-only"); }
+
+  caf::error read(size_t offset, std::span<std::byte> into) const override {
+    if (is_readable(offset, into.size()) && !source_.read(offset, into))
+      return caf::none;
+    while (!into.empty()) {
+      auto part = into.first(std::min(into.size(), disk::block_bytes - offset % disk::block_bytes));
+      if (is_readable(offset, part.size())) // A failing read may take seconds, so it is not repeated.
+        if (auto failure = source_.read(offset, part)) {
+          unreadable_.insert(offset / disk::block_bytes);
+          last_failure_ = failure;
+        }
+      if (!is_readable(offset, part.size()))
+        std::fill(part.begin(), part.end(), std::byte{0});
+      offset += part.size();
+      into = into.subspan(part.size());
+    }
+    return caf::none;
+  }
+
+  /// Returns false if reading a block of this range has failed.
+  bool is_readable(size_t offset, size_t bytes) const {
+    auto block = unreadable_.lower_bound(offset / disk::block_bytes);
+    return block == unreadable_.end() || *block * disk::block_bytes >= offset + bytes;
+  }
+  const caf::error& last_failure() const { return last_failure_; }
+
+private:
+  const disk::file& source_;
+  mutable std::set<size_t> unreadable_; // numbers of blocks
+  mutable caf::error last_failure_;
+};
 
 class log_salvage {
 public:
@@ -54,51 +98,49 @@ private:
       damage_.push_back(text_of(file.error()));
       return caf::none;
     }
-    record_window bytes{**file, segments_.token()};
+    salvaged_file salvaged{**file};
+    record_window bytes{salvaged, segments_.token()};
     if (bytes.file_bytes() < log_segments::smallest_bytes)
       damage_.push_back(fmt::format("{}: is only {} bytes long", segments_.path_of(number).string(), bytes.file_bytes()));
     for (size_t offset = 0, boundary = 0; offset + record_header_bytes <= bytes.file_bytes();) {
       auto found = next_record(bytes, number, offset, offset == boundary);
-      if (!found) {
-        damage_.push_back(text_of(found.error()));
-        break;
-      }
-      if (!*found) {
+      // Zeros may complete a record by chance, but the caller could not read that record again.
+      if (!found || !salvaged.is_readable(offset, found->bytes())) {
         offset += sizeof(uint64_t);
         continue;
       }
-      if (auto failure = use(**found, {number, offset, (*found)->bytes()}, bytes))
+      if (auto failure = use(*found, {number, offset, found->bytes()}, bytes))
         return failure;
-      boundary = offset += (*found)->bytes();
+      boundary = offset += found->bytes();
       if (reading_)
         reading_(index_ * bytes.file_bytes() + offset, count_ * bytes.file_bytes());
     }
+    if (salvaged.last_failure())
+      damage_.push_back(text_of(salvaged.last_failure()));
     return caf::none;
   }
 
   /// Returns the record at `offset`, or `nullopt` if it is invalid or a leftover in a reused segment.
-  caf::expected<std::optional<record_view>> next_record(record_window& bytes, uint64_t number, size_t offset, bool is_boundary) {
-    auto part = bytes.from(offset, record_header_bytes);
-    if (!part)
-      return part.error();
+  std::optional<record_view> next_record(record_window& bytes, uint64_t number, size_t offset, bool is_boundary) {
+    auto part = *bytes.from(offset, record_header_bytes); // Reading a `salvaged_file` never fails.
     record_header header;
-    std::memcpy(&header, part->data(), sizeof header);
+    std::memcpy(&header, part.data(), sizeof header);
     // Records with these kinds have checksums without the token, so a client's value could imitate them.
     auto is_log_kind = header.kind == record_kind::segment_start
                          ? offset == 0
                          : header.kind > record_kind::segment_start && header.kind <= record_kind::truncation;
-    auto is_plausible = is_log_kind && header.durable < header.sequence && content_bytes(*part) <= bytes.file_bytes() - offset;
+    auto is_plausible = is_log_kind && header.durable < header.sequence && content_bytes(part) <= bytes.file_bytes() - offset;
     if (!is_boundary && (!is_plausible || header.sequence <= sequence_ || scanned_bytes_ > log_recovery::max_scanned_bytes))
-      return std::optional<record_view>{};
-    auto found = bytes.record(offset);
-    if (!found || (*found && is_log_kind && header.sequence > sequence_))
+      return std::nullopt;
+    auto found = *bytes.record(offset);
+    if (found && is_log_kind && header.sequence > sequence_)
       return found;
     scanned_bytes_ += is_plausible ? header.words * sizeof(uint64_t) : 0;
     auto is_expected =
       header.sequence == sequence_ + 1 || (is_log_kind && std::has_single_bit(header.sequence ^ (sequence_ + 1)));
-    if (is_boundary && !*found && is_expected && !invalid_)
+    if (is_boundary && !found && is_expected && !invalid_)
       invalid_ = place(number, offset);
-    return std::optional<record_view>{};
+    return std::nullopt;
   }
 
   caf::error use(const record_view& found, const record_position& where, record_window& bytes) {

@@ -8,7 +8,8 @@
 
 namespace synod {
 
-/// Passes every intact record to `visit`, in order, and continues after damage. Changes no files. Blocks.
+/// Passes every intact record to `visit`, in order, and continues after damage. A read error loses only the records in its block
+/// (`disk::block_bytes`). Changes no files. Blocks.
 ///
 /// Returns one line for each damaged record range and for each missing, shortened or unreadable file. An invalid last record is
 /// among them, because a torn write looks like damage. Returns an error if the log belongs to another node or has another format.

@@ -2,6 +2,7 @@
 
 #include "acceptor/log/logs.hpp"
 
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
@@ -11,6 +12,47 @@ namespace synod::salvage_test {
 using namespace synod::test;
 
 namespace {
+
+/// A read-only view of a disk on which one block of the first segment is unreadable.
+struct worn_disk : disk {
+  struct worn_file : file {
+    worn_file(worn_disk& owner, std::unique_ptr<file> source) : on{owner}, real{std::move(source)} {}
+    size_t size() const override { return real->size(); }
+    caf::error write(size_t, std::span<const std::span<const std::byte>>) override { return refused(); }
+    caf::error sync() override { return refused(); }
+    caf::error read(size_t offset, std::span<std::byte> into) const override {
+      return on.is_bad(offset, into.size()) ? runtime_failure("Input/output error") : real->read(offset, into);
+    }
+
+    worn_disk& on;
+    std::unique_ptr<file> real;
+  };
+  using path = std::filesystem::path;
+  using opened = caf::expected<std::unique_ptr<file>>;
+
+  worn_disk(disk& source, size_t block) : real{source}, bad_offset{block * block_bytes} {}
+  static caf::error refused() { return runtime_failure("the disk is read-only"); }
+  bool is_bad(size_t offset, size_t bytes) const { return offset < bad_offset + block_bytes && offset + bytes > bad_offset; }
+
+  opened open(const path& name) override {
+    auto found = real.open(name);
+    if (found && name.filename() == "000000000001.log")
+      return std::unique_ptr<file>{std::make_unique<worn_file>(*this, std::move(*found))};
+    return found;
+  }
+  caf::expected<std::vector<std::string>> list(const path& directory) override { return real.list(directory); }
+  caf::error make_directory(const path&) override { return refused(); }
+  opened open_to_append(const path&) override { return refused(); }
+  opened create(const path&) override { return refused(); }
+  caf::error rename(const path&, const path&) override { return refused(); }
+  caf::error remove(const path&) override { return refused(); }
+  caf::error sync_directory(const path&) override { return refused(); }
+  caf::expected<uint64_t> free_bytes(const path&) override { return refused(); }
+  void submit(lane, std::function<caf::error()>, completion) override {}
+
+  disk& real;
+  size_t bad_offset;
+};
 
 struct fixture {
   static constexpr int64_t count = 100; // fills three segments
@@ -100,6 +142,34 @@ TEST_CASE_FIXTURE(fixture, "a missing segment is reported, and the others are re
     CHECK(salvage().size() == positions.size());
     REQUIRE(!damage.empty());
     CHECK(damage[0].starts_with(path_of(missing).string() + ": is missing"));
+  }
+}
+
+TEST_CASE("an unreadable block loses only the records in it, and is reported") {
+  simulation::simulated_disk on{1, 0};
+  auto files = on.plug();
+  opened_log opened{*files, {"/log", "test", "a", 256 << 10, 0x5eed}};
+  REQUIRE(opened.log);
+  std::vector<record_position> positions;
+  for (int64_t i = 1; i <= 1000; ++i)
+    positions.push_back(opened.log->append(record_kind::pvalue, numbered(i)).where);
+  REQUIRE(!opened.log->settle());
+  REQUIRE(positions.back().segment == 1);
+  for (size_t block = 0; block <= positions.back().offset / disk::block_bytes; ++block) {
+    worn_disk worn{*files, block};
+    std::vector<int64_t> readable, found;
+    for (size_t i = 0; i < positions.size(); ++i)
+      if (!worn.is_bad(positions[i].offset, positions[i].bytes))
+        readable.push_back(static_cast<int64_t>(i + 1));
+    auto visit = [&](record_kind kind, const block_ptr& content, const record_position&) {
+      if (kind == record_kind::pvalue)
+        found.push_back(number_of(content));
+    };
+    log_segments segments{{"/log", "test", "a"}};
+    auto damage = salvage_log(worn, segments, visit, {});
+    REQUIRE(damage);
+    REQUIRE(found == readable);
+    CHECK(std::count(damage->begin(), damage->end(), "Input/output error") == 1);
   }
 }
 
