@@ -32,6 +32,12 @@ bool is_removed(node_id id, std::span<const surviving_node> nodes) {
   return std::any_of(nodes.begin(), nodes.end(), [id](auto& node) { return node.members.was_removed(id); });
 }
 
+bool knows_a_directory_of(const surviving_node& node, const surviving_node& other) {
+  return std::find_first_of(node.known.begin(), node.known.end(), other.known.begin(), other.known.end(),
+                            [](auto& a, auto& b) { return a.token == b.token; })
+         != node.known.end();
+}
+
 /// Returns why the members of `earlier` cannot have become those of `later`, or `nullopt` if they can.
 std::optional<std::string> check_history(const surviving_node& earlier, const surviving_node& later) {
   if (!earlier.unreadable.empty() || !later.unreadable.empty())
@@ -59,18 +65,14 @@ std::optional<std::string> check_pair(const surviving_node& a, const surviving_n
   for (auto& here : a.known)
     for (auto& there : b.known) {
       auto is_same_node = here.id != 0 && there.id != 0 ? here.id == there.id : here.name == there.name;
-      // A removed node may have been wiped, and may have met one of the two afterwards.
-      if (is_same_node && here.token != there.token && !is_removed(std::max(here.id, there.id), all))
+      // A removed node may have been wiped, and may have met one of the two afterwards. Another cluster may have removed
+      // the same ids, but then the two know no directory in common.
+      if (is_same_node && here.token != there.token
+          && !(is_removed(std::max(here.id, there.id), all) && knows_a_directory_of(a, b)))
         return fmt::format("they know node '{}' with different data directories ({:016x} and {:016x})", here.name, here.token,
                            there.token);
     }
   return a.members.number() <= b.members.number() ? check_history(a, b) : check_history(b, a);
-}
-
-bool knows_a_directory_of(const surviving_node& node, const surviving_node& other) {
-  return std::find_first_of(node.known.begin(), node.known.end(), other.known.begin(), other.known.end(),
-                            [](auto& a, auto& b) { return a.token == b.token; })
-         != node.known.end();
 }
 
 } // namespace
@@ -94,6 +96,9 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
   if (auto differs = change_since(without_members(node.shared_settings), without_members(shared_settings_of(same))))
     return invalid_input(fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(),
                                      differs->first, differs->second));
+  for (auto entry : identity->getRequiredEntries())
+    if (std::find(names->begin(), names->end(), entry.cStr()) == names->end())
+      node.missing.emplace_back(entry.cStr());
   node.known.push_back({node.id, node.name, identity->getToken()});
   read_known_directories(files, node);
   return node;

@@ -25,6 +25,7 @@ struct surviving_node {
   membership members{};                  ///< empty if no change of members was stored
   std::vector<known_directory> known{};  ///< including its own
   std::vector<std::string> unreadable{}; ///< errors about files that a restore can do without
+  std::vector<std::string> missing{};    ///< entries that the directory had at the node's last start
 };
 
 /// Returns an error if the directory is not a data directory, or has other shared settings than `file`. Blocks.

@@ -21,8 +21,8 @@ surviving_node node_of(node_id id, std::initializer_list<node_id> ids, uint64_t 
 }
 
 /// Returns the configurations in which `joiner` has replaced node 3.
-configurations replaced_by(node_id joiner) {
-  auto member_of = [](node_id id) { return member{id, name_of(id), "host", 1, {"acceptor", "leader", "replica"}}; };
+configurations replaced_by(node_id joiner, uint16_t port = 1) {
+  auto member_of = [port](node_id id) { return member{id, name_of(id), "host", port, {"acceptor", "leader", "replica"}}; };
   configurations all{configuration{0, {member_of(1), member_of(2), member_of(3)}}};
   all.add({1, {member_of(1), member_of(2), member_of(joiner)}, {3}}, 300);
   return all;
@@ -66,6 +66,10 @@ TEST_CASE("directories with different members or origins belong to different clu
     a.members.learn(replaced_by(4));
     b.members.learn(replaced_by(5));
   }
+  SUBCASE("changes that differ only in the addresses") {
+    a.members.learn(replaced_by(4));
+    b.members.learn(replaced_by(4, 2));
+  }
   SUBCASE("an initial member that the other does not know") {
     a.id = 9;
     b.members.learn(replaced_by(4));
@@ -79,6 +83,15 @@ TEST_CASE("a name that is used again and the token of a removed node are no conf
   b.known[2].token = 77;
   b.known[3].name = "c";
   CHECK(checked({a, b}) == "");
+}
+
+TEST_CASE("the removal of all initial members does not excuse the tokens of another cluster") {
+  auto d = node_of(4, {1, 2, 3, 4});
+  auto all = replaced_by(4);
+  all.add({2, {*all.latest().find(4)}, {1, 2, 3}}, 600);
+  d.members.learn(all);
+  CHECK(checked({d, node_of(1, {1, 2, 3})}).starts_with("/a: node 'a' had left the cluster"));
+  CHECK(checked({d, node_of(1, {1, 2, 3}, 200)}).starts_with("error: /a: belongs to a different cluster"));
 }
 
 TEST_CASE("a removed node is named, also if only another directory knows of the removal") {
