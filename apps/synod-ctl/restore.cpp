@@ -50,8 +50,10 @@ void print_report(const survivor_report& report, bool past_gaps) {
     std::cout << "GAP: " << gap.text << "\n";
   std::cout << fmt::format("{} new cluster will perform {} commands of these slots, and skip {} that are duplicates or whose "
                            "session had ended.\n",
-                           report.gaps.empty() || past_gaps ? "The" : "With --past-gaps, the", report.performed, report.skipped)
-            << "Acknowledged writes may be missing, and writes that were never acknowledged may be present: too few logs survive "
+                           report.gaps.empty() || past_gaps ? "The" : "With --past-gaps, the", report.performed, report.skipped);
+  if (report.failed > 0)
+    std::cout << report.failed << " other commands will fail without an effect, because of --fail-slot.\n";
+  std::cout << "Acknowledged writes may be missing, and writes that were never acknowledged may be present: too few logs survive "
                "to prove which values were decided."
             << std::endl;
 }
@@ -68,6 +70,7 @@ nlohmann::json json_of(const survivor_report& report) {
           {"gaps", gaps},
           {"performed", report.performed},
           {"skipped", report.skipped},
+          {"failed", report.failed},
           {"warnings", report.warnings}};
 }
 

@@ -17,7 +17,7 @@ surviving_commands::surviving_commands(const start& state)
     log_time_{state.log_time},
     expired_at_{state.sessions.expired_at()} {
   for (auto& [id, known] : state.sessions.all())
-    sessions_[id] = {.next_cid = known.next_cid, .used = known.used, .has_opening = true};
+    sessions_[id] = {.next_cid = known.next_cid, .performed_below = known.next_cid, .used = known.used, .has_opening = true};
 }
 
 surviving_commands::session& surviving_commands::session_of(uint64_t id) {
@@ -32,19 +32,21 @@ void surviving_commands::add(const surviving_slot& slot) {
   auto position = slot.number * max_requests;
   for (auto& value : slot.values) {
     auto time = bounded_time(value->getValue().getTime());
+    auto id = slot.number * max_requests; // Differs from the position in the further values of a diverged cluster.
     for (auto request : value->getValue().getRequests()) {
       if (position / max_requests > slot.number)
         return; // Only the values of a diverged cluster together can have so many requests.
       if (request.isCommands())
-        add_commands(request.getCommands(), position, time, slot.is_overtaken);
+        add_commands(request.getCommands(), position, time, slot);
       if (request.isOpen())
-        session_of(position).has_opening = true;
+        session_of(id).has_opening = true;
       // An overtaken opening was probably never performed here. Commands that were proposed before it may be acknowledged.
       if (auto replaced = request.isOpen() ? request.getOpen().getReplaces() : 0; replaced != 0) {
         auto& until = session_of(replaced).accepts_until;
         until = std::min(until, slot.is_overtaken ? time : session::ended);
       }
       ++position;
+      ++id;
     }
   }
 }
@@ -69,14 +71,20 @@ void surviving_commands::expire(const surviving_slot& slot) {
 }
 
 void surviving_commands::add_commands(schema::Commands::Reader commands, request_position position, int64_t time,
-                                      bool is_overtaken) {
+                                      const surviving_slot& slot) {
   auto& to = session_of(commands.getSession());
   if (auto lost = commands.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING) {
     to.is_restored = true;
     if (lost == schema::Operations::Lost::SESSION)
       to.accepts_until = session::open;
   }
-  to.used = log_time_;
+  // Replicas count only a performed command as a use. After a doubt, they may have performed one that seems too early.
+  auto end = commands.getFirstCid() + commands.getOperations().getCount();
+  auto is_in_turn = commands.getFirstCid() <= to.performed_below || to.is_restored;
+  if (end > to.performed_below && (is_in_turn || follows_doubt_ || doubt_until_))
+    to.used = log_time_;
+  if (is_in_turn && slot.is_trusted)
+    to.performed_below = std::max(to.performed_below, end);
   uint32_t offset = 0;
   for (operation_reader all{commands.getOperations()}; all.next(); ++offset) {
     auto is_transaction = all->what() == operation::kind::transaction;
@@ -90,7 +98,7 @@ void surviving_commands::add_commands(schema::Commands::Reader commands, request
     if (all->what() == operation::kind::close)
       to.end_cid = cid + 1;
     if (to.runs.empty() || to.runs.back().position != position || to.runs.back().what != what)
-      to.runs.push_back({position, cid, offset, 0, what, is_overtaken});
+      to.runs.push_back({position, cid, offset, 0, what, slot.is_overtaken});
     ++to.runs.back().count;
   }
 }

@@ -20,6 +20,7 @@ using request_position = uint64_t;
 /// - A missing opening and missing cids are gaps. The later commands of the session are selected.
 /// - Commands after the end of their session are skipped. A session has ended if the snapshot lacks it, if a surviving slot
 ///   closes or replaces it, or if it is idle for its lifetime in consecutive trusted slots. Other slots may have kept it alive.
+/// - Sessions of the two histories of a diverged cluster count as one session if their ids are equal.
 ///
 /// Memory: about 70 bytes per request.
 class surviving_commands {
@@ -72,7 +73,8 @@ private:
   struct session {
     static constexpr int64_t open = INT64_MAX, ended = -1;
 
-    uint64_t next_cid = 1;
+    uint64_t next_cid = 1;         // in the snapshot
+    uint64_t performed_below = 1;  // the old replicas have certainly performed the lower cids
     uint64_t end_cid = UINT64_MAX; // after the command that closes the session
     int64_t used = 0;
     int64_t accepts_until = open; // requests in batches with a later time are skipped
@@ -83,7 +85,7 @@ private:
 
   session& session_of(uint64_t id);
   void expire(const surviving_slot& slot);
-  void add_commands(schema::Commands::Reader commands, request_position position, int64_t time, bool is_overtaken);
+  void add_commands(schema::Commands::Reader commands, request_position position, int64_t time, const surviving_slot& slot);
   void select(uint64_t id, session& from, selection& to) const;
 
   std::map<uint64_t, session> sessions_;

@@ -40,15 +40,15 @@ caf::error surviving_slots::add(const source& from, const progress& reading) {
   if (!damage)
     return damage.error();
   for (auto& text : *damage)
-    damage_.push_back({restore_gap::kind::damage, std::move(text)});
+    note_damage(std::move(text));
   logs_.push_back(std::move(segments));
   return caf::none;
 }
 
 void surviving_slots::select(slot_number first) {
   first_ = first;
+  find_divergence(); // The slots of the snapshot may be the only ones that both histories have.
   slots_.erase(slots_.begin(), slots_.lower_bound(first));
-  find_divergence();
   std::map<ballot, int64_t> earliest; // by ballot: the earliest time of a later slot
   for (auto position = slots_.rbegin(); position != slots_.rend(); ++position) {
     auto& [slot, entry] = *position;
@@ -71,11 +71,15 @@ void surviving_slots::find_divergence() {
         if (later.fingerprint != decided.fingerprint && is_confirmed(slot, decided)
             && (later.time > ballots_.at(decided.under).time || later.under == decided.under)
             && (later.under >= decided.under || is_confirmed(slot, later))) {
-          divergence_ = {restore_gap::kind::diverged,
-                         fmt::format("{} and {} have different decisions for slot {}: older copies have formed a majority, and "
-                                     "the writes of both histories will be mixed",
-                                     logs_[decided.log].directory().string(), logs_[later.log].directory().string(), slot),
-                         slot, slot};
+          auto text = fmt::format("{} and {} have different decisions for slot {}: older copies have formed a majority. The two "
+                                  "histories will be mixed, and acknowledged commands of both may be skipped",
+                                  logs_[decided.log].directory().string(), logs_[later.log].directory().string(), slot);
+          if (slot < first_)
+            text +=
+              fmt::format(". The snapshot has only one history: the other loses its slots {} to {}, and all later commands of "
+                          "the sessions that it opened there",
+                          slot, first_ - 1);
+          divergence_ = {restore_gap::kind::diverged, std::move(text), slot, slot};
           return;
         }
 }

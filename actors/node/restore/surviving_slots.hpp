@@ -41,6 +41,8 @@ public:
 
   /// Reads a whole log. Damage is a gap. Blocks.
   caf::error add(const source& from, const progress& reading);
+  /// Records that a log cannot be read at all.
+  void note_damage(std::string text) { damage_.push_back({restore_gap::kind::damage, std::move(text)}); }
   /// Records other evidence that all lower slots were decided.
   void note_decided_below(slot_number slot) { decided_below_ = std::max(decided_below_, slot); }
   /// Selects the values from slot `first` on; a snapshot has the effects of the lower slots. Call it once, after all logs were

@@ -9,6 +9,8 @@
 #include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
+#include <tuple>
 
 namespace synod {
 
@@ -79,6 +81,11 @@ private:
 
   caf::error read_logs() {
     for (auto& node : nodes_) {
+      for (auto& entry : node.missing)
+        if (auto text = (node.directory / entry).string() + ": is missing"; entry == "acceptor")
+          slots_.note_damage(text);
+        else if (entry == "replica") // As with a damaged snapshot, the logs may have all its slots.
+          report_.warnings.push_back(text);
       auto names = tools_.files.list(node.directory);
       if (!names)
         return names.error();
@@ -91,32 +98,35 @@ private:
     return caf::none;
   }
 
-  /// Selects the latest usable snapshot. Those of a quarantined replica are the last choice.
+  /// Selects the latest usable snapshot. Those of quarantined replicas are the last choice.
   void read_snapshot() {
     std::vector<std::tuple<bool, slot_number, fs::path>> all;
-    for (auto& node : nodes_) {
-      auto folder = node.directory / "replica";
-      auto comparison = read_comparison(tools_.files, folder);
-      if (auto names = tools_.files.list(folder))
+    for (auto& node : nodes_)
+      if (auto names = tools_.files.list(node.directory / "replica")) {
+        auto comparison = read_comparison(tools_.files, node.directory / "replica");
+        if (!comparison)
+          report_.warnings.push_back(text_of(comparison.error()) + "; the replica may have been quarantined");
         for (auto& name : *names)
-          if (auto slot = snapshot_slot(name))
-            all.emplace_back(!comparison || !comparison->is_quarantined(), *slot, folder / name);
-    }
+          if (auto slot = snapshot_slot(name)) {
+            slots_.note_decided_below(*slot);
+            all.emplace_back(!comparison || !comparison->is_quarantined(), *slot, node.directory / "replica" / name);
+          }
+      }
     std::sort(all.begin(), all.end(), std::greater<>{});
     for (auto& [is_trusted, slot, path] : all) {
-      slots_.note_decided_below(slot);
       auto state = read_state(tools_, path, file_);
-      if (state) {
-        state_ = std::move(*state);
-        state_.machine.reset();
-        report_.snapshot = path;
-        if (!is_trusted)
-          report_.warnings.push_back(path.string()
-                                     + ": is used for lack of another snapshot, although its replica was quarantined: its state "
-                                       "differed from that of a majority");
-        return;
+      if (!state) {
+        report_.warnings.push_back(text_of(state.error()));
+        continue;
       }
-      report_.warnings.push_back(text_of(state.error()));
+      if (!is_trusted)
+        report_.warnings.push_back(path.string()
+                                   + ": is from a quarantined replica, and no other snapshot is usable: the new "
+                                     "cluster starts with a state that differs from that of the old cluster's majority");
+      state_ = std::move(*state);
+      state_.machine.reset();
+      report_.snapshot = path;
+      return;
     }
   }
 
@@ -125,7 +135,10 @@ private:
     surviving_commands::start start{state_.sessions, state_.slot_out, state_.log_time,
                                     file_.options_of("replica").duration("session-lifetime").count()};
     auto commands = options_.make_selection ? options_.make_selection(start) : std::make_unique<surviving_commands>(start);
+    std::set<slot_number> failed_slots; // An earlier restore may have marked some.
     auto add = [&](const surviving_slot& slot) {
+      if (slot.number == options_.failed_slot || slot.values.front()->getValue().getFailed())
+        failed_slots.insert(slot.number);
       commands->add(slot);
       return caf::error{};
     };
@@ -138,7 +151,9 @@ private:
     report_.end = slots_.end();
     report_.gaps = slots_.gaps();
     report_.gaps.insert(report_.gaps.end(), selected.gaps.begin(), selected.gaps.end());
-    report_.performed = selected.performed;
+    for (auto& piece : pieces_)
+      report_.failed += failed_slots.contains(piece.source / max_requests) ? piece.count : 0;
+    report_.performed = selected.performed - report_.failed;
     report_.skipped = selected.skipped;
     if (!report_.gaps.empty() && selected.watching > 0)
       report_.warnings.push_back(fmt::format("{} of the commands are transactions with WATCH. After a gap, keys have other "

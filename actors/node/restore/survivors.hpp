@@ -27,6 +27,7 @@ struct survivor_report {
   std::vector<restore_gap> gaps;
   uint64_t performed = 0; ///< commands after the snapshot; a transaction counts as one
   uint64_t skipped = 0;   ///< duplicates, and commands of sessions that had ended
+  uint64_t failed = 0;    ///< commands of slots that are marked as failed
   std::vector<std::string> warnings;
 };
 

@@ -262,6 +262,46 @@ TEST_CASE_FIXTURE(fixture, "the decisions of older copies that have formed a maj
   CHECK(gaps == "diverged 2-2;");
 }
 
+TEST_CASE_FIXTURE(fixture, "histories that have diverged before the snapshot are a gap") {
+  snapshot.slot_out = 3;
+  write("a", {opening(1, 5), opening({2, old_ballot, 2, 2}, 6), appending({3, old_ballot, 3, 3}, second, 1, {"lost"})});
+  write("b", {opening(1, 5), at{2, new_ballot, 9000, 2}.with({}), at{3, new_ballot, 9001, 3}.with({})});
+  perform();
+  CHECK(gaps == "diverged 2-2;");
+}
+
+TEST_CASE_FIXTURE(fixture, "the openings of both histories of a diverged cluster are found") {
+  write("a", {opening(1, 5), opening({2, old_ballot, 2, 2}, 6), appending({3, old_ballot, 3, 3}, second, 1, {"x"})});
+  write("b", {opening(1, 5), appending({2, new_ballot, 500, 2}, first, 1, {"1"}), at{3, new_ballot, 501, 3}.with({})});
+  CHECK(perform() == "1x");
+  CHECK(gaps == "diverged 2-2;");
+}
+
+TEST_CASE_FIXTURE(fixture, "a command that replicas skip does not keep its session alive") {
+  for (uint64_t cid : {1u, 3u}) { // a duplicate, and one that is too early
+    write("cid " + std::to_string(cid),
+          {opening(1, 5), appending(2, first, 1, {"1"}), appending({3, old_ballot, 800}, first, cid, {""}),
+           appending({4, old_ballot, 1200}, first, 2, {"never"})});
+    CHECK(perform() == "1");
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a session stays alive if a lost or hidden slot may have made replicas use it") {
+  SUBCASE("its next command seems too early") {
+    write("a", {opening(1, 5), at{3}.with({}), appending({4, old_ballot, 800}, first, 2, {"1"}),
+                appending({5, old_ballot, 1200}, first, 3, {"2"})});
+  }
+  SUBCASE("its next command seems a duplicate") {
+    write("a", {opening(1, 5), appending(2, first, 1, {"1"}), at{3, new_ballot}.with({}),
+                appending({4, new_ballot, 800}, first, 1, {"1"}), appending({5, new_ballot, 1200}, first, 2, {"2"})});
+  }
+  SUBCASE("it seems idle during a change of leader") {
+    write("a", {opening(1, 5), appending({2, old_ballot, 1, 2}, first, 1, {"1"}), at{3, old_ballot, 1, 3}.with({}),
+                at{4, new_ballot, 800, 4}.with({}), appending({5, new_ballot, 1200, 5}, first, 2, {"2"})});
+  }
+  CHECK(perform() == "12");
+}
+
 TEST_CASE_FIXTURE(fixture, "a restored log can be restored again") {
   snapshot.slot_out = 3;
   snapshot.sessions.open(5, first, false, 0);
