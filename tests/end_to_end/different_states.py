@@ -23,11 +23,26 @@ def finds(cluster, text, *command):
     check(status == 1 and text in out, "%s gave %d, %r: expected %r" % (command, status, out, text))
 
 
+def restores_from_quarantine(cluster):
+    """Node c is stopped and quarantined."""
+    def restore(target, *sources):
+        status, out, err = ctl(cluster, "--node=c", "restore", *sources, os.path.join(cluster.dir, target))
+        check(status == 0, out + err)
+        return out + err
+    check("its replica was quarantined" in restore("alone", cluster.data("c")), "restore warns")
+    restore("chosen", max(glob.glob(cluster.data("c") + "/replica/*.snapshot")))
+    output = restore("both", "--past-gaps", cluster.data("c"), cluster.data("b") + ".early")
+    check("quarantined" not in output, "restore prefers the older snapshot of another replica: " + output)
+
+
 def one_differs():
     with cluster_with("007", '[replica]\nsnapshot-after = "64KiB"\ncompare-interval = "1ms"\n') as cluster:
         cluster.wait_for_service()
         change(cluster, "move-leader", "c")
         check("all replicas have the same state" in change(cluster, "compare-states"), "equal states are reported")
+        cluster.kill("b")
+        shutil.copytree(cluster.data("b"), cluster.data("b") + ".early")
+        cluster.start("b")
         client = cluster.client("a")
         client("ORDER.LOCAL")
         check(totals(cluster) == [0, 0, 7], "the replicas differ")
@@ -41,6 +56,7 @@ def one_differs():
         cluster.kill("c")
         finds(cluster, "is quarantined", "verify", cluster.data("c"))
         finds(cluster, "node c does not answer", "compare-states")
+        restores_from_quarantine(cluster)
         cluster.environment["c"]["ORDERS_HOST_AMOUNT"] = "0"
         for path in glob.glob(cluster.data("c") + "/replica/*.snapshot"):
             shutil.move(path, cluster.dir)

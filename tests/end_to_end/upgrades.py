@@ -115,6 +115,27 @@ def restored_cluster():
             check(reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 2 on")
 
 
+def restored_from_survivor():
+    with orders_cluster("111") as cluster:
+        cluster.wait_for_service()
+        install(cluster, "2", *"abc")
+        for raises in False, True:
+            if raises:
+                change(cluster, "raise-version")
+                cluster.client("a")("ORDER", 7)
+            cluster.kill(*cluster.processes)
+            old = [cluster.data(name) + str(raises) for name in ("a" if raises else "abc")]
+            for path in old:
+                os.rename(path[:-len(str(raises))], path)
+            change(cluster, "--node=a", "restore", "--past-gaps", *old, cluster.data("a"))
+            cluster.start("a")
+            cluster.wait_for_service("a")
+            if raises:
+                check(reply(cluster, "a", "ORDER", 7) == 14, "the restored log has the raised version")
+            else:
+                check_refused(cluster, "a")
+
+
 def forgotten_version():
     cluster = orders_cluster("112")
     cluster.environment["c"]["ORDERS_FORGETS_VERSION"] = "1"
@@ -124,6 +145,6 @@ def forgotten_version():
 
 
 if __name__ == "__main__":
-    for test in rolling_upgrade, new_cluster_with_a_node_down, restored_cluster, forgotten_version:
+    for test in rolling_upgrade, new_cluster_with_a_node_down, restored_cluster, restored_from_survivor, forgotten_version:
         test()
         print(test.__name__ + ": done", flush=True)
