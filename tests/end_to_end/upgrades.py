@@ -85,6 +85,8 @@ def rolling_upgrade():
         cluster.environment["d"] = {"ORDERS_RELEASE": "1"}
         join(cluster, "d", "abc")
         refused(cluster, "node d supports up to version 1", "add-node", "d")
+        status, out, _ = ctl(cluster, "--json", "status", config=os.path.join(cluster.dir, "d.conf"))
+        check(status == 1 and "release-too-old" in out, out)
         cluster.kill("d")
 
 
