@@ -86,7 +86,8 @@ void all_nodes_go_back(scripted_cluster& cluster) {
   install(cluster, later, {a, b, c});
   restart_all(cluster); // No replica has a snapshot, so the first proposer knows no version.
   expect_everywhere(cluster, "ORDER 7", refusal);
-  write_a_lot(cluster, a);
+  cluster.wait(1s);
+  compare_states(cluster, a); // The snapshots then cover the whole log.
   restart_all(cluster); // Now the version comes from the snapshots.
   expect_everywhere(cluster, "ORDER 7", refusal);
   install(cluster, earlier, {a, b, c});
@@ -96,7 +97,7 @@ void all_nodes_go_back(scripted_cluster& cluster) {
 void version_never_falls(scripted_cluster& cluster) {
   install(cluster, later, {a, b, c});
   cluster.ctl("raise-version", 2s);
-  write_a_lot(cluster, a);
+  compare_states(cluster, a); // The snapshots then cover the whole log.
   restart_all(cluster);
   cluster.kill(c);
   cluster.expect(a, "ORDER 7", "7");
