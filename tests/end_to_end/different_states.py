@@ -48,7 +48,9 @@ def one_differs():
         check(totals(cluster) == [0, 0, 7], "the replicas differ")
         wait_until(lambda: client("SET", "filler", "x" * 40000) and "replica-quarantined" in cluster.problems(),
                    "a routine comparison notices the difference")
-        check(list(cluster.problems()) == ["replica-quarantined"] and ctl(cluster, "status")[0] == 1, "status has one problem")
+        # Node a reports a dispute with c until the digest of b arrives.
+        wait_until(lambda: list(cluster.problems()) == ["replica-quarantined"], "status has one problem")
+        check(ctl(cluster, "status")[0] == 1, "status fails")
         check(totals(cluster) == [0, 0, 0], "the clients of c get the majority's replies")
         finds(cluster, "node c is quarantined", "compare-states")
         refused(cluster, "quarantined", "--node=c", "backup", os.path.join(cluster.dir, "backup"))
