@@ -344,6 +344,13 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
   for (auto* option : {"secret-file", "users-file", "resp-tls"})
     if (auto difference = difference_in(reports, option))
       all.push_back(std::move(*difference));
+  auto reached = std::find_if(reports.begin(), reports.end(), [](auto& report) { return static_cast<bool>(report.status); });
+  auto is_foreign = [&](auto& report) { return report.status && report.origin != reached->origin; };
+  if (auto other = std::find_if(reached, reports.end(), is_foreign); other != reports.end())
+    all.push_back({"different-clusters", "",
+                   fmt::format("nodes {} and {} belong to different clusters, because their data comes from different restores; "
+                               "keep one cluster, and let the other nodes join it with empty data directories",
+                               reached->node.name, other->node.name)});
   if (auto kept = highest(reports, "acceptor", "first kept slot"); covers_all_nodes && max_value && kept > max_value)
     all.push_back(
       {"state-lost", "",

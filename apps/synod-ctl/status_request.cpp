@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
@@ -89,7 +90,8 @@ public:
     return all;
   }
 
-  node_set checked_ids; ///< the selected nodes that must report their id; for the others, the name suffices
+  std::map<node_id, std::string> origins; ///< of the nodes that have sent a hello
+  node_set checked_ids;                   ///< the selected nodes that must report their id; for the others, the name suffices
 
 private:
   struct target {
@@ -122,12 +124,13 @@ std::vector<node_description> nodes_to_ask(node_group& group, const cluster& fil
   membership latest;
   std::vector<node_description> running;
   std::set<std::string> joining;
-  auto any_has_moved = false;
+  std::map<node_id, endpoint> announced;
   group.ask<message<schema::Hello>>(
     [&](const node_description& from, const message<schema::Hello>& reported) {
       auto members = configurations_of(reported->getConfigurations());
       latest.learn(members);
-      any_has_moved |= has_moved(members, reported->getId(), address_of(*reported));
+      announced[reported->getId()] = address_of(*reported);
+      group.origins[reported->getId()] = origin_in(reported->getSharedSettings().cStr());
       running.push_back(from);
       running.back().name = reported->getNode().cStr(); // The file may be older than the node.
       running.back().id = reported->getId();
@@ -139,10 +142,17 @@ std::vector<node_description> nodes_to_ask(node_group& group, const cluster& fil
   for (auto& node : nodes)
     if (auto* replaced = joining.contains(node.name) && !latest.empty() ? latest.all().latest().find(node.name) : nullptr)
       group.checked_ids.insert(node.id = replaced->id);
+  if (!latest.empty() && latest.number() == 0) // The file may name only some members.
+    for (auto& node : latest.all().latest().nodes())
+      if (!file.find(node.name) && node.port != 0)
+        nodes.push_back({node.name, node.id, {node.host, node.port}, {}, node.roles});
   if (latest.number() > 0) {
     for (auto& node : latest.all().latest().nodes()) {
       // Like a node that has moved, prefer the file: the stored addresses may be those of the cluster from which this one was
       // copied.
+      auto any_has_moved = std::any_of(announced.begin(), announced.end(), [&](auto& entry) {
+        return !trusts_stored_address(latest.all(), entry.first, entry.second, node.id);
+      });
       auto found = std::find_if(running.begin(), running.end(), [&](auto& other) { return other.id == node.id; });
       auto* listed = found != running.end() ? &*found : any_has_moved ? file.find(node.name) : nullptr;
       group.checked_ids.insert(node.id);
@@ -178,7 +188,11 @@ std::vector<node_report> ask_nodes(const cluster& config, const std::string& onl
     group.ask<message<schema::NodeStatus>>(on_reply, explain_atom_v, *slot);
   else
     group.ask<message<schema::NodeStatus>>(on_reply, status_atom_v);
-  return group.reports(reported);
+  auto reports = group.reports(reported);
+  for (auto& report : reports)
+    if (auto found = group.origins.find(report.node.id); found != group.origins.end())
+      report.origin = found->second;
+  return reports;
 }
 
 bool all_reached(const std::vector<node_report>& reports) {

@@ -16,6 +16,7 @@ struct node_report {
   node_description node;
   message<schema::NodeStatus> status; ///< null if the node is unreachable
   std::string problem;                ///< why `status` is null
+  std::string origin{};               ///< see `cluster::origin`
 };
 
 /// Asks nodes in parallel for their status, or for their records of `slot`. Each connect and each request may take

@@ -271,6 +271,20 @@ def old_host_is_destroyed():
         check("no longer needed" in change(cluster, "replace-node", "a", "b", config=file_for(cluster, "b", "")), "the repeated command fails")
 
 
+def two_restores():
+    """Each survivor restores for itself. Status reports two clusters, and lists members that its cluster file lacks."""
+    with Cluster() as cluster:
+        cluster.wait_for_service()
+        cluster.kill("c")
+        check("node c at" in ctl(cluster, "status", config=file_for(cluster, "a", "b"))[1], "status omits a member")
+        cluster.kill("a", "b")
+        for name in "ab":
+            os.rename(cluster.data(name), cluster.data(name) + ".old")
+            change(cluster, "--node=" + name, "restore", "--past-gaps", cluster.data(name) + ".old", cluster.data(name))
+        cluster.start("a", "b")
+        check("different-clusters" in cluster.problems(), "status reports only %s" % cluster.problems())
+
+
 def status_without_replicas():
     """Nodes without a replica report no removed node as missing, and status notices that all replicas have lost their state."""
     layout = {"a": ["acceptor", "leader"], "b": ["replica", "gateway"], "c": ["gateway"]}
@@ -351,6 +365,6 @@ if __name__ == "__main__":
         with Cluster(extra=EXTRA) as cluster:
             cluster.wait_for_service()
             print("%s: %s" % (scenario.__name__, scenario(cluster) or scenario.__doc__ or "done"), flush=True)
-    for scenario in (old_host_is_destroyed, status_without_replicas):
+    for scenario in (old_host_is_destroyed, two_restores, status_without_replicas):
         scenario()
         print("%s: %s" % (scenario.__name__, scenario.__doc__), flush=True)

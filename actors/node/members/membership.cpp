@@ -31,6 +31,16 @@ std::string paxos_member_lines(const configuration& members) {
   return text;
 }
 
+/// Returns the number of the latest configuration in the list that changes the node's address, or 0 if none does.
+uint64_t last_move(const configurations& all, node_id node) {
+  for (auto number = all.latest().number(); all.find(number - 1); --number) {
+    auto *before = all.find(number - 1)->find(node), *after = all.find(number)->find(node);
+    if (before && after && (before->host != after->host || before->port != after->port))
+      return number;
+  }
+  return 0;
+}
+
 } // namespace
 
 caf::error membership::read(disk& files, const std::filesystem::path& directory) {
@@ -96,6 +106,12 @@ const member* last_description(const configurations& all, node_id node) {
 bool has_moved(const configurations& all, node_id node, const endpoint& runs_at) {
   auto* stored = last_description(all, node);
   return stored && (stored->host != runs_at.host || stored->port != runs_at.port);
+}
+
+bool trusts_stored_address(const configurations& all, node_id self, const endpoint& runs_at, node_id other) {
+  auto* described = last_description(all, other);
+  return !has_moved(all, self, runs_at)
+         && (!described || std::max(described->since, last_move(all, other)) >= last_move(all, self));
 }
 
 bool contradict(const configurations& first, const configurations& second) {

@@ -93,6 +93,10 @@ const member* last_description(const configurations& all, node_id node);
 /// Returns whether a member with this id runs at another address than the stored one. Its directory may then be a copy.
 bool has_moved(const configurations& all, node_id node, const endpoint& runs_at);
 
+/// Returns whether the node `self`, which runs at `runs_at`, may connect to the stored address of `other`. A node that has moved
+/// may be a copy, so it trusts only addresses that were decided with or after its own move.
+bool trusts_stored_address(const configurations& all, node_id self, const endpoint& runs_at, node_id other);
+
 /// Returns whether the lists have different decided configurations with the same number.
 bool contradict(const configurations& first, const configurations& second);
 

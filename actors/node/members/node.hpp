@@ -37,7 +37,7 @@ namespace synod {
 /// configuration, a node repeats step 1 with all peers. They learn it too, or disconnect if it conflicts with what they know.
 ///
 /// A clone is a process on a copy of a member's data directory. Three rules keep it away from the real cluster (node_hello.cpp):
-/// - A node that runs at another address than the stored one connects only to the addresses in its cluster file.
+/// - A node that has moved connects only to the addresses in its cluster file, and to those that were decided after its move.
 /// - A node believes a member only if it has reached that process by connecting itself, or the process announces the right
 /// address.
 /// - A second process never replaces a connected one that answers within a second.

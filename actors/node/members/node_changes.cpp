@@ -90,7 +90,7 @@ void node::propose(pending_change& pending) {
   };
   auto wait_or_refuse = [&](std::string why) {
     if (clock().now() - pending.started_at < change_grace_period)
-      pending.text = std::move(why);
+      pending.text = "waiting briefly, because " + why;
     else
       refuse(std::move(why));
   };
@@ -140,7 +140,7 @@ void node::propose(pending_change& pending) {
   if (auto why = outdated_replica(made.next))
     return refuse(*why);
   if (auto why = quorum_problem(made.next, reachable()))
-    return refuse(*why);
+    return wait_or_refuse(*why);
   // A connected node may be frozen, so count only nodes that have sent something since the request arrived.
   if (auto why = quorum_problem(made.next, reachable(pending.started_at))) {
     if (clock().now() - pending.started_at >= change_grace_period)
@@ -161,7 +161,8 @@ void node::propose(pending_change& pending) {
 /// Returns why the current or the next configuration could not decide anything, or `nullopt` if both can.
 std::optional<std::string> node::quorum_problem(const configuration& next, const node_set& reachable) const {
   if (auto why = missing_quorum(options_.members.all().latest(), reachable))
-    return "the current members cannot decide the change: " + *why;
+    return "the current members cannot decide the change: " + *why
+           + "; start the missing nodes, or run synod-ctl restore if their disks are lost";
   if (auto why = missing_quorum(next, reachable))
     return "no majority would be left: " + *why;
   return std::nullopt;

@@ -27,7 +27,7 @@ std::optional<endpoint> node::next_address(node_id other) {
   std::vector<endpoint> addresses;
   if (auto* listed = options_.file->find(link.name))
     addresses.push_back(listed->address);
-  if (!has_moved(options_.members.all(), options_.self, self().address)) // The stored addresses may be those of the original.
+  if (trusts_stored_address(options_.members.all(), options_.self, self().address, other))
     addresses.push_back(link.address);
   // A node may have taken over the address of a lost one. A second connection to that process would close the first.
   std::erase_if(addresses, [this](auto& address) {

@@ -62,6 +62,8 @@ void node::raise_version(pending_change& pending) {
   if (!obstacles.empty()) {
     // After a proposal, a refusal could be untrue, because the proposal may still be decided.
     auto waits = pending.raised_to.is_set() || (is_temporary && clock().now() - pending.started_at < change_grace_period);
+    if (waits && clock().now() - pending.started_at < change_grace_period)
+      return finish(outcome::WAITS, "checking that the replicas respond");
     return finish(waits ? outcome::WAITS : outcome::REFUSED,
                   fmt::format("every replica must run and support the new version: {}", fmt::join(obstacles, "; ")));
   }

@@ -121,6 +121,24 @@ TEST_CASE_FIXTURE(fixture, "a removed node may leave when enough members have sn
   CHECK_FALSE(subject.may_leave(id("a")));
 }
 
+TEST_CASE_FIXTURE(fixture, "a node that has moved trusts only addresses that were decided since") {
+  auto all = later();
+  auto move = [&](const char* name) {
+    auto nodes = all.latest().nodes();
+    std::find_if(nodes.begin(), nodes.end(), [&](auto& node) { return node.name == name; })->host = "staging";
+    all.add({all.latest().number() + 1, nodes}, all.latest_from() + 300);
+  };
+  endpoint moved_a{"staging", 7301};
+  CHECK(trusts_stored_address(all, id("a"), file.find("a")->address, id("b")));
+  CHECK_FALSE(trusts_stored_address(all, id("a"), moved_a, id("b")));
+  move("a");
+  CHECK_FALSE(trusts_stored_address(all, id("a"), moved_a, id("b")));
+  CHECK(trusts_stored_address(all, id("b"), file.find("b")->address, id("a")));
+  move("b");
+  CHECK(trusts_stored_address(all, id("a"), moved_a, id("b")));
+  CHECK_FALSE(trusts_stored_address(all, id("a"), moved_a, 77));
+}
+
 TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   REQUIRE(files->create("/data/configurations"));
   membership found;
