@@ -50,7 +50,7 @@ enum class fault : uint8_t {
   rollback,         ///< a host temporarily starts with an older copy of its data directory
   clone,            ///< copies of data directories run on other hosts
   reused_name,      ///< with `members`: a new node gets the name of a lost or removed one
-  releases, ///< nodes change between two releases of the state machine, and an operator raises the version
+  releases,         ///< nodes change between two releases of the state machine, and an operator raises the version
   lost_majority,    ///< a majority of the disks is lost, and the cluster is restored from the others
   volume_snapshots, ///< all disks are rolled back to different moments, and the cluster is restored from all
 };

@@ -81,8 +81,7 @@ public:
     check_convergence();
     if (!checks->broken())
       check_histories(histories_, *checks, drawn.options.user_workload, undecided_);
-    for (auto& host : hosts)
-      host->stop(simulated_host::stop_mode::quiet);
+    nemesis_->shut_down();
     disasters_.restore_all(acknowledged_in(histories_));
     for (auto& client : clients_)
       client->end_process();

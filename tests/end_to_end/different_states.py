@@ -29,7 +29,7 @@ def restores_from_quarantine(cluster):
         status, out, err = ctl(cluster, "--node=c", "restore", *sources, os.path.join(cluster.dir, target))
         check(status == 0, out + err)
         return out + err
-    check("its replica was quarantined" in restore("alone", cluster.data("c")), "restore warns")
+    check("is from a quarantined replica" in restore("alone", cluster.data("c")), "restore warns")
     restore("chosen", max(glob.glob(cluster.data("c") + "/replica/*.snapshot")))
     output = restore("both", "--past-gaps", cluster.data("c"), cluster.data("b") + ".early")
     check("quarantined" not in output, "restore prefers the older snapshot of another replica: " + output)

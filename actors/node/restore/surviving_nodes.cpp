@@ -40,7 +40,7 @@ bool knows_a_directory_of(const surviving_node& node, const surviving_node& othe
 
 /// Returns why the members of `earlier` cannot have become those of `later`, or `nullopt` if they can.
 std::optional<std::string> check_history(const surviving_node& earlier, const surviving_node& later) {
-  if (!earlier.unreadable.empty() || !later.unreadable.empty())
+  if (!earlier.unreadable.empty() || !later.unreadable.empty() || !earlier.has_started || !later.has_started)
     return std::nullopt;
   if (earlier.members.empty() && later.members.empty()) {
     auto differs = change_since(earlier.shared_settings, later.shared_settings);
@@ -96,6 +96,7 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
   if (auto differs = change_since(without_members(node.shared_settings), without_members(shared_settings_of(same))))
     return invalid_input(fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(),
                                      differs->first, differs->second));
+  node.has_started = identity->getRequiredEntries().size() > 0;
   for (auto entry : identity->getRequiredEntries())
     if (std::find(names->begin(), names->end(), entry.cStr()) == names->end())
       node.missing.emplace_back(entry.cStr());

@@ -26,6 +26,7 @@ struct surviving_node {
   std::vector<known_directory> known{};  ///< including its own
   std::vector<std::string> unreadable{}; ///< errors about files that a restore can do without
   std::vector<std::string> missing{};    ///< entries that the directory had at the node's last start
+  bool has_started = true; ///< false after a crash during the first start, when a joiner may have stored no configuration
 };
 
 /// Returns an error if the directory is not a data directory, or has other shared settings than `file`. Blocks.

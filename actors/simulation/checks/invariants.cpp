@@ -238,10 +238,12 @@ bool invariants::is_chosen(schema::Pvalue::Reader pvalue) {
 
 slot_number invariants::last_hidden_slot(uint32_t node) {
   auto& accepted = acceptors_[node].accepted;
-  for (auto slot = std::min<slot_number>(accepted.size(), reference_.slot_out()); slot-- > std::max<slot_number>(1, durable_[node]);) {
+  for (auto slot = std::min<slot_number>(accepted.size(), reference_.slot_out());
+       slot-- > std::max<slot_number>(1, durable_[node]);) {
     auto& view = view_of(slot);
     for (auto& value : view.values)
-      if (accepted[slot - 1].exists && value.under == accepted[slot - 1].under && value.fingerprint != view.values[view.chosen].fingerprint)
+      if (accepted[slot - 1].exists && value.under == accepted[slot - 1].under
+          && value.fingerprint != view.values[view.chosen].fingerprint)
         return slot;
   }
   return 0;

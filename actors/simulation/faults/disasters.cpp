@@ -35,7 +35,8 @@ void disasters::look_for_hidden_slots() {
   for (auto& host : world_.hosts)
     if (auto slot = world_.checks->last_hidden_slot(host->index()); slot > last_hidden_slot_) {
       last_hidden_slot_ = slot;
-      world_.time.after(random_.around(std::chrono::milliseconds{500}), [this, &host, &to = survivors_.emplace_back()] { copy(*host, to); });
+      world_.time.after(random_.around(std::chrono::milliseconds{500}),
+                        [this, &host, &to = survivors_.emplace_back()] { copy(*host, to); });
     }
   world_.time.after(std::chrono::milliseconds{250}, [this] { look_for_hidden_slots(); });
 }

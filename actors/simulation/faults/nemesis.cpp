@@ -80,6 +80,12 @@ void nemesis::restart(const std::vector<uint32_t>& nodes) {
                         [this, node] { start_node(node); });
 }
 
+void nemesis::shut_down() {
+  has_shut_down_ = true;
+  for (auto* host : hosts_)
+    host->stop(simulated_host::stop_mode::quiet);
+}
+
 void nemesis::start_all() {
   for (uint32_t i = 0; i < hosts_.size(); ++i)
     start_node(i);
@@ -324,7 +330,7 @@ void nemesis::await_handover(uint32_t node, uint32_t start, std::shared_ptr<cons
 
 /// Starts a node. The power may fail again during startup.
 void nemesis::start_node(uint32_t node) {
-  if (hosts_[node]->runs() || hosts_[node]->has_left())
+  if (has_shut_down_ || hosts_[node]->runs() || hosts_[node]->has_left())
     return;
   auto& random = stream(fault::power);
   if (!stopped_ && has(fault::power) && random.below(4) == 0)

@@ -20,6 +20,9 @@ public:
   /// Starts all nodes that are down.
   void start_all();
 
+  /// Stops all nodes, and cancels their scheduled starts.
+  void shut_down();
+
   /// Returns the progress report of an operator's command that has not ended, or `nullopt` if there is none.
   std::optional<std::string> waiting_command() const;
 
@@ -81,6 +84,7 @@ private:
   size_t participants_;
   std::vector<random_stream> streams_;
   bool stopped_ = false;
+  bool has_shut_down_ = false;
   uint64_t faults_ = 0;
   uint64_t clock_turns_ = 0;
   std::vector<std::pair<uint32_t, uint32_t>> cuts_;

@@ -88,7 +88,7 @@ void all_nodes_go_back(scripted_cluster& cluster) {
   expect_everywhere(cluster, "ORDER 7", refusal);
   cluster.wait(1s);
   compare_states(cluster, a); // The snapshots then cover the whole log.
-  restart_all(cluster); // Now the version comes from the snapshots.
+  restart_all(cluster);       // Now the version comes from the snapshots.
   expect_everywhere(cluster, "ORDER 7", refusal);
   install(cluster, earlier, {a, b, c});
   expect_everywhere(cluster, "TOTAL", "0");

@@ -34,8 +34,8 @@ simulated_restore::simulated_restore(const run_context& context, std::span<const
     without_machines.add(role);
   if (context.drawn.first_release)
     release_ = {.is_later = true};
-  auto result = restore_survivors({release_ ? without_machines : context.known, *files, [&] { return random.next(); }}, *file_, options,
-                                  simulated_host::directory, [this](auto& reported) { report = reported; });
+  auto result = restore_survivors({release_ ? without_machines : context.known, *files, [&] { return random.next(); }}, *file_,
+                                  options, simulated_host::directory, [this](auto& reported) { report = reported; });
   if (!result)
     refusal = text_of(result.error());
   disk.cut_power(); // The new directory must be durable.
