@@ -30,7 +30,8 @@ constexpr uint64_t max_runs = 600;
 constexpr const char* table_head =
   R"(Each row is a role with a deliberate bug (see `mutants/`), the simulator's check that detects it, and the number of runs needed
 with seeds 1, 2, 3, ... The test `mutants` fails if a mutant survives 600 runs. `reads-earlier-round` runs with only the faults
-that expose it: delay, duplicate and reorder. The other mutants run with random faults.
+that expose it: delay, duplicate and reorder. Mutants that name a scenario in `mutants/` run that scenario, and the others
+run with random faults.
 
 The last column changes with the roles and the simulator. The test tries the recorded seed first, so it is much faster with a
 current table. To regenerate the table:

@@ -103,9 +103,14 @@ bool restore_checks::shows_end(const reference::session_history& session, const 
   if (session.ended_in >= later->getSlot() + session.has_expired || !is_chosen(session.ended_in))
     return false;
   auto& end = values_.at(session.ended_in);
-  if (!session.has_expired) // A deposed leader's value would look the same.
-    return ballot_of(later->getBallot()) <= ballot_of(end->getBallot())
-           || later->getValue().getTime() > end->getValue().getTime();
+  // A deposed leader's value would look the same. A command that was proposed no later may then have been acknowledged elsewhere.
+  auto overtakes_end = [&](auto& entry) {
+    auto time = entry.second->getValue().getTime();
+    return ballot_of(entry.second->getBallot()) > ballot_of(end->getBallot()) && time > 0 && time <= end->getValue().getTime();
+  };
+  if (!session.has_expired)
+    return later->getValue().getTime() > end->getValue().getTime()
+           || std::none_of(values_.upper_bound(session.ended_in), values_.end(), overtakes_end);
   // Any slot that may hide another value may also hide a command that has kept the session alive.
   for (auto slot = snapshot_slot_; slot <= std::max(values_.rbegin()->first, session.ended_in); ++slot)
     if (!is_chosen(slot) || ballot_of(values_.at(slot)->getBallot()) != ballot_of(end->getBallot()))

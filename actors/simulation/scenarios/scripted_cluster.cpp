@@ -43,7 +43,7 @@ void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
   longest_wait_ = {};
   world_.tracer.record(now(), "THE SCRIPT STARTS");
   script(*this);
-  on_message = {};              // It may refer to variables of the script.
+  on_message = {};              // The callback may refer to variables of the script.
 } catch (const script_ended&) { // The violation is recorded.
   on_message = {};
 }
