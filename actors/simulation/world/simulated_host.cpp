@@ -286,6 +286,7 @@ void simulated_host::leave() {
     return;
   if (!runs_copy) {
     context_.checks->leaves(index_);
+    context_.checks->on_stop(index_); // The run may end before the process is stopped.
     has_left_ = true;
   }
   exit("it was removed and is no longer needed");
