@@ -45,6 +45,9 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
     slot_out_ = slot_out;
     failed_attempts_ = stranded_ = 0;
     retry_ = backoff{first_learn_pause, last_learn_pause};
+    // The leader stops WINDOW slots after the most advanced replica. If that is this one, request the rest in steps of WINDOW.
+    if (asked_leader_ && slot_out == leader_asked_from_ + in_flight_ && slot_out < leader_asked_below_)
+      stepwise_below_ = std::exchange(leader_asked_below_, slot_out);
     return is_leader_range_done(slot_out) ? continue_with_leader(slot_out, target) : plan{};
   }
   if ((has_reply_ && slot_out >= target) || !retry_.due(now))
@@ -70,7 +73,8 @@ catch_up::plan catch_up::continue_with_leader(slot_number slot_out, slot_number 
 
 catch_up::plan catch_up::ask_leader(slot_number slot_out, slot_number target) {
   asked_leader_ = true;
-  leader_asked_below_ = std::min(target, slot_out + std::max(in_flight_, min_leader_range));
+  leader_asked_from_ = slot_out;
+  leader_asked_below_ = std::min(target, slot_out + std::max(in_flight_, slot_out < stepwise_below_ ? 1 : min_leader_range));
   return {leader_asked_below_, {}};
 }
 

@@ -98,7 +98,9 @@ private:
   uint32_t stranded_ = 0;        // consecutive attempts without a quorum; jumps to `max_stranded` after many failed attempts
   uint32_t failed_attempts_ = 0; // since the last progress
   bool asked_leader_ = false;
-  slot_number leader_asked_below_ = 0; // end of the range that the leader is deciding
+  slot_number leader_asked_from_ = 0;  // start of the range that the leader is deciding
+  slot_number leader_asked_below_ = 0; // end of that range
+  slot_number stepwise_below_ = 0;     // below this slot, a range has at most WINDOW slots
   slot_number inconclusive_at_ = 0;    // slot_out when `on_no_progress` last asked the leader
   uint32_t source_ = 0;                // the source of values, as an offset from the local acceptor
   std::map<node_id, uint64_t> acks_;

@@ -103,8 +103,8 @@ void replica::on_tick() {
   for (auto& idle : clients_.forget_idle())
     if (!followers_.has(idle))
       demonitor(idle->address());
+  report_performed(); // The leader needs the new slot_out before it can decide the next range again.
   ask(catch_up_.on_tick(slot_out(), target(), connected_acceptors_, now));
-  report_performed();
   take_snapshot();
   fetch_snapshot();
   report_durable();

@@ -132,7 +132,7 @@ TEST_CASE("with a small WINDOW, the leader is asked for 64 slots at a time, unti
   CHECK_FALSE(lagging.is_leader_range_done(50));
   for (int i = 0; i < 5; ++i)
     lagging.on_tick(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
-  CHECK(lagging.on_tick(3, 100, {0, 1, 2}, now).leader_below == 0); // The first range is in flight.
+  CHECK(lagging.on_tick(4, 100, {0, 1, 2}, now).leader_below == 0); // The first range is in flight.
   CHECK_FALSE(lagging.is_leader_range_done(64));
   CHECK(lagging.is_leader_range_done(65));
   CHECK(lagging.continue_with_leader(65, 100).leader_below == 100);
@@ -140,6 +140,17 @@ TEST_CASE("with a small WINDOW, the leader is asked for 64 slots at a time, unti
   CHECK(lagging.continue_with_leader(100, 103).leader_below == 103);
   CHECK(lagging.continue_with_leader(103, 105).leader_below == 0);
   CHECK_FALSE(lagging.is_leader_range_done(105));
+}
+
+TEST_CASE("if the leader stops after WINDOW slots, the rest of the range is requested in steps of WINDOW") {
+  catch_up lagging{three_members(), 2, 0};
+  caf::actor_clock::time_point now{};
+  for (int i = 0; i < 5; ++i)
+    lagging.on_tick(1, 200, {0, 1, 2}, now += std::chrono::milliseconds{1000});
+  CHECK(lagging.on_tick(3, 200, {0, 1, 2}, now).leader_below == 5);
+  CHECK(lagging.is_leader_range_done(5));
+  CHECK(lagging.continue_with_leader(5, 200).leader_below == 7);
+  CHECK(lagging.continue_with_leader(65, 200).leader_below == 129);
 }
 
 TEST_CASE_FIXTURE(fixture, "slots that the leader is deciding are requested again only after a tick without progress") {

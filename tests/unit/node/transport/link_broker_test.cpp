@@ -246,9 +246,11 @@ TEST_CASE("unsent messages of users' roles are limited, and only messages of oth
   bare_peer subject;
   auto published = subject.accept();
   caf::scoped_actor user{subject.process.system}, built_in{subject.process.system};
-  for (int i = 0; i < 20; ++i)
-    user->send(published, std::string(1u << 20, 'x'));
-  CHECK(text_of(ask<uint64_t>(user, published, uint64_t{1}).second).starts_with("the link has 16 MiB of unsent messages"));
+  for (int round = 0; round < 2; ++round) { // After the first round, the socket may still take a part of the queue.
+    for (int i = 0; i < 20; ++i)
+      user->send(published, std::string(1u << 20, 'x'));
+    CHECK(text_of(ask<uint64_t>(user, published, uint64_t{1}).second).starts_with("the link has 16 MiB of unsent messages"));
+  }
   user->send(published, hello_with(0));
   built_in->send(published, hello_with(0));
   CHECK(ask<uint64_t>(user, published, uint64_t{1}).second); // Waits until both hellos are queued.
