@@ -69,6 +69,8 @@ public:
   std::vector<message<schema::Pvalue>> next_chosen(slot_number slot_out);
   /// Call if a reply advanced slot_out. Requests the next slots.
   plan on_progress(slot_number slot_out, slot_number target, const node_set& connected, time_point now);
+  /// Returns true while the replica catches up by DecideAgain.
+  bool asks_leader() const { return asked_leader_; }
   /// Returns true if the replica has performed the range that the leader decides for one DecideAgain.
   bool is_leader_range_done(slot_number slot_out) const { return asked_leader_ && slot_out >= leader_asked_below_; }
   /// Requests the next range if the leader was asked before and many slots are still missing.

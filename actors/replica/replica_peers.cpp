@@ -147,9 +147,10 @@ void replica::report_performed() {
     send(node_, report);
 }
 
-/// A leader gets progress reports from its local replica, or from all replicas if it has none.
+/// A leader gets progress reports from its local replica, or from all replicas if it has none. A replica that sends
+/// DecideAgain reports too, because the leader would otherwise ignore the request for the next range.
 bool replica::gets_progress_reports(const peers<leader_actor>::entry& to) const {
-  return to.node == options_.node || !execution_->members().latest().replicas().contains(to.node);
+  return to.node == options_.node || catch_up_.asks_leader() || !execution_->members().latest().replicas().contains(to.node);
 }
 
 // -- status -------------------------------------------------------------------
