@@ -1,6 +1,8 @@
+find_package(Boost CONFIG REQUIRED)
+
 add_library(synod STATIC)
 add_library(synod::synod ALIAS synod)
-target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11>)
+target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:Boost::boost>)
 target_precompile_headers(synod REUSE_FROM synod_messages)
 
 # The groups that take longest come first, so that the processors finish at about the same time.
@@ -9,4 +11,5 @@ synod_folders(acceptor role acceptor client)
 synod_folders(replica replica)
 synod_folders(redis redis)
 synod_folders(leader leader)
+synod_folders(http COLD http)
 add_subdirectory(simulation)

@@ -48,6 +48,7 @@ struct Query {
   operations @1 :Operations; # commands and versions
   streams @2 :List(UInt32);  # for each command, such as its connection; a client's reads stay in order only within a stream.
                              # Without this list, all operations belong to stream 0.
+  isProbe @3 :Bool;          # a node checks its readiness; the replica also sends Performed, without delay
 }
 
 struct Reply {

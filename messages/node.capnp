@@ -1,6 +1,7 @@
 # Messages between node actors, and between synod-ctl and a node.
 @0x8f2f8d7a6b1c4d05;
 
+using Configuration = import "configuration.capnp".Configuration;
 using Configurations = import "configuration.capnp".Configurations;
 using Log = import "log.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -69,21 +70,69 @@ struct ChangeState {
 }
 
 struct Entry {
+  # A figure of a role (status.hpp).
   name @0 :Text;
   union {
     number @1 :Int64;
     text @2 :Text;
   }
+  histogram :group {         # outside the union, because earlier builds of synod-ctl expect a number or a text
+    counts @3 :List(UInt64); # for each bucket of latency_histogram; not cumulative
+    sumNs @4 :UInt64;
+  }
+  kind @5 :Kind;
+  unit @6 :Unit;             # of `number`
+  help @7 :Text;
+  enum Kind {
+    gauge @0;
+    counter @1;              # never falls while the process runs
+    flag @2;                 # a gauge whose text is "yes" or "no"
+    text @3;
+    histogram @4;
+  }
+  enum Unit {
+    none @0;
+    bytes @1;
+    milliseconds @2;
+    microseconds @3;
+  }
+}
+
+struct Problem {
+  # A condition that needs an operator's attention.
+  code @0 :Text;             # stable across releases, for alerts
+  text @1 :Text;             # what is wrong, and what to do; empty while the condition is absent
 }
 
 struct RoleStatus {
   # Role to its node: the role's status, or its data about one slot for synod-ctl explain.
   role @0 :Text;
   entries @1 :List(Entry);
+  problems @2 :List(Problem); # all that the role can detect, including absent ones
+  machine @3 :RoleStatus;    # only from a replica: the entries of its state machine
+}
+
+struct Health {
+  # Node to its HTTP port and its gateway: what the node can serve now, according to its recent probes.
+  noReads @0 :Text;          # why the node is not ready; empty if it is ready
+  noWrites @1 :Text;         # why the node is not ready for writes; empty if it is
+  hasMajority @2 :Bool;      # a quorum of acceptors answers
+  leader @3 :Text;           # name of the node whose leader is active; empty if no heartbeat arrives
+  missingSlots @4 :UInt64;   # the lag of the replica that serves this node
+  failuresTolerated @5 :UInt32; # how many more nodes may fail before writes stop
+  voters @6 :List(UInt32);   # the acceptors that answer, can vote and are not about to stop
+  isStopping @7 :Bool;
+  unusableReplicas @8 :List(UInt32); # quarantined or silent; a gateway leaves them at once
+  stoppingReplicas @9 :List(UInt32); # of other nodes; a gateway leaves them when its commands are answered
+}
+
+struct LastBackup {
+  # The content of the file last-backup in a data directory.
+  time @0 :Int64;            # milliseconds since 1970
 }
 
 struct NodeStatus {
-  # Node to synod-ctl: the reply to status or explain.
+  # Node to synod-ctl, its HTTP port or its gateway: the reply to status or explain.
   node @0 :Text;
   version @1 :Text;
   roles @2 :List(RoleStatus);
@@ -104,9 +153,8 @@ struct NodeStatus {
     validUntil @4 :Int64;    # of the certificate in use, in seconds since 1970; 0 for other options
   }
   id @7 :UInt32;
-  problems @8 :List(Problem); # the problems that the node actor knows by itself
-  struct Problem {
-    code @0 :Text;           # stable across releases, for alerts
-    text @1 :Text;           # what is wrong, and what to do
-  }
+  problems @8 :List(Problem); # the present problems that the node knows by itself, including those of its roles
+  own @9 :List(RoleStatus);  # the entries of the node actor and of the process
+  health @10 :Health;
+  members @11 :Configuration; # the latest configuration
 }

@@ -34,13 +34,19 @@ struct DecideAgain {
 }
 
 struct Performed {
-  # Replica to leaders and to its node: its progress, and the configurations that it knows.
+  # Replica to leaders, to its node and to the sender of a probe: its progress, and the configurations that it knows.
   node @0 :UInt32;           # of the replica
   below @1 :UInt64;          # the replica has performed all lower slots
   configurations @2 :Configurations; # covers at least the slots [below, below + WINDOW)
   missing @3 :UInt64;        # number of further slots that are known to be decided
   rules @4 :UInt16;          # the version in use (versions.hpp); both parts are 0 while the replica knows none
   machineVersion @5 :UInt16;
+  hasLeader @6 :Bool;        # the active leader's heartbeats arrive
+  leader @7 :UInt32;         # the node of that leader
+  quarantined @8 :Bool;
+  disksAreFull @9 :Bool;     # the replica refuses writes, because the leader reports full disks
+  machineIsFull @10 :Bool;   # the state machine refuses commands that add data
+  isBehind @11 :Bool;        # the replica has lagged for some seconds, and at least WINDOW slots are missing
 }
 
 struct Raise {
@@ -65,7 +71,7 @@ struct StateDigest {
 }
 
 struct AskHighest {
-  # Replica to acceptor: requests the highest accepted slot. One round serves all waiting reads.
+  # Replica to acceptor: requests the highest accepted slot. One round serves all waiting reads. Nodes send it as a probe.
   round @0 :UInt64;
 }
 
@@ -74,6 +80,7 @@ struct Highest {
   acceptor @0 :UInt32;
   round @1 :UInt64;
   slot @2 :UInt64;
+  cannotVote @3 :Bool;       # the acceptor's disk is full or does not complete a write
 }
 
 struct Leased {

@@ -114,6 +114,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::RoleStatus>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::NodeStatus>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Change>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::ChangeState>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Health>) )
 
 CAF_ADD_ATOM(synod, synod, perform_atom, "perform")   // to a client actor
 CAF_ADD_ATOM(synod, synod, query_atom, "query")       // to a client actor
@@ -124,11 +125,15 @@ CAF_ADD_ATOM(synod, synod, forward_atom, "forward")   // replica to replica
 CAF_ADD_ATOM(synod, synod, follow_atom, "follow")     // follower to replica
 CAF_ADD_ATOM(synod, synod, status_atom, "status")
 CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
-CAF_ADD_ATOM(synod, synod, tick_atom, "tick")   // a role's periodic timer
-CAF_ADD_ATOM(synod, synod, sync_atom, "sync")   // acceptor to itself: sync the pending log records
-CAF_ADD_ATOM(synod, synod, lease_atom, "lease") // acceptor to itself: the lease that delays a ballot may have expired
-CAF_ADD_ATOM(synod, synod, later_atom, "later") // leader to itself: send the deferred p2a's
-CAF_ADD_ATOM(synod, synod, wake_atom, "wake")   // replica to itself: a deadline is due
+CAF_ADD_ATOM(synod, synod, health_atom, "health")
+CAF_ADD_ATOM(synod, synod, record_atom, "record")     // node to its acceptor
+CAF_ADD_ATOM(synod, synod, stopping_atom, "stopping") // process to its node; node to its peers
+CAF_ADD_ATOM(synod, synod, backup_atom, "backup")     // synod-ctl to a node
+CAF_ADD_ATOM(synod, synod, tick_atom, "tick")         // a role's periodic timer
+CAF_ADD_ATOM(synod, synod, sync_atom, "sync")         // acceptor to itself: sync the pending log records
+CAF_ADD_ATOM(synod, synod, lease_atom, "lease")       // acceptor to itself: the lease that delays a ballot may have expired
+CAF_ADD_ATOM(synod, synod, later_atom, "later")       // leader to itself: send the deferred p2a's
+CAF_ADD_ATOM(synod, synod, wake_atom, "wake")         // an actor to itself: a deadline is due
 CAF_END_TYPE_ID_BLOCK(synod)
 
 namespace synod {
@@ -148,9 +153,10 @@ using acceptor_actor =
   slot_actor::extend<caf::reacts_to<message<schema::P1a>>,                        // from a leader, for its scout
                      caf::reacts_to<p2a_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::AskLease>>,                   // from the active leader
-                     caf::reacts_to<message<schema::AskHighest>>,                 // from a replica, for reads
+                     caf::reacts_to<message<schema::AskHighest>>,                 // from a replica, for reads; from a node
                      caf::reacts_to<message<schema::Learn>>,                      // from a lagging replica
                      caf::reacts_to<message<schema::Durable>>,                    // from a replica, for log truncation
+                     caf::replies_to<record_atom>::with<uint64_t>,                // from its node: the last durable record
                      caf::reacts_to<sync_atom>,                                   // from itself
                      caf::reacts_to<lease_atom>,                                  // from itself
                      caf::reacts_to<tick_atom>,                                   // from itself: check the disk space
@@ -212,13 +218,12 @@ using session_actor =
 using gateway_actor = role_actor::extend<caf::reacts_to<message<schema::Opened>>,         // from its replica
                                          caf::reacts_to<message<schema::CommandReplies>>, // from its replica
                                          caf::reacts_to<message<schema::QueryReplies>>,   // from its replica
+                                         caf::reacts_to<message<schema::Health>>,         // from its node
+                                         caf::reacts_to<message<schema::NodeStatus>>,     // from its node, for INFO
                                          caf::reacts_to<tick_atom>>;
 
 /// Receives a replica's decisions in slot order after sending `follow_atom`. Must return the ack offsets in `Received`.
 using follower_actor = caf::typed_actor<caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>>;
-
-/// Name of the entry in an acceptor's status with the last durable record of its log.
-constexpr const char* durable_record_entry = "durable record";
 
 /// Manages the roles of one node, and connects them with the roles of other nodes.
 using node_actor =
@@ -228,10 +233,17 @@ using node_actor =
                    caf::reacts_to<message<schema::Durable>>,                      // from its replica or another node
                    caf::replies_to<message<schema::Change>>::with<message<schema::ChangeState>>, // from synod-ctl
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
-                   caf::reacts_to<message<schema::AskSnapshot>>, // from synod-ctl, to its replica: a backup
-                   caf::reacts_to<message<schema::Compare>>,     // from synod-ctl, to its replica
-                   caf::reacts_to<tick_atom, uint32_t>,          // from itself: connect to that node; own id: timer
-                   caf::reacts_to<io_completed>,                 // from the disk
+                   caf::reacts_to<message<schema::AskSnapshot>>,     // from synod-ctl, to its replica: a backup
+                   caf::reacts_to<message<schema::Compare>>,         // from synod-ctl, to its replica
+                   caf::reacts_to<tick_atom, uint32_t>,              // from itself: connect to that node; own id: timer
+                   caf::reacts_to<io_completed>,                     // from the disk
+                   caf::reacts_to<peer>,                             // from its process, if that hosts all nodes
+                   caf::reacts_to<wake_atom>,                        // from itself: send the next probes
+                   caf::reacts_to<message<schema::Highest>>,         // from an acceptor, for a probe
+                   caf::reacts_to<message<schema::QueryReplies>>,    // from a replica, for a probe
+                   caf::reacts_to<stopping_atom, uint32_t>,          // that node will stop soon
+                   caf::replies_to<backup_atom>::with<caf::ok_atom>, // from synod-ctl: a backup is complete
+                   caf::replies_to<health_atom>::with<message<schema::Health>>,                // from the HTTP port
                    caf::replies_to<status_atom>::with<message<schema::NodeStatus>>,            // from synod-ctl
                    caf::replies_to<explain_atom, uint64_t>::with<message<schema::NodeStatus>>, // from synod-ctl, with a slot
                    caf::replies_to<caf::get_atom>::with<message<schema::Hello>>>; // from a node that joins, from synod-ctl

@@ -24,6 +24,7 @@ constexpr version_range protocol_versions{10, 10};
 /// 1. The first version.
 /// 2. A transaction that contains an unknown command, or a wrong number of arguments, performs none of its commands.
 constexpr version_range rules_versions{1, 2};
+constexpr uint16_t rules_with_checked_transactions = 2;
 
 /// Determines how a batch is performed. The version in use is part of the replicated state, and neither part ever falls.
 struct cluster_version {

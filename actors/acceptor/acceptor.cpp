@@ -28,6 +28,7 @@ acceptor::behavior_type acceptor::make_behavior() {
   return {
     [](const peer&) {}, // Acceptors send only to actors that contacted them, so they need no peer list.
     [this](status_atom) { return status(); },
+    [this](record_atom) { return uint64_t{log_->durable()}; },
     [this](explain_atom, uint64_t slot) { return on_explain(slot); },
     [this](const message<schema::P1a>& request) { on_p1a(request, current_sender()); },
     [this](p2a_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_p2a(pvalue, ack_offset); },

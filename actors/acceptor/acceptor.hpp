@@ -12,6 +12,7 @@
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/messages/roles.hpp"
+#include "synod/messages/status.hpp"
 
 #include <limits>
 #include <map>
@@ -81,6 +82,7 @@ private:
   static constexpr size_t small_record_bytes = 256; // upper bound for a Promise or Truncation
   static constexpr std::chrono::seconds disk_check_interval{1};
   static constexpr std::chrono::seconds max_segment_pause{10};
+  static constexpr std::chrono::seconds silent_disk_time{1}; // A write that takes longer is a problem.
 
   // -- the paper's handlers (figure 2; acceptor.cpp)
 
@@ -162,6 +164,8 @@ private:
   // -- disk space (acceptor_disk.cpp)
 
   bool has_space_for_promise() const;
+  /// Returns how long the write in flight has taken so far, or 0 if there is none.
+  std::chrono::milliseconds pending_write_time() const;
   void measure_disk_space();
   void update_disk_state();
   void report_disk_state();
@@ -205,6 +209,7 @@ private:
   size_t explaining_ = 0;     // explanations whose value is being read from the log
   bool sync_pending_ = false; // a sync_atom is in the mailbox
   uint64_t syncs_ = 0;
+  latency_histogram sync_times_;
   std::optional<caf::actor_clock::time_point> writes_since_; // when the pending write was submitted
   uint64_t accepts_ = 0;
 };

@@ -56,7 +56,7 @@ void acceptor::submit_log_work() {
     writes_since_ = clock().now();
     environment_->files().append(std::move(*write), when_done([this] {
                                    log_->written();
-                                   writes_since_.reset();
+                                   sync_times_.add(clock().now() - *std::exchange(writes_since_, std::nullopt));
                                  }));
   }
   if (auto release = log_->next_release())
@@ -67,6 +67,11 @@ void acceptor::submit_log_work() {
       std::move(*segment), [this] { log_->segment_prepared(); }, [this] { log_->segment_failed(); });
     measure_disk_space();
   }
+}
+
+std::chrono::milliseconds acceptor::pending_write_time() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(writes_since_ ? clock().now() - *writes_since_
+                                                                             : std::chrono::nanoseconds{0});
 }
 
 void acceptor::fail(const caf::error& why) {

@@ -11,6 +11,7 @@ void acceptor::on_ask_highest(const message<schema::AskHighest>& request) {
   reply->setAcceptor(options_.node);
   reply->setRound(request->getRound());
   reply->setSlot(accepted_.highest_durable());
+  reply->setCannotVote(disk_space_.full() || pending_write_time() >= silent_disk_time);
   send(caf::actor_cast<replica_actor>(current_sender()), reply.finish());
 }
 

@@ -4,6 +4,8 @@
 #include "synod/actors/role/internal/slot_description.hpp"
 #include "synod/messages/status.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 namespace synod {
 
 // Describes a slot for `synod-ctl explain`. Reads the value from the log if necessary.
@@ -38,27 +40,42 @@ acceptor::explanation acceptor::on_explain(slot_number slot) {
 }
 
 message<schema::RoleStatus> acceptor::status() const {
-  auto milliseconds_since = [this](auto then) {
-    return int64_t{std::chrono::duration_cast<std::chrono::milliseconds>(clock().now() - then).count()};
-  };
   std::string awaited;
   for (auto replica : truncation_.awaited_replicas(clock().now()))
     awaited += (awaited.empty() ? "" : ", ") + name_or_id(replica, &truncation_.members());
-  return role_status("acceptor", {{"ballot", to_string(ballot_)},
-                                  {"accepted slots", static_cast<int64_t>(accepted_.entries().size())},
-                                  {"highest slot", static_cast<int64_t>(accepted_.highest_durable())},
-                                  {"first kept slot", static_cast<int64_t>(accepted_.first_kept())},
-                                  {"truncation waits for", awaited.empty() ? "-" : awaited},
-                                  {"log bytes", static_cast<int64_t>(log_->kept_bytes())},
-                                  {"disk free bytes", static_cast<int64_t>(disk_space_.free_bytes().value_or(0))},
-                                  {"full", std::string{disk_space_.full() ? "yes" : "no"}},
-                                  {"lease", lease_forbids({}) ? to_string(lease_.holder()) : std::string{"-"}},
-                                  {"decided below", static_cast<int64_t>(accepted_.decided_below())},
-                                  {"accepts", static_cast<int64_t>(accepts_)},
-                                  {"syncs", static_cast<int64_t>(syncs_)},
-                                  {durable_record_entry, static_cast<int64_t>(log_->durable())},
-                                  {"pending write ms", writes_since_ ? milliseconds_since(*writes_since_) : int64_t{0}},
-                                  {"cached bytes", static_cast<int64_t>(accepted_.cached_bytes())}});
+  auto pending = pending_write_time();
+  status_entries all;
+  all.text("ballot", to_string(ballot_), "The highest promised ballot")
+    .gauge("ballot round", ballot_.round, "Round of the highest promised ballot")
+    .gauge("accepted slots", accepted_.entries().size(), "Slots with an accepted pvalue that is not truncated")
+    .gauge("highest slot", accepted_.highest_durable(), "The highest slot with a durable pvalue")
+    .gauge("first kept slot", accepted_.first_kept(), "All lower slots were truncated")
+    .text("truncation waits for", awaited.empty() ? "-" : awaited, "Replicas whose missing snapshots prevent log truncation")
+    .gauge("log bytes", in_bytes(log_->kept_bytes()), "Size of the log on disk")
+    .gauge("disk free bytes", in_bytes(disk_space_.free_bytes().value_or(0)), "Free space on the disk of the log")
+    .gauge("disk reserve bytes", in_bytes(options_.reserve_bytes), "With less free space, the disk counts as full")
+    .flag("full", disk_space_.full(), "Whether the disk is full")
+    .text("lease", lease_forbids({}) ? to_string(lease_.holder()) : "-", "The ballot to which a lease is granted")
+    .flag("lease granted", lease_forbids({}), "Whether a leader holds a lease of this acceptor")
+    .gauge("decided below", accepted_.decided_below(), "All lower slots are known to be decided")
+    .counter("accepts", accepts_, "Accepted pvalues")
+    .counter("syncs", syncs_, "Writes to the log, each with one sync")
+    .histogram("sync duration", sync_times_, "Time to write and sync a group of log records")
+    .gauge("durable record", log_->durable(), "Number of the last durable record of the log")
+    .gauge("pending write ms", pending, "Age of the log write in flight")
+    .gauge("cached bytes", in_bytes(accepted_.cached_bytes()), "Accepted values in memory")
+    .gauge("cached limit bytes", in_bytes(accepted_.cache_limit_bytes()), "Limit for durable values in memory (cache-size)")
+    .gauge("max unacknowledged peer bytes", in_bytes(max_unacknowledged_bytes()), "Most bytes in flight to one replica")
+    .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one replica (peer-limit)")
+    .problem("disk-silent", pending >= silent_disk_time,
+             fmt::format("the acceptor of this node has waited {} s for a disk write; check the disk's health and load",
+                         pending / std::chrono::seconds{1}))
+    .problem("truncation-waits", !awaited.empty(),
+             "the log of this node grows, because truncation waits for a snapshot of replica " + awaited
+               + "; start that node, give it disk space, or replace it")
+    .problem("disk-full", disk_space_.full(),
+             "the disk of this node is full, so its acceptor refuses new values; free disk space or enlarge the disk");
+  return role_status("acceptor", all);
 }
 
 } // namespace synod

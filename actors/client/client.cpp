@@ -232,10 +232,11 @@ void client::on_tick() {
 }
 
 message<schema::RoleStatus> client::status() const {
-  auto number = [](auto value) { return static_cast<int64_t>(value); };
-  return role_status("client", {{"session", std::to_string(session_.session())},
-                                {"operations in flight", number(session_.in_flight())},
-                                {"outstanding bytes", number(session_.outstanding_bytes())}});
+  status_entries all;
+  all.text("session", std::to_string(session_.session()), "Id of the open session, or 0")
+    .gauge("operations in flight", session_.in_flight(), "Operations that were sent and have no reply")
+    .gauge("outstanding bytes", in_bytes(session_.outstanding_bytes()), "Size of the operations without a reply");
+  return role_status("client", all);
 }
 
 // -- requests and errors ----------------------------------------------------------

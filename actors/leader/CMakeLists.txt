@@ -8,6 +8,7 @@ synod_sources(synod
   leader_lease.cpp
   leader_peers.cpp
   leader_role.cpp
+  leader_status.cpp
   pvalues.cpp
   scout.cpp
   slot_recovery.cpp

@@ -265,6 +265,7 @@ void leader::on_decided(const decided& decision) {
   if (!leading->waiting.empty())
     leading->waiting.erase(decision.slot);
   ++decisions_;
+  commander_times_.add(took);
   history_.decided(decision.slot, environment_->wall_clock_ms());
   if (leading->decided.insert(decision.slot)) { // A repeated decision does not count as progress.
     failure_detector_.on_decisions(1);

@@ -239,7 +239,7 @@ private:
   /// Passes a new view to all scouts and commanders. With `resend`, they also repeat their unanswered requests.
   void update_peers(std::shared_ptr<const peer_view> view, bool resend);
 
-  // -- status (leader_peers.cpp) ----------------------------------------------
+  // -- status (leader_status.cpp) ---------------------------------------------
 
   message<schema::RoleStatus> status() const;
   message<schema::RoleStatus> explain(slot_number slot) const;
@@ -269,9 +269,11 @@ private:
   bool is_retiring_ = false; // the node is about to stop
   caf::typed_response_promise<caf::ok_atom> handover_;
   uint64_t scouts_ = 0;
+  uint64_t elections_ = 0;
   uint64_t adoptions_ = 0;
   uint64_t preemptions_ = 0;
   uint64_t decisions_ = 0;
+  latency_histogram commander_times_;
   proposal_history history_;
 };
 

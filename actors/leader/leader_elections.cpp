@@ -18,6 +18,7 @@ void leader::start_election(std::string_view cause, bool requested, bool planned
   check_invariant(fresh || next > ballot_, "C1", "leader {} would go from ballot {} to {}", options_.node, to_string(ballot_),
                   to_string(next));
   ballot_ = next;
+  ++elections_;
   planned_ballot_ = planned ? ballot_ : planned_ballot_;
   environment_->log().info("leader starts an election: {}; candidate={} ballot={}", cause, node_name(options_.node),
                            to_string(ballot_));

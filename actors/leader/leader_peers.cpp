@@ -1,7 +1,5 @@
-// Part of class leader: cluster time, peers, the timer, and status.
+// Part of class leader: cluster time, peers and the timer.
 #include "synod/actors/leader/leader.hpp"
-
-#include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -147,47 +145,6 @@ void leader::update_peers(std::shared_ptr<const peer_view> view, bool resend) {
     notify(proposal.commander);
   if (leading->recovery_scout.scout)
     notify(leading->recovery_scout.scout);
-}
-
-// -- status -------------------------------------------------------------------
-
-message<schema::RoleStatus> leader::status() const {
-  auto* leading = std::get_if<active>(&state_);
-  auto& watched = failure_detector_.watched();
-  auto number = [](auto value) { return static_cast<int64_t>(value); };
-  constexpr const char* names[] = {"passive", "candidate", "active"};
-  return role_status("leader", {{"state", std::string{names[state_.index()]}},
-                                {"ballot", to_string(ballot_)},
-                                {"majority", std::string{!leading                 ? "-"
-                                                         : has_majority(*leading) ? "answers"
-                                                                                  : "does not answer"}},
-                                {"configuration", number(peers_->members.latest().number())},
-                                {"lease", std::string{options_.leasing.length.count() == 0 ? "off"
-                                                      : leading && holds_lease(*leading)   ? "held"
-                                                                                           : "not held"}},
-                                {"watched ballot", watched && !leading ? to_string(*watched) : std::string{"-"}},
-                                {"decided below", number(leading ? leading->decided.below() : decided_below_)},
-                                {"proposals", number(proposals())},
-                                {"decisions", number(decisions_)},
-                                {"full acceptors", number(leading ? leading->blocking.size() : 0)},
-                                {"deferred acceptors", number(leading ? peers_->deferred.size() : 0)},
-                                {"adopted", number(adoptions_)},
-                                {"preempted", number(preemptions_)},
-                                {"timeout ms", number(failure_detector_.timeout().count())},
-                                {"max unacknowledged peer bytes", number(max_unacknowledged_bytes())}});
-}
-
-message<schema::RoleStatus> leader::explain(slot_number slot) const {
-  return role_status("leader", history_.entries(slot));
-}
-
-uint64_t leader::max_unacknowledged_bytes() const {
-  return std::max({peers_->acceptors.max_unacknowledged_bytes(), peers_->replicas.max_unacknowledged_bytes(),
-                   leaders_.max_unacknowledged_bytes()});
-}
-
-std::string leader::node_name(node_id id) const {
-  return name_or_id(id, &peers_->members.latest(), &peers_->members.for_slot(decided_below_), &options_.members.latest());
 }
 
 } // namespace synod

@@ -15,6 +15,7 @@ synod_sources(synod
   replica_requests.cpp
   replica_role.cpp
   replica_snapshots.cpp
+  replica_status.cpp
   request_table.cpp
   sessions.cpp
   state_comparison.cpp

@@ -234,7 +234,7 @@ void execution::write_versions(arguments keys, reply result) const {
 
 /// Applies all commands of the transaction, or none if one of them is unknown or a watched key has changed.
 void execution::apply_transaction(const operation& requested, reply result) {
-  for (size_t i = 0; i < requested.commands() && state_.version.rules >= 2; ++i)
+  for (size_t i = 0; i < requested.commands() && state_.version.rules >= rules_with_checked_transactions; ++i)
     if (auto error = check(requested.command(i)))
       return result.error("EXECABORT Transaction discarded because of: " + *error);
   for (auto& [key, version] : requested.watched())

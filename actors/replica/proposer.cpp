@@ -42,6 +42,7 @@ message<schema::Pvalue> proposer::propose(const replica_view& current, bool even
   auto slot_out = current.performed.slot_out();
   auto& members = current.performed.members();
   skip_to(std::max(slot_out, current.decided_below));
+  waiting_since_ = requests_.queued() == 0 ? std::nullopt : std::optional{waiting_since_.value_or(current.now)};
   auto fills = slot_in_ < members.latest_from();
   even_empty |= fills;
   if ((requests_.queued() == 0 && !even_empty) || (!may_propose(current.now) && !fills))
@@ -62,6 +63,8 @@ message<schema::Pvalue> proposer::propose(const replica_view& current, bool even
                   last_proposed(), slot_out, limits_.window);
   ++slot_in_;
   proposed_ = current.now;
+  if (auto since = std::exchange(waiting_since_, std::nullopt))
+    batching_times_.add(current.now - *since);
   return pvalue;
 }
 
@@ -135,6 +138,7 @@ void proposer::on_decided(const message<schema::Pvalue>& decided, time_point now
   auto mine = std::move(found->second);
   proposals_.erase(found);
   auto took = std::chrono::duration_cast<std::chrono::microseconds>(now - mine.since);
+  decision_times_.add(now - mine.since);
   decision_time_ += (took - decision_time_) / decision_time_memory;
   if (mine.pvalue.content() == decided.content() || same_value(mine.pvalue->getValue(), decided->getValue()))
     return;
@@ -149,6 +153,7 @@ void proposer::jump_to(slot_number slot_out) {
 
 void proposer::restart(slot_number free_slot) {
   slot_in_ = free_slot;
+  waiting_since_.reset();
   proposals_.clear();
 }
 

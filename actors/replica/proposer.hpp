@@ -78,6 +78,8 @@ public:
   /// Returns the highest slot in flight, or 0 if there is none.
   slot_number last_proposed() const { return proposals_.empty() ? 0 : proposals_.rbegin()->first; }
   std::chrono::microseconds decision_time() const { return decision_time_; }
+  const latency_histogram& decision_times() const { return decision_times_; }
+  const latency_histogram& batching_times() const { return batching_times_; }
   uint64_t collisions() const { return collisions_; }
 
 private:
@@ -101,6 +103,9 @@ private:
   std::chrono::microseconds decision_time_{0}; // smoothed, from propose to decision
   time_point proposed_{};                      // time of the last proposal
   uint64_t collisions_ = 0;
+  std::optional<time_point> waiting_since_; // when `propose` first saw the requests of the next batch
+  latency_histogram decision_times_;
+  latency_histogram batching_times_;
 };
 
 } // namespace synod

@@ -120,6 +120,7 @@ void read_rounds::use_lease(std::chrono::nanoseconds boot_clock) {
 void read_rounds::index_first(time_point now) {
   auto first = std::move(rounds_.front());
   rounds_.pop_front();
+  round_times_.add(now - first.started);
   auto took = std::min<time_point::duration>(now - first.started, max_first_pause);
   round_time_ = (7 * round_time_.value_or(took) + took) / 8;
   restart_retry(now);

@@ -4,6 +4,7 @@
 #include "synod/actors/replica/held_reads.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/messages/roles.hpp"
+#include "synod/messages/status.hpp"
 
 #include <deque>
 #include <optional>
@@ -62,6 +63,7 @@ public:
   /// Indexes all pending queries without a round, if the lease is valid for the latest configuration.
   void use_lease(std::chrono::nanoseconds boot_clock);
   uint64_t leased_rounds() const { return leased_rounds_; }
+  const latency_histogram& round_times() const { return round_times_; }
 
   /// Returns the next query that the state at `slot_out` can answer, or `nullopt` if there is none. Pass the query to `done` or
   /// `hold`; its bytes count until `done`.
@@ -129,6 +131,7 @@ private:
   time_point last_start_{};                        // start of the last round
   std::set<node_id> slow_;                         // acceptors that did not answer in time
   std::optional<time_point::duration> round_time_; // moving average
+  latency_histogram round_times_;
   backoff retry_{max_first_pause, last_pause};
   slot_number waits_for_ = 0;
 };

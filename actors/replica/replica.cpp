@@ -31,7 +31,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     snapshots_{environment_->files(), options_.snapshots, std::move(before.snapshots), environment_->random()},
     copy_{environment_->files(), {options_.snapshots.directory, options_.snapshots.origin, options_.snapshot_bytes_per_second}},
     serving_{environment_->files(), options_.node, options_.snapshot_chunk_bytes},
-    comparisons_{options_.compare_interval, clock().now()},
+    comparison_schedule_{options_.compare_interval, clock().now()},
     comparison_{std::move(before.comparison)} {}
 
 replica::behavior_type replica::make_behavior() {
@@ -138,14 +138,15 @@ void replica::propose() {
                                  options_.node};
   while (true) {
     current.version = versions_.next(execution_->state().version);
-    current.comparison = comparisons_.next(snapshots_.is_near(requests_.bytes()) && !replicas_.empty() && !is_quarantined(), now);
+    current.comparison =
+      comparison_schedule_.next(snapshots_.is_near(requests_.bytes()) && !replicas_.empty() && !is_quarantined(), now);
     auto time_is_due = deadline && *deadline <= *log_time && proposer_.in_flight() == 0;
-    auto pvalue = proposer_.propose(current, time_is_due || versions_.is_raising() || comparisons_.is_requested());
+    auto pvalue = proposer_.propose(current, time_is_due || versions_.is_raising() || comparison_schedule_.is_requested());
     if (!pvalue)
       break;
     versions_.forget_raise();
     if (current.comparison != comparison_schedule::mark::NONE)
-      comparisons_.on_proposed(now);
+      comparison_schedule_.on_proposed(now);
     send_proposals({pvalue});
   }
   if (auto next = proposer_.next_proposal_time())
@@ -183,6 +184,7 @@ void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
   command_sink to{*this};
   auto version_before = execution_->state().version;
   update_requests(execution_->perform(decided, to), decided->getSlot());
+  perform_times_.add(clock().now() - now);
   if (auto version = execution_->state().version; version != version_before && version_before.is_set())
     environment_->log().info("replica: version {} is in use from slot {}", to_string(version), decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
@@ -352,8 +354,9 @@ void replica::on_leading(const message<schema::Leading>& leading) {
     }
     return events_.refused("heartbeat", "a higher ballot is active", {{"ballot", announced}, {"active", *active_}});
   }
+  heartbeat_at_ = clock().now();
   catch_up_.note_decided_below(leading->getDecidedBelow());
-  full_.on_report(leading->getFull(), clock().now());
+  full_.on_report(leading->getFull(), *heartbeat_at_);
   report_full_disks();
   if (auto time = leading->getClusterTime(); time.getAtLeast() > 0)
     log_clock_.on_cluster_time(time.getAtLeast(), time.getAtMost(), clock().now());

@@ -68,7 +68,8 @@ namespace synod {
 ///     replica_catch_up.cpp   Learn, Learned, DecideAgain
 ///     replica_snapshots.cpp  taking, serving, fetching and installing snapshots; Durable
 ///     replica_comparison.cpp Compare, StateDigest
-///     replica_peers.cpp      peers, acks, the timer, progress reports, status
+///     replica_peers.cpp      peers, acks, the timer, progress reports
+///     replica_status.cpp     status, and the history of a slot
 ///     replica_role.cpp       options, and recovery at the start
 ///
 /// Bounds: those of the parts, and `peer_limit_bytes` in flight to each remote replica or leader. Further messages wait here.
@@ -79,10 +80,12 @@ public:
     uint64_t peer_limit_bytes;
     size_t waiting_limit_bytes; ///< applies separately to requests, reads and stored decisions
     synod::snapshots::options snapshots;
-    uint64_t snapshot_bytes_per_second;            ///< rate limit for fetching a snapshot
-    size_t snapshot_chunk_bytes;                   ///< chunk size for serving a snapshot
-    std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
-    std::chrono::milliseconds compare_interval{0}; ///< minimum time between routine comparisons; 0: none
+    uint64_t snapshot_bytes_per_second;                   ///< rate limit for fetching a snapshot
+    size_t snapshot_chunk_bytes;                          ///< chunk size for serving a snapshot
+    std::function<replicated_state()> fresh_state;        ///< creates the state before slot 1
+    std::chrono::milliseconds compare_interval{0};        ///< minimum time between routine comparisons; 0: none
+    std::chrono::milliseconds leader_silence_limit{2000}; ///< without a heartbeat for this time, the replica reports no leader
+    std::map<std::string, int64_t> file_options{};        ///< the cluster file's values for `state_machine::changeable_options`
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
@@ -230,6 +233,7 @@ private:
   /// Returns the slot_out that this replica has to reach.
   slot_number target() const { return catch_up_.target(decisions_.all(), reads_.waits_for()); }
   slot_number missing_slots() const { return target() - std::min(target(), slot_out()); }
+  bool is_behind() const { return missing_slots() >= options_.window && catch_up_.is_lagging(clock().now()); }
   void ask(const catch_up::plan& plan);
 
   // -- snapshots
@@ -249,7 +253,7 @@ private:
 
   void on_compare(const message<schema::Compare>& request);
   void start_comparison(comparison_schedule::mark mark, time_point now);
-  bool is_comparing() const { return snapshots_.taking() && snapshots_.last_started() == comparisons_.marked(); }
+  bool is_comparing() const { return snapshots_.taking() && snapshots_.last_started() == comparison_schedule_.marked(); }
   void set_digest(state_digest digest);
   void on_state_digest(const message<schema::StateDigest>& report);
   bool judge_state();
@@ -265,6 +269,8 @@ private:
   void on_down(const caf::down_msg& down);
   void on_tick();
   void report_performed();
+  message<schema::Performed> progress_report() const;
+  void log_changed_options();
   bool gets_progress_reports(const peers<leader_actor>::entry& to) const;
 
   /// Sends a reply with an ack offset, and counts it for flow control.
@@ -281,6 +287,10 @@ private:
   // -- status
 
   message<schema::RoleStatus> status() const;
+  void describe_slots(status_entries& to) const;
+  void describe_clients(status_entries& to) const;
+  void describe_snapshots(status_entries& to) const;
+  void describe_comparison(status_entries& to) const;
   std::string name_of(node_id node) const;
   message<schema::RoleStatus> explain(slot_number slot) const;
 
@@ -300,7 +310,8 @@ private:
   peers<replica_actor> replicas_;
   clients clients_;
 
-  std::optional<ballot> active_; // the highest ballot that is known to be adopted; identifies the active leader
+  std::optional<ballot> active_;           // the highest ballot that is known to be adopted; identifies the active leader
+  std::optional<time_point> heartbeat_at_; // of the active leader
 
   read_rounds reads_;
   catch_up catch_up_;
@@ -310,7 +321,7 @@ private:
   snapshot_serving serving_;
   backoff repeat_durable_{report_interval, report_interval};
   std::pair<slot_number, slot_number> reported_durable_; // at the last report: durable_below, slot of the fetched snapshot
-  comparison_schedule comparisons_;
+  comparison_schedule comparison_schedule_;
   state_comparison comparison_;
   backoff repeat_digest_{report_interval, report_interval};
   bool is_digest_stored_ = true;
@@ -327,6 +338,8 @@ private:
   backoff repeat_performed_{report_interval, report_interval};
   node_actor node_;
   performed_history history_;
+  latency_histogram perform_times_;
+  std::map<std::string, int64_t> logged_options_ = options_.file_options;
   log_throttle failure_log_{[this](const std::string& line) { environment_->log().error("replica: {}", line); }};
   time_point wakes_at_{}; // when the next wake_atom arrives
 };

@@ -11,7 +11,7 @@ namespace synod {
 void replica::on_compare(const message<schema::Compare>& request) {
   if (!proposes())
     return send_to_proposer("Compare", request);
-  if (!comparisons_.request(request->getAbove()))
+  if (!comparison_schedule_.request(request->getAbove()))
     return events_.ignored("Compare", "a later comparison has already started");
   propose();
 }
@@ -22,7 +22,7 @@ void replica::start_comparison(comparison_schedule::mark mark, time_point now) {
     return events_.ignored("comparison", "the replica is quarantined or has this digest", {{"slot_out", slot_out()}});
   if (is_comparing() && mark == comparison_schedule::mark::ROUTINE) // A slow replica would never finish a snapshot.
     return events_.ignored("comparison", "the previous one is in progress", {{"slot_out", slot_out()}});
-  comparisons_.on_started(slot_out(), now);
+  comparison_schedule_.on_started(slot_out(), now);
   snapshots_.restart_at(slot_out(), now);
   take_snapshot();
 }

@@ -1,7 +1,7 @@
-// Part of class replica: peers, followers, acks, the timer, progress reports and status.
+// Part of class replica: peers, followers, acks, the timer and progress reports.
 #include "synod/actors/replica/replica.hpp"
 
-#include "synod/messages/status.hpp"
+#include <spdlog/spdlog.h>
 
 namespace synod {
 
@@ -122,6 +122,7 @@ void replica::report_performed() {
     repeat_performed_.tried(now);
     reported_slot_out_ = 0;
     reported_configuration_.reset();
+    log_changed_options();
   }
   if ((reported_slot_out_ == slot_out() && reported_lagging_ == lags) || members.empty())
     return;
@@ -131,13 +132,7 @@ void replica::report_performed() {
                     lags ? "at least WINDOW slots are missing" : "fewer than WINDOW slots are missing",
                     {{"slot_out", slot_out()}, {"missing", missing}});
   reported_lagging_ = lags;
-  builder<schema::Performed> performed;
-  performed->setNode(options_.node);
-  performed->setBelow(slot_out());
-  performed->setMissing(missing);
-  execution_->state().version.write(*performed);
-  write(members, performed->initConfigurations());
-  auto report = performed.finish();
+  auto report = progress_report();
   // Every leader gets a new configuration, because its local replica may be lagging.
   auto all = std::exchange(reported_configuration_, configured_) != configured_;
   for (auto& to : leaders_)
@@ -147,75 +142,41 @@ void replica::report_performed() {
     send(node_, report);
 }
 
+message<schema::Performed> replica::progress_report() const {
+  auto now = clock().now();
+  builder<schema::Performed> performed;
+  performed->setNode(options_.node);
+  performed->setBelow(slot_out());
+  performed->setMissing(missing_slots());
+  performed->setIsBehind(is_behind());
+  execution_->state().version.write(*performed);
+  write(execution_->members(), performed->initConfigurations());
+  performed->setHasLeader(active_ && heartbeat_at_ && now - *heartbeat_at_ < options_.leader_silence_limit);
+  performed->setLeader(active_ ? active_->leader : 0);
+  performed->setQuarantined(is_quarantined());
+  performed->setDisksAreFull(full_.refuses_writes(now));
+  performed->setMachineIsFull(execution_->state().machine->is_full());
+  return performed.finish();
+}
+
 /// A leader gets progress reports from its local replica, or from all replicas if it has none. A replica that sends
 /// DecideAgain reports too, because the leader would otherwise ignore the request for the next range.
 bool replica::gets_progress_reports(const peers<leader_actor>::entry& to) const {
   return to.node == options_.node || catch_up_.asks_leader() || !execution_->members().latest().replicas().contains(to.node);
 }
 
-// -- status -------------------------------------------------------------------
-
-std::string replica::name_of(node_id node) const {
-  auto& members = execution_->members();
-  return name_or_id(node, members.empty() ? nullptr : &members.latest());
-}
-
-message<schema::RoleStatus> replica::status() const {
-  auto number = [](uint64_t value) { return static_cast<int64_t>(value); };
-  auto performed = execution_->commands_performed();
-  auto collisions = proposer_.collisions();
-  auto yes_or_no = [](bool holds) { return std::string{holds ? "yes" : "no"}; };
-  auto& digest = comparison_.own();
-  auto in_use = execution_->state().version, newest = execution_->state().newest_version();
-  return role_status("replica",
-                     {{"slot_in", number(proposer_.slot_in())},
-                      {"slot_out", number(slot_out())},
-                      {"missing slots", number(missing_slots())},
-                      {"configuration", number(configured_.value_or(0))},
-                      {"state machine version", number(in_use.machine)},
-                      {"newest state machine version", number(newest.machine)},
-                      {"rules version", number(in_use.rules)},
-                      {"newest rules version", number(newest.rules)},
-                      {"active ballot", active_ ? to_string(*active_) : std::string{"-"}},
-                      {"active leader", active_ ? name_of(active_->leader) : "-"},
-                      {"commands performed", number(performed)},
-                      {"commands skipped", number(execution_->commands_skipped())},
-                      {"commands failed", number(execution_->state().commands_failed)},
-                      {"slot collisions", number(collisions)},
-                      {"collisions per 10000 commands", performed ? number(collisions * 10000 / performed) : int64_t{0}},
-                      {"refuses writes", yes_or_no(full_.refuses_writes(clock().now()))},
-                      {"sessions", number(execution_->sessions().size())},
-                      {"requests waiting", number(requests_.queued())},
-                      {"outstanding bytes", number(requests_.client_bytes())},
-                      {"max unacknowledged peer bytes", number(max_unacknowledged_bytes())},
-                      {"max unacknowledged client bytes", number(max_unacknowledged_client_bytes())},
-                      {"reads", number(execution_->reads())},
-                      {"read rounds", number(reads_.round())},
-                      {"leased read rounds", number(reads_.leased_rounds())},
-                      {"durable below", number(snapshots_.durable_below())},
-                      {"snapshots taken", number(snapshots_.taken())},
-                      {"snapshot bytes", number(snapshots_.bytes())},
-                      {"snapshot bytes held", number(snapshots_.held_bytes())},
-                      {"max snapshot pause us", snapshots_.max_stall().count()},
-                      {"snapshot bytes fetched", number(copy_.fetched_bytes())},
-                      {"snapshot bytes to fetch", number(copy_.bytes())},
-                      {"repeated snapshot installs", number(copy_.repeated_installs())},
-                      {"comparison slot", number(std::max(comparisons_.marked(), digest.slot_out))},
-                      {"comparing", yes_or_no(is_comparing())},
-                      {"digest slot", number(digest.slot_out)},
-                      {"digest", digest.slot_out != 0 ? fmt::format("{:016x}", digest.hash) : "-"},
-                      {"digest format", fmt::format("{}.{}", digest.format >> 32, digest.format & UINT32_MAX)},
-                      {"differs from", differing_replicas()},
-                      {"disputed", yes_or_no(verdict() == state_comparison::verdict::disputed)},
-                      {"quarantined", yes_or_no(is_quarantined())},
-                      {"decision time us", proposer_.decision_time().count()},
-                      {"log time", execution_->state().log_time}});
-}
-
-message<schema::RoleStatus> replica::explain(slot_number slot) const {
-  auto known = history_.entries(slot);
-  add(known, "slot_out", static_cast<int64_t>(slot_out()));
-  return role_status("replica", known);
+/// The state machine's options may change by a command or with a snapshot. An operator who edits the file must learn that.
+void replica::log_changed_options() {
+  if (options_.file_options.empty() || !execution_->state().version.is_set() || missing_slots() > 0)
+    return;
+  for (auto& [name, value] : execution_->state().machine->changeable_options())
+    if (auto in_file = options_.file_options.find(name); in_file != options_.file_options.end()
+                                                         && std::exchange(logged_options_[name], value) != value
+                                                         && in_file->second != value)
+      environment_->log().info(
+        "replica: {0} of the cluster file is ignored, because it gives only the first value of a replicated "
+        "setting: in_use={1} file={2}",
+        name, value, in_file->second);
 }
 
 } // namespace synod

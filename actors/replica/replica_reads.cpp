@@ -24,6 +24,8 @@ void replica::on_query(const message<schema::Query>& query) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
+  if (query->getIsProbe() && !execution_->members().empty())
+    send(caf::actor_cast<node_actor>(client), progress_report());
   if (is_quarantined()) // After a refusal, the client would not try another replica.
     return events_.ignored("Query", "this replica is quarantined", {{"number", query->getNumber()}});
   if (query->getOperations().getCount() > max_operations)

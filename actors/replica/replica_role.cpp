@@ -10,8 +10,12 @@
 namespace synod {
 
 replica::options replica_options(const role_context& context) {
+  constexpr std::chrono::milliseconds election_margin{1500};
   auto& own = context.options;
   auto& config = *context.self.config;
+  auto file_options = config.ignored_machine_options;
+  for (auto& name : config.machine_options.first_values())
+    file_options.try_emplace(name, config.machine_options.number(name));
   return {{.window = static_cast<uint64_t>(own.number("window")),
            .batch_limit_bytes = own.bytes("batch-limit"),
            .batch_limit_requests = static_cast<size_t>(own.number("batch-count"))},
@@ -26,7 +30,9 @@ replica::options replica_options(const role_context& context) {
            members = config.initial_members(), window = static_cast<uint64_t>(own.number("window"))] {
             return replicated_state{here.lock()->make_state_machine(), session_table{lifetime.count()}, 0, 1, members, window};
           },
-          own.duration("compare-interval")};
+          own.duration("compare-interval"),
+          config.election_time() + election_margin,
+          std::move(file_options)};
 }
 
 namespace {

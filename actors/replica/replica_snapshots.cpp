@@ -41,7 +41,7 @@ void replica::take_snapshot() {
         environment_->log().error("replica: {}", text_of(problem));
       if (snapshots_.taken() > taken_before)
         events_.changed("done with its snapshot", "the file is synced", {{"durable_below", snapshots_.durable_below()}});
-      if (snapshots_.taken() > taken_before && snapshots_.last_started() == comparisons_.marked())
+      if (snapshots_.taken() > taken_before && snapshots_.last_started() == comparison_schedule_.marked())
         set_digest(snapshots_.last_digest());
       report_durable();
       take_snapshot();

@@ -283,6 +283,7 @@ void client_session::end(recipient& to) {
   unsent_reads_.clear();
   sent_.clear();
   next_sent_ = sent_bytes_ = expired_ = 0;
+  first_waiting_cid_ = next_cid_; // Late replies then count as duplicates.
 }
 
 std::optional<message<schema::Request>> client_session::closing_request() {

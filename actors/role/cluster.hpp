@@ -36,8 +36,10 @@ struct node_description {
   std::vector<std::string> roles;
   std::optional<endpoint> listen{};      ///< the address to bind instead of `address`; may be a wildcard
   std::optional<endpoint> resp_listen{}; ///< the address to bind instead of `resp`
+  std::optional<endpoint> http{};        ///< the address to bind for health checks and metrics
 
   bool has(const std::string& role) const;
+  bool has_paxos_role() const { return has("acceptor") || has("leader") || has("replica"); }
   /// Returns the address to bind for connections from other nodes.
   const endpoint& node_port() const { return listen ? *listen : address; }
   /// Returns the address to bind for clients. Requires `resp`.
@@ -61,11 +63,14 @@ struct cluster {
   std::string name;
   std::vector<node_description> nodes;
   std::string state_machine = "key-value";
-  bool allow_plain_traffic = false;  ///< clients on other hosts may connect without TLS or without a password
-  std::filesystem::path secret_file; ///< empty: all nodes have loopback addresses
-  std::vector<std::string> secrets;  ///< the content of `secret_file` when the cluster file was read
-  std::filesystem::path users_file;  ///< empty: clients need no password
-  std::optional<tls_files> resp_tls; ///< `nullopt`: clients use plain text
+  bool allow_plain_traffic = false;                    ///< clients on other hosts may connect without TLS or without a password
+  std::filesystem::path secret_file;                   ///< empty: all nodes have loopback addresses
+  std::vector<std::string> secrets;                    ///< the content of `secret_file` when the cluster file was read
+  std::filesystem::path users_file;                    ///< empty: clients need no password
+  std::optional<tls_files> resp_tls;                   ///< `nullopt`: clients use plain text
+  bool http_tls = false;                               ///< the HTTP ports use the certificate of `resp_tls`
+  bool metrics_open = false;                           ///< other hosts may read the metrics without a login
+  std::optional<std::chrono::milliseconds> drain_time; ///< how long a stopping node keeps serving; `nullopt`: the default
 
   /// Describes the source from which `synod-ctl restore` created the cluster. Empty if the cluster was not restored.
   std::string origin;
@@ -77,6 +82,8 @@ struct cluster {
 
   std::map<std::string, option_values> role_options;
   option_values machine_options;
+  /// The values in the cluster file that `machine_options` does not use (`option_spec::is_first_value`).
+  std::map<std::string, int64_t> ignored_machine_options;
 
   node_set nodes_with(const std::string& role) const;
   /// Returns the node, or null if the cluster has no such node.
@@ -84,6 +91,10 @@ struct cluster {
   const node_description* find(const std::string& node) const;
   /// Throws `std::out_of_range` if the role is not registered.
   const option_values& options_of(const std::string& role) const { return role_options.at(role); }
+  /// Returns the time after which another leader may replace a silent one.
+  std::chrono::milliseconds election_time() const {
+    return options_of("leader").duration("min-timeout") + options_of("leader").duration("lease");
+  }
 
   /// Returns the latest known configurations: `decided`, or else the nodes of the cluster file.
   configurations members() const;

@@ -24,6 +24,15 @@ namespace synod {
 
 class user_table;
 
+/// The resources that the operating system process has used. All fields are 0 in the simulator.
+struct process_usage {
+  int64_t id = 0;
+  uint64_t resident_bytes = 0;
+  uint64_t peak_resident_bytes = 0;
+  std::chrono::microseconds user_time{0};
+  std::chrono::microseconds system_time{0};
+};
+
 /// Provides clocks, randomness, files and sockets to the roles of one incarnation of a node. A real process and the simulator
 /// each implement this interface, so that both run the same roles. The roles share ownership through `environment_ptr`.
 ///
@@ -56,6 +65,9 @@ public:
 
   /// Returns the users that may log in, or null if clients need no password. Returns another table after each change.
   virtual std::shared_ptr<const user_table> users() const { return nullptr; }
+
+  /// Takes some system calls, so it is for status reports only.
+  virtual process_usage usage() const { return {}; }
 
   /// Creates an empty state machine of the type that the cluster file selects.
   virtual std::unique_ptr<state_machine> make_state_machine() = 0;

@@ -45,6 +45,8 @@ option_values::option_values(const std::vector<option_spec>& specs) {
     if (parse(spec, spec.initial, value))
       std::abort(); // The role declared an invalid default.
     values_[spec.name] = std::move(value);
+    if (spec.is_first_value)
+      first_values_.push_back(spec.name);
   }
 }
 

@@ -23,6 +23,9 @@ struct option_spec {
   std::string help;
   int64_t min_value = 0;
   int64_t max_value = INT64_MAX;
+  /// Only for a number or size of a state machine: the option is the first value of a setting that commands can change. Each node
+  /// keeps the value with which the cluster first started, and ignores later changes of the cluster file.
+  bool is_first_value = false;
 };
 
 /// The effective options: the defaults, overridden by the cluster file. The getters throw if the option was not declared, or if a
@@ -45,9 +48,12 @@ public:
   /// Returns all values as text, by name.
   std::map<std::string, std::string> all() const;
   const std::string& text(const std::string& name) const { return std::get<std::string>(values_.at(name)); }
+  /// Returns the names of the options with `option_spec::is_first_value`.
+  const std::vector<std::string>& first_values() const { return first_values_; }
 
 private:
   std::map<std::string, std::variant<int64_t, std::string>> values_;
+  std::vector<std::string> first_values_;
 };
 
 } // namespace synod

@@ -47,6 +47,10 @@ public:
   bool has_local() const { return connected_.contains(local_node_); }
   /// Returns the number of connected replicas.
   size_t size() const { return connected_.size(); }
+  /// Returns whether `test` holds for the node of any connected replica.
+  bool any(auto test) const {
+    return std::any_of(connected_.begin(), connected_.end(), [&](auto& entry) { return test(entry.first); });
+  }
 
   /// Sends the session's waiting requests and queries. Without a current replica they stay in the session.
   template <class Actor>

@@ -1,4 +1,4 @@
-// The interface between a gateway and its clients' sockets.
+// The interface between a server and its clients' sockets.
 #pragma once
 
 #include <cstdint>
@@ -41,11 +41,15 @@ public:
   virtual void stop() = 0;
   /// Sends `bytes` and leaves the string empty. Buffers the part that the socket does not accept immediately.
   virtual void send(uint64_t id, std::string& bytes) = 0;
-  /// Returns how many bytes from `send` are still buffered.
+  /// Returns how many bytes from `send` are still buffered. After `finish`, this includes those that the client's host lacks.
   virtual size_t unsent_bytes(uint64_t id) const = 0;
   /// Resumes or pauses reading from this client.
   virtual void read(uint64_t id, bool on) = 0;
   virtual void close(uint64_t id) = 0;
+  /// Ends the output, and discards all further input. Requires that `unsent_bytes` is 0. `on_close` follows when the client
+  /// closes its side; call `close` if that takes too long. Closing a socket with unread input would reset it, and the client
+  /// could lose replies.
+  virtual void finish(uint64_t id) { close(id); }
   /// Marks a client as a stranger from `on_connect` until it has logged in. Strangers may send only a few KiB, and they share a
   /// budget of memory and processor time (socket_server.hpp).
   virtual void set_stranger(uint64_t /*id*/, bool /*is_stranger*/) {}

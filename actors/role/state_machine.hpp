@@ -4,10 +4,12 @@
 #include "synod/messages/client.capnp.h"
 #include "synod/messages/message.hpp"
 #include "synod/messages/operations.hpp"
+#include "synod/messages/status.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -217,6 +219,18 @@ public:
   /// Returns the next log time at which a batch is needed even without commands, such as an expiry, or `nullopt` if there is
   /// none.
   virtual std::optional<int64_t> next_deadline() const { return std::nullopt; }
+
+  /// Adds the state machine's own figures and problems to the status of its replica. They need not be equal on all replicas.
+  /// Commands wait during the call.
+  virtual void describe(status_entries& to) const { (void) to; }
+
+  /// Returns whether commands that add data are refused now. Nodes then report the problem `store-full`, and are not ready for
+  /// writes.
+  virtual bool is_full() const { return false; }
+
+  /// Returns the present values of the options that commands can change (`option_spec::is_first_value`). The replica logs those
+  /// that differ from the cluster file.
+  virtual std::map<std::string, int64_t> changeable_options() const { return {}; }
 
   /// Writes the whole state in chunks of the state machine's own format. Equal states must produce equal output regardless of
   /// their history, because replicas and the simulator compare states this way.

@@ -1,4 +1,4 @@
-// The users that may log in at a gateway.
+// The users that may log in at a gateway or an HTTP port.
 #pragma once
 
 #include <caf/expected.hpp>
@@ -14,9 +14,10 @@ namespace synod {
 
 /// No right includes another one.
 struct user_rights {
-  bool read = false;  ///< commands of the state machine that change nothing, and WATCH
-  bool write = false; ///< all other commands of the state machine
-  bool admin = false; ///< CLIENT LIST, CLIENT KILL and CONFIG GET
+  bool read = false;    ///< commands of the state machine that change nothing, and WATCH
+  bool write = false;   ///< all other commands of the state machine
+  bool admin = false;   ///< CLIENT LIST, CLIENT KILL, CONFIG and SLOWLOG
+  bool monitor = false; ///< /metrics at the HTTP port
 };
 
 /// A successful login of one connection.

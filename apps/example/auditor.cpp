@@ -72,9 +72,13 @@ private:
   }
 
   synod::message<synod::schema::RoleStatus> status() const {
-    return synod::role_status("auditor", {{"decisions", static_cast<int64_t>(decisions_)},
-                                          {"compared", static_cast<int64_t>(compared_)},
-                                          {"disagreements", static_cast<int64_t>(disagreements_)}});
+    synod::status_entries all;
+    all.counter("decisions", decisions_, "Decisions that the replicas have reported")
+      .counter("compared", compared_, "Decisions that were compared with another replica's")
+      .counter("disagreements", disagreements_, "Slots for which two replicas have reported different values")
+      .problem("replicas-disagree", disagreements_ > 0,
+               "the auditor of this node has seen two values for one slot; stop the cluster");
+    return synod::role_status("auditor", all);
   }
 
   uint64_t window_;

@@ -54,6 +54,8 @@ public:
     found == accounts_.end() ? result.nil() : result.integer(found->second);
   }
 
+  void describe(synod::status_entries& to) const override { to.gauge("accounts", accounts_.size(), "Open accounts"); }
+
   void snapshot(const std::function<void(std::string_view)>& write) const override {
     for (auto& [name, amount] : accounts_)
       write(std::to_string(amount) + " " + name);

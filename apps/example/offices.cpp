@@ -60,7 +60,7 @@ public:
     return {
       [](const synod::peer&) {},
       [this](synod::status_atom) {
-        return synod::role_status("branch", {{"printed", printed_}});
+        return synod::role_status("branch", synod::status_entries{}.counter("printed", printed_, "Printed statements"));
       },
       [this](const statement_order& order) { return print(order); },
     };
@@ -94,7 +94,9 @@ public:
     return {
       [this](const synod::peer& change) { on_peer(change); },
       [this](synod::status_atom) {
-        return synod::role_status("head-office", {{"clerks", clerks_}, {"statements", statements_}});
+        synod::status_entries all;
+        all.counter("clerks", clerks_, "Clerks that were hired").counter("statements", statements_, "Received statements");
+        return synod::role_status("head-office", all);
       },
       [this](synod::tick_atom) { clerk_ || branches_.empty() ? order_statements() : hire_clerk(); },
     };

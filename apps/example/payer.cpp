@@ -56,7 +56,11 @@ private:
   }
 
   synod::message<synod::schema::RoleStatus> status() const {
-    return synod::role_status("payer", {{"paid", paid_}, {"refused", refused_}, {"unknown", unknown_}});
+    synod::status_entries all;
+    all.counter("paid", paid_, "Payments that were performed")
+      .counter("refused", refused_, "Payments that were not performed")
+      .counter("unknown", unknown_, "Payments without a known outcome");
+    return synod::role_status("payer", all);
   }
 
   order order_;

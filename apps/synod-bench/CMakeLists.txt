@@ -6,7 +6,6 @@ add_library(synod_bench STATIC)
 synod_sources(synod_bench
   command_source.cpp
   latencies.cpp
-  stages.cpp
 )
 target_link_libraries(synod_bench PUBLIC synod Boost::boost)
 target_precompile_headers(synod_bench REUSE_FROM synod_messages)

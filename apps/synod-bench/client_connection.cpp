@@ -27,14 +27,11 @@ struct actor_bridge::inbox {
 
 class actor_bridge::requester : public caf::monitorable_actor {
 public:
-  requester(caf::actor_config& config, std::shared_ptr<inbox> into, stages* watch)
-    : caf::monitorable_actor{config}, into_{std::move(into)}, watch_{watch} {}
+  requester(caf::actor_config& config, std::shared_ptr<inbox> into) : caf::monitorable_actor{config}, into_{std::move(into)} {}
 
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override {
     auto number = what->mid.request_id().integer_value();
     auto content = what->move_content_to_message();
-    if (watch_ && (number & 1) == 0 && content.match_elements<message<schema::Replies>>())
-      watch_->answered(what->sender ? what->sender->id() : 0, content.get_as<message<schema::Replies>>(0)->getReplies().size());
     std::lock_guard guard{into_->mutex};
     into_->replies.emplace_back(number, std::move(content));
     if (into_->wake)
@@ -43,15 +40,14 @@ public:
 
 private:
   std::shared_ptr<inbox> into_;
-  stages* watch_;
 };
 
-actor_bridge::actor_bridge(uv_loop_t& loop, caf::actor_system& system, stages* watch) : inbox_{std::make_shared<inbox>()} {
+actor_bridge::actor_bridge(uv_loop_t& loop, caf::actor_system& system) : inbox_{std::make_shared<inbox>()} {
   uv_async_init(&loop, &wake_, [](uv_async_t* handle) { static_cast<actor_bridge*>(handle->data)->on_wake(); });
   wake_.data = this;
   inbox_->wake = &wake_;
   caf::actor_config config;
-  requester_ = caf::make_actor<requester, caf::actor>(system.next_actor_id(), system.node(), &system, config, inbox_, watch);
+  requester_ = caf::make_actor<requester, caf::actor>(system.next_actor_id(), system.node(), &system, config, inbox_);
 }
 
 actor_bridge::~actor_bridge() = default;
@@ -63,8 +59,7 @@ void actor_bridge::close() {
 }
 
 uint64_t actor_bridge::ask(client_connection& by, const session_actor& to, bool read, const operation_writer& operations) {
-  last_ += 2;
-  auto number = last_ | (read ? 1 : 0);
+  auto number = ++last_;
   pending_.emplace(number, &by);
   auto what = packed(operations);
   caf::actor_cast<caf::abstract_actor*>(to)->enqueue(

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "connection.hpp"
-#include "stages.hpp"
 
 #include "synod/actors/client/client.hpp"
 
@@ -20,8 +19,7 @@ class client_connection;
 /// Sends requests from the load's libuv loop to client actors, and passes their responses back to the thread of that loop.
 class actor_bridge {
 public:
-  /// `watch` records the responses to writes. May be null.
-  actor_bridge(uv_loop_t& loop, caf::actor_system& system, stages* watch);
+  actor_bridge(uv_loop_t& loop, caf::actor_system& system);
   ~actor_bridge();
   actor_bridge(const actor_bridge&) = delete;
   actor_bridge& operator=(const actor_bridge&) = delete;

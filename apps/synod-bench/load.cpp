@@ -151,7 +151,6 @@ void load::stop() {
 void load::end_measurement() {
   if (!is_measuring())
     return;
-  transport_.on_measuring(false);
   results_.seconds = duration<double>(clock::now() - phase_start_).count();
   if (has_rate() && !options_.requests) {
     send_due(); // Commands that only waited for the timer must not count as unsent.
@@ -176,10 +175,8 @@ void load::begin(phase next) {
   phase_ = next;
   phase_start_ = last_progress_ = clock::now();
   sent_ = 0;
-  if (is_measuring()) {
+  if (is_measuring())
     measured_from_ = phase_start_;
-    transport_.on_measuring(true);
-  }
   if (next == phase::ending)
     return end_if_done();
   if (has_rate())

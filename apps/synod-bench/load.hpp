@@ -36,9 +36,8 @@ public:
 
   using maker = std::function<std::unique_ptr<connection>(connection::owner& of, uv_loop_t& loop, uint32_t number)>;
   struct transport {
-    maker make{};                                         ///< empty: RESP connections to the targets
-    std::function<void(bool)> on_measuring = [](bool) {}; ///< called when the measurement starts (true) and stops (false)
-    std::function<void()> on_finished = [] {};            ///< closes the transport's own libuv handles after the run
+    maker make{};                              ///< empty: RESP connections to the targets
+    std::function<void()> on_finished = [] {}; ///< closes the transport's own libuv handles after the run
   };
 
   load(const options& opts, progress on_progress);

@@ -139,18 +139,15 @@ struct output {
 
 volatile std::sig_atomic_t interrupted = 0;
 
-using stages = std::vector<synod::bench::stages::stage>;
-
-int print_results(const options& settings, const output& how, const caf::error& problem, const synod::bench::results& outcome,
-                  const stages& write_stages) {
+int print_results(const options& settings, const output& how, const caf::error& problem, const synod::bench::results& outcome) {
   if (problem)
     std::cerr << "error: " << synod::text_of(problem) << std::endl;
   if (problem && outcome.seconds == 0)
     return synod::exit_status::failed;
   if (how.json)
-    std::cout << report_json(settings, outcome, write_stages).dump(2) << std::endl;
+    std::cout << report_json(settings, outcome).dump(2) << std::endl;
   else
-    std::cout << report_text(settings, outcome, write_stages) << std::flush;
+    std::cout << report_text(settings, outcome) << std::flush;
   auto& file = how.histogram;
   auto written =
     file.empty()
@@ -172,7 +169,7 @@ int run(const options& settings, const output& how) {
   synod::bench::load load{settings, progress_printer(progress, how.quiet)};
   auto problem = load.run();
   progress.clear();
-  return print_results(settings, how, problem, load.measured(), {});
+  return print_results(settings, how, problem, load.measured());
 }
 
 /// Runs the load against a cluster in this process, and exits.
@@ -180,8 +177,7 @@ int run_own(options settings, const output& how) {
   for (auto number : {SIGINT, SIGTERM}) // The default action would leave the temporary directory on disk.
     std::signal(number, [](int) { interrupted = 1; });
   auto by_clients = settings.through == options::own::client;
-  auto& cluster =
-    *new synod::bench::own_cluster{{settings.nodes, settings.data_directory, by_clients ? settings.clients : 0, settings.staged}};
+  auto& cluster = *new synod::bench::own_cluster{{settings.nodes, settings.data_directory, by_clients ? settings.clients : 0}};
   auto status = synod::exit_status::clean;
   if (auto failure = cluster.start()) {
     status = synod::report_error(failure);
@@ -196,20 +192,18 @@ int run_own(options settings, const output& how) {
     if (by_clients) {
       through.make = [&](synod::bench::connection::owner& of, uv_loop_t& loop, uint32_t number) {
         if (!bridge)
-          bridge = std::make_unique<synod::bench::actor_bridge>(loop, cluster.system(), cluster.watch());
+          bridge = std::make_unique<synod::bench::actor_bridge>(loop, cluster.system());
         return std::make_unique<synod::bench::client_connection>(of, *bridge, cluster.clients()[number]);
       };
       through.on_finished = [&] { bridge->close(); };
     }
-    if (auto* watch = cluster.watch())
-      through.on_measuring = [watch](bool on) { on ? watch->begin() : watch->end(); };
     synod::terminal_progress progress;
     synod::bench::load load{settings, progress_printer(progress, how.quiet), through};
     auto problem = load.run();
     progress.clear();
     for (auto number : {SIGINT, SIGTERM})
       std::signal(number, SIG_IGN);
-    status = print_results(settings, how, problem, load.measured(), cluster.watch() ? cluster.watch()->measured() : stages{});
+    status = print_results(settings, how, problem, load.measured());
     cluster.end();
   }
   std::_Exit(status); // CAF's shutdown would wait for memory that messages in flight still hold.
@@ -236,10 +230,6 @@ int main(int argc, char** argv) {
   app.add_option("--nodes", settings.nodes, "With --in-process: number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
   app.add_option("--data-dir", settings.data_directory,
                  "With --in-process: directory for the nodes' data (default: a temporary directory, deleted at the end)");
-  app.add_flag(
-    "--stages", settings.staged,
-    "With --in-process: splits the latency of writes into stages. The stages propose, durable and decide are measured per slot, "
-    "the others per command");
   app.add_option("--clients", settings.clients, "Number of connections")
     ->check(CLI::Range(1u, options::max_clients))
     ->capture_default_str();
@@ -283,8 +273,8 @@ int main(int argc, char** argv) {
     return synod::bad_arguments(synod::text_of(problem));
   if (!in_process.empty() && !targets.empty())
     return synod::bad_arguments("--in-process cannot be combined with --target");
-  if (in_process.empty() && (settings.staged || !settings.data_directory.empty() || app.count("--nodes") > 0))
-    return synod::bad_arguments("--stages, --nodes and --data-dir need --in-process");
+  if (in_process.empty() && (!settings.data_directory.empty() || app.count("--nodes") > 0))
+    return synod::bad_arguments("--nodes and --data-dir need --in-process");
   settings.through = in_process.empty()       ? options::own::none
                      : in_process == "client" ? options::own::client
                                               : options::own::gateway;

@@ -27,7 +27,6 @@ struct options {
   own through = own::none;
   size_t nodes = 3;           ///< size of the in-process cluster
   std::string data_directory; ///< for the in-process cluster; empty: a temporary directory
-  bool staged = false;        ///< measure the stages of writes in the in-process cluster
   uint32_t clients = 50;      ///< connections
   uint32_t pipeline = 1;      ///< maximum commands in flight on each connection
   double rate = 0;            ///< total commands per second; 0: unlimited

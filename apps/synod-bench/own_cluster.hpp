@@ -1,14 +1,11 @@
 // The cluster for --in-process.
 #pragma once
 
-#include "stages.hpp"
-
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/node/process/process.hpp"
 
 #include <filesystem>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,7 +19,6 @@ public:
     size_t nodes = 3;
     std::string data_directory; ///< empty: a temporary one, which is deleted at the end
     size_t clients = 0;         ///< number of client actors on the first node
-    bool staged = false;        ///< stages are measured
   };
 
   explicit own_cluster(options opts) : options_{std::move(opts)} {}
@@ -33,13 +29,10 @@ public:
   endpoint gateway_at() const;
   const std::vector<session_actor>& clients() const { return clients_; }
   caf::actor_system& system() const { return *system_; }
-  /// Returns the stage measurements, or null without --stages.
-  stages* watch() { return watch_ ? &*watch_ : nullptr; }
   /// Stops all roles and deletes the temporary directory. Requires a successful `start`.
   void end();
 
 private:
-  void watch_roles(registry& known);
   void delete_temporary();
   role_definition clients_role();
 
@@ -47,7 +40,6 @@ private:
   std::string temporary_;
   registry known_;
   std::shared_ptr<const cluster> config_;
-  std::optional<stages> watch_;
   process* running_ = nullptr; // never deleted, because CAF would wait for memory that messages in flight still hold
   caf::actor_system* system_ = nullptr;
   std::vector<session_actor> clients_;

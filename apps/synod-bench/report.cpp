@@ -50,7 +50,7 @@ std::string targets(const options& settings) {
 
 } // namespace
 
-std::string report_text(const options& settings, const results& outcome, const std::vector<stages::stage>& write_stages) {
+std::string report_text(const options& settings, const results& outcome) {
   auto values = settings.min_value_bytes == settings.max_value_bytes
                   ? fmt::format("{}", settings.max_value_bytes)
                   : fmt::format("{} to {}", settings.min_value_bytes, settings.max_value_bytes);
@@ -62,23 +62,12 @@ std::string report_text(const options& settings, const results& outcome, const s
                       settings.rate > 0 ? ", from when each was due" : "");
   auto out = std::back_inserter(text);
   auto lines = kinds(outcome);
-  auto first_stage = lines.size();
-  for (auto& write_stage : write_stages)
-    lines.emplace_back(write_stage.name.c_str(), &write_stage.times);
-  int width = 8;
-  for (auto& [name, histogram] : lines)
-    width = std::max(width, static_cast<int>(std::strlen(name)));
-  auto head = [&](const char* what) {
-    fmt::format_to(out, "{:{}} {:>10} {:>9}", what, width, "count", "mean");
-    for (auto& share : shares)
-      fmt::format_to(out, " {:>9}", share.name);
-    text += '\n';
-  };
-  head("");
-  for (size_t i = 0; i < lines.size(); ++i) {
-    if (i == first_stage)
-      head("stage");
-    auto& [name, histogram] = lines[i];
+  constexpr int width = 8;
+  fmt::format_to(out, "{:{}} {:>10} {:>9}", "", width, "count", "mean");
+  for (auto& share : shares)
+    fmt::format_to(out, " {:>9}", share.name);
+  text += '\n';
+  for (auto& [name, histogram] : lines) {
     fmt::format_to(out, "{:{}} {:>10} {:>9.3f}", name, width, histogram->count(), histogram->mean() / ms);
     for (auto& share : shares)
       fmt::format_to(out, " {:>9.3f}", at(*histogram, share));
@@ -97,8 +86,7 @@ std::string report_text(const options& settings, const results& outcome, const s
   return text;
 }
 
-nlohmann::ordered_json report_json(const options& settings, const results& outcome,
-                                   const std::vector<stages::stage>& write_stages) {
+nlohmann::ordered_json report_json(const options& settings, const results& outcome) {
   nlohmann::ordered_json all{{"targets", targets(settings)},
                              {"clients", settings.clients},
                              {"pipeline", settings.pipeline},
@@ -125,8 +113,6 @@ nlohmann::ordered_json report_json(const options& settings, const results& outco
   };
   for (auto& [name, measured] : kinds(outcome))
     all[name] = summary(*measured);
-  for (auto& write_stage : write_stages)
-    all["stages"][write_stage.name] = summary(write_stage.times);
   return all;
 }
 

@@ -3,7 +3,6 @@
 
 #include "options.hpp"
 #include "results.hpp"
-#include "stages.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -11,12 +10,11 @@
 
 namespace synod::bench {
 
-/// Returns the throughput, a table of latencies and the errors as text. Includes the stages of writes if they were measured.
-std::string report_text(const options& settings, const results& outcome, const std::vector<stages::stage>& write_stages = {});
+/// Returns the throughput, a table of latencies and the errors as text.
+std::string report_text(const options& settings, const results& outcome);
 
 /// Returns the same report as JSON. Latencies are in milliseconds.
-nlohmann::ordered_json report_json(const options& settings, const results& outcome,
-                                   const std::vector<stages::stage>& write_stages = {});
+nlohmann::ordered_json report_json(const options& settings, const results& outcome);
 
 /// Returns the distribution in HdrHistogram's format: value (ms), percentile, count, 1/(1-percentile).
 std::string percentiles_text(const latencies& histogram);

@@ -17,6 +17,7 @@ synod_sources(synod-ctl
   compare.cpp
   main.cpp
   node_connection.cpp
+  ok_to_stop.cpp
   restore.cpp
   secrets.cpp
 )

@@ -171,12 +171,19 @@ private:
 };
 
 /// Returns the reachable nodes that have a replica which is not quarantined. The active leader's node is last.
-std::vector<node_report> sources(const cluster& file, const std::string& only) {
-  auto found = ask_nodes(file, only);
+std::vector<node_report> sources(std::vector<node_report> found) {
   std::erase_if(found,
                 [](auto& report) { return !role_of(report, "replica") || text_of(report, "replica", "quarantined") == "yes"; });
   std::stable_partition(found.begin(), found.end(), [](auto& report) { return text_of(report, "leader", "state") != "active"; });
   return found;
+}
+
+/// A node that misses this report keeps an earlier time, which is harmless: alerts use the latest time of any node.
+void report_backup(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
+  for (auto& report : reports)
+    if (report.status && report.status->hasHealth())
+      if (node_connection node{self, file, report.node.address}; !node.problem())
+        node.report_backup();
 }
 
 int show(std::ostream& out, const std::filesystem::path& path, const snapshot_description& description, const char* done,
@@ -260,7 +267,8 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
   local_disk files;
-  auto from = sources(file, only);
+  auto reports = ask_nodes(file, only);
+  auto from = sources(reports);
   if (from.empty() && !only.empty() && !file.find(only))
     return bad_arguments("unknown node '" + only + "'");
   if (from.empty())
@@ -279,8 +287,10 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     shown.clear();
     if (!end.problem)
       end = finish(files, unfinished, to, shown, json);
-    if (!end.problem)
+    if (!end.problem) {
+      report_backup(self, file, reports);
       return exit_status::clean;
+    }
     unfinished.discard();
     problems += (problems.empty() ? "node " : "; node ") + source.node.name + ": " + *end.problem;
     if (end.is_local)

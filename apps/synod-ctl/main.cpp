@@ -3,6 +3,7 @@
 #include "changes.hpp"
 #include "compare.hpp"
 #include "explain.hpp"
+#include "ok_to_stop.hpp"
 #include "restore.hpp"
 #include "secrets.hpp"
 #include "status.hpp"
@@ -155,7 +156,15 @@ int run(int argc, char** argv) {
     app.add_subcommand("replace-node", "Replaces a member with a joined node, and waits until the old host may be destroyed");
   auto* move = app.add_subcommand("set-address", "Changes the address at which other nodes connect to a member");
   auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
-  for (auto* subcommand : {add, remove, replace, move, lead})
+  auto* spare =
+    app.add_subcommand("ok-to-stop", "Says whether the cluster can spare the node NAME now; exits with 1 if it cannot");
+  int64_t wait_seconds = 0;
+  spare
+    ->add_flag("--wait{600}", wait_seconds, "Waits until the node may stop, for at most 600 s, or as long as --wait=SECONDS says")
+    ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
+    ->check(CLI::Range(0, 86'400))
+    ->option_text("[=SECONDS]");
+  for (auto* subcommand : {add, remove, replace, move, lead, spare})
     subcommand->add_option("NAME", name, "The name of the node")->required();
   replace->add_option("BY", by, "The name of the new node, which was started with --join (default: NAME)");
   move->add_option("ADDRESS", address, "HOST:PORT")->required();
@@ -167,7 +176,7 @@ int run(int argc, char** argv) {
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
   for (auto* subcommand :
-       {status, explain, compare, verify, backup, restore, add, remove, replace, move, lead, raise, secret, hash})
+       {status, explain, compare, verify, backup, restore, add, remove, replace, move, lead, spare, raise, secret, hash})
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
@@ -202,6 +211,9 @@ int run(int argc, char** argv) {
   if (compare->parsed())
     return node.empty() ? synod::ctl::compare_states(*config, json)
                         : synod::bad_arguments("compare-states always compares all replicas: omit --node");
+  if (spare->parsed())
+    return node.empty() ? synod::ctl::ok_to_stop(*config, name, std::chrono::seconds{wait_seconds}, json)
+                        : synod::bad_arguments("ok-to-stop always asks all nodes: omit --node");
   if (lead->parsed())
     return synod::ctl::move_leader(*config, name, json);
   synod::builder<synod::schema::Change> change{1024};

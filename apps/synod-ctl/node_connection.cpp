@@ -25,6 +25,11 @@ message<schema::ChangeState> node_connection::ask(const message<schema::Change>&
   return got;
 }
 
+void node_connection::report_backup() {
+  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, backup_atom_v)
+    .receive([](caf::ok_atom) {}, [&](const caf::error& why) { problem_ = why; });
+}
+
 message<schema::NodeStatus> node_connection::status() {
   message<schema::NodeStatus> got;
   if (!node_)

@@ -28,6 +28,8 @@ public:
   /// Both requests return null on failure, and set `problem`.
   message<schema::ChangeState> ask(const message<schema::Change>& what);
   message<schema::NodeStatus> status();
+  /// Reports that a backup is complete, for the node's metrics. Sets `problem` on failure.
+  void report_backup();
 
 private:
   caf::scoped_actor& self_;

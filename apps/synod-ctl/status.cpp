@@ -1,5 +1,7 @@
 #include "status.hpp"
 
+#include "synod/messages/status.hpp"
+
 #include "table.hpp"
 
 #include "synod/messages/versions.hpp"
@@ -22,6 +24,27 @@ std::vector<std::string> silent_roles(const node_report& from) {
   return silent;
 }
 
+nlohmann::json json_of(schema::Entry::Reader entry) {
+  if (!entry.getHistogram().hasCounts())
+    return entry.isNumber() ? nlohmann::json(entry.getNumber()) : nlohmann::json(value_text(entry));
+  auto buckets = nlohmann::json::array();
+  auto counts = entry.getHistogram().getCounts();
+  uint64_t count = 0;
+  for (unsigned i = 0; i < counts.size(); ++i) {
+    count += counts[i];
+    if (i < latency_histogram::bounds_us.size())
+      buckets.push_back({latency_histogram::bounds_us[i], count});
+  }
+  return {{"count", count}, {"sum us", entry.getHistogram().getSumNs() / 1000}, {"up to us", buckets}};
+}
+
+nlohmann::json json_of(schema::RoleStatus::Reader part) {
+  auto all = nlohmann::json::object();
+  for (auto entry : part.getEntries())
+    all[entry.getName().cStr()] = json_of(entry);
+  return all;
+}
+
 nlohmann::json json_of(const node_report& got) {
   auto& status = got.status;
   nlohmann::json result{
@@ -33,14 +56,17 @@ nlohmann::json json_of(const node_report& got) {
   result["version"] = status->getVersion().cStr();
   result["uptime ms"] = status->getUptimeMs();
   result["resident bytes"] = status->getResidentBytes();
-  for (auto role : status->getRoles())
-    for (auto entry : role.getEntries()) {
-      auto& to = result["roles"][role.getRole().cStr()][entry.getName().cStr()];
-      if (entry.isNumber())
-        to = entry.getNumber();
-      else
-        to = entry.getText().cStr();
-    }
+  for (auto part : status->getOwn())
+    result["own"][part.getRole().cStr()] = json_of(part);
+  for (auto role : status->getRoles()) {
+    result["roles"][role.getRole().cStr()] = json_of(role);
+    if (role.hasMachine())
+      result["state machine"] = json_of(role.getMachine());
+  }
+  if (status->hasHealth()) {
+    result["ready"] = status->getHealth().getNoReads().size() == 0;
+    result["failures tolerated"] = status->getHealth().getFailuresTolerated();
+  }
   for (auto& role : silent_roles(got))
     result["silent"].push_back(role);
   for (auto link : status->getConnections())
@@ -215,27 +241,24 @@ std::optional<problem> difference_in(reports_ref reports, const char* option) {
     fmt::format("the nodes differ in {}: {}; give all hosts the same files and the same cluster file", option, list)};
 }
 
-/// Lists all status entries of user-defined roles.
+/// Lists all status entries of the state machine and of user-defined roles.
 std::string other_roles(reports_ref reports) {
-  const std::set<std::string> known{"leader", "replica", "acceptor", "gateway"};
+  const std::set<std::string> known{"node", "process", "leader", "replica", "acceptor", "gateway"};
   std::string all;
   for (auto& report : reports)
-    for (auto role : report.status ? report.status->getRoles() : capnp::List<schema::RoleStatus>::Reader{}) {
-      if (known.contains(role.getRole().cStr()))
+    for (auto role : parts_of(report.status ? *report.status : schema::NodeStatus::Reader{})) {
+      if (known.contains(role.getRole().cStr()) || role.getEntries().size() == 0)
         continue;
-      all += fmt::format("\n{} of node {}:", role.getRole().cStr(), report.node.name);
+      all += fmt::format("{} of node {}:", role.getRole().cStr(), report.node.name);
       const char* separator = " ";
       for (auto entry : role.getEntries()) {
-        all += fmt::format("{}{} {}", separator, entry.getName().cStr(),
-                           entry.isNumber() ? std::to_string(entry.getNumber()) : entry.getText().cStr());
+        all += fmt::format("{}{} {}", separator, entry.getName().cStr(), value_text(entry));
         separator = ", ";
       }
       all += "\n";
     }
-  return all;
+  return all.empty() ? "" : "\n" + all;
 }
-
-constexpr int64_t silent_disk_ms = 1000;
 
 constexpr const char* legend =
   "\nlag: distance to the most advanced node, in slots; decided below: all lower slots are known to be decided;\n"
@@ -251,6 +274,32 @@ std::string active_leaders_text(reports_ref reports) {
                          cell(text_of(report, "leader", "ballot")), lease == "off" ? "" : ", lease " + lease);
     }
   return all;
+}
+
+/// Each node knows some weaknesses that the others do not, so the lowest number of tolerated failures counts.
+std::string health_text(reports_ref reports) {
+  std::string text;
+  for (auto& report : reports)
+    if (auto reason = report.status ? report.status->getHealth().getNoWrites() : ""; reason.size() > 0)
+      text += fmt::format("Node {} is not ready{}: {}.\n", report.node.name,
+                          report.status->getHealth().getNoReads().size() > 0 ? "" : " for writes", reason.cStr());
+  auto count = UINT32_MAX;
+  for (auto& report : reports)
+    if (report.status && report.status->getHealth().getHasMajority())
+      count = std::min(count, report.status->getHealth().getFailuresTolerated());
+  return count == UINT32_MAX ? text
+                             : text + fmt::format("The cluster survives {} more failure{}.\n", count, count == 1 ? "" : "s");
+}
+
+/// Adds the problems that a node knows by itself, except those that the reports of all nodes show better.
+void add_own_problems(std::vector<problem>& all, const node_report& from, bool covers_all_nodes) {
+  std::set<std::string> covered{"not-connected", covers_all_nodes ? "no-leader" : ""};
+  for (auto& found : all)
+    if (found.node == from.node.name)
+      covered.insert(found.code);
+  for (auto known : from.status->getProblems())
+    if (!covered.contains(known.getCode().cStr()))
+      all.push_back({known.getCode().cStr(), from.node.name, known.getText().cStr()});
 }
 
 constexpr uint64_t connected_after_ms = 5000; // of uptime: until then nodes may still be connecting
@@ -278,8 +327,6 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
     for (auto& role : silent_roles(node_status))
       report("role-silent",
              fmt::format("role {} of node {} is not running or does not answer; check the node's log", role, name));
-    for (auto known : node_status.status->getProblems())
-      report(known.getCode().cStr(), known.getText().cStr());
     for (auto link : node_status.status->getConnections())
       if (link.getProblem().size() > 0)
         report("node-refused", fmt::format("node {} refuses node {}: {}; check the logs of both nodes", name,
@@ -287,18 +334,6 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
       else if (!link.getUp() && !has_just_started(node_status) && !may_lack_connection(link.getNode().cStr()))
         report("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
                                             name, link.getNode().cStr()));
-    for (auto credential : node_status.status->getCredentials()) {
-      if (credential.getReloadFailure().size() > 0)
-        report("reload-failed",
-               fmt::format("node {} cannot reload {}, so it uses the previous content and may fail at its next start: {}", name,
-                           credential.getOption().cStr(), credential.getReloadFailure().cStr()));
-      if (credential.getExpiry().size() > 0)
-        report("certificate-expires", fmt::format("node {} uses {}; replace the file", name, credential.getExpiry().cStr()));
-    }
-    if (text_of(node_status, "leader", "majority") == "does not answer")
-      report("no-majority", fmt::format("no majority of acceptors answers the leader of node {}, so it cannot decide commands; "
-                                        "start or reconnect the missing acceptors",
-                                        name));
     if (auto decided = number_of(node_status, "leader", "decided below");
         covers_all_nodes && leads(node_status) && max_value && decided && *decided - *max_value >= static_cast<int64_t>(window))
       report("not-performed",
@@ -312,34 +347,7 @@ std::vector<problem> problems_of(reports_ref reports, uint64_t window, bool cove
     if (auto newest = version_of(node_status, "newest "); newest.is_set() && !newest.includes(version_in_use(reports)))
       report("release-too-old", fmt::format("node {} supports up to version {}, but version {} is in use; upgrade that node",
                                             name, to_string(newest), to_string(version_in_use(reports))));
-    if (auto slot = cell(number_of(node_status, "replica", "digest slot"));
-        text_of(node_status, "replica", "quarantined") == "yes")
-      report("replica-quarantined",
-             fmt::format("the replica of node {} serves no clients, because its state before slot {} differs from that of a "
-                         "majority; repair it as the runbook describes",
-                         name, slot));
-    else if (text_of(node_status, "replica", "disputed") == "yes")
-      report("states-differ",
-             fmt::format("the state of node {} before slot {} differs from that of node {}, and no state has a majority, so "
-                         "clients may get different replies; see the runbook",
-                         name, slot, cell(text_of(node_status, "replica", "differs from"))));
-    if (auto count = number_of(node_status, "replica", "repeated snapshot installs"); count && *count >= 3)
-      report("snapshots-in-vain", fmt::format("the replica of node {} has fetched {} snapshots without catching up; raise "
-                                              "snapshot-rate of [replica], or spare-limit of [acceptor]",
-                                              name, *count));
-    if (auto waits = number_of(node_status, "acceptor", "pending write ms"); waits && *waits >= silent_disk_ms)
-      report("disk-silent",
-             fmt::format("the acceptor of node {} has waited {} for a disk write; check the disk's health and load", name,
-                         duration_text(static_cast<uint64_t>(*waits))));
-    if (auto awaited = text_of(node_status, "acceptor", "truncation waits for"); awaited && *awaited != "-")
-      report("truncation-waits",
-             fmt::format("the log of node {} grows, because truncation waits for a snapshot of replica {}; start that node, "
-                         "give it disk space, or replace it",
-                         name, *awaited));
-    if (text_of(node_status, "acceptor", "full") == "yes")
-      report("disk-full",
-             fmt::format("the disk of node {} is full, so its acceptor refuses new values; free disk space or enlarge the disk",
-                         name));
+    add_own_problems(all, node_status, covers_all_nodes);
   }
   for (auto* option : {"secret-file", "users-file", "resp-tls"})
     if (auto difference = difference_in(reports, option))
@@ -379,9 +387,9 @@ nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all
 }
 
 std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
-  auto text = active_leaders_text(reports) + nodes_table(reports) + leaders_table(reports) + replicas_table(reports)
-              + acceptors_table(reports) + gateways_table(reports) + credentials_table(reports) + other_roles(reports)
-              + versions_text(reports) + legend;
+  auto text = active_leaders_text(reports) + health_text(reports) + nodes_table(reports) + leaders_table(reports)
+              + replicas_table(reports) + acceptors_table(reports) + gateways_table(reports) + credentials_table(reports)
+              + other_roles(reports) + versions_text(reports) + legend;
   auto problems = problems_of(reports, window, covers_all_nodes);
   text += problems.empty() ? "" : "\n";
   for (auto& problem : problems)

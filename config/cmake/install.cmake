@@ -32,7 +32,7 @@ if(SYNOD_APPS)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
   endforeach()
-  install(DIRECTORY config/operations DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
+  install(DIRECTORY config/operations config/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
   install(DIRECTORY apps/example DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN *.md EXCLUDE PATTERN build EXCLUDE)
 
   # Man pages are generated from --help.

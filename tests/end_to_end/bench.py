@@ -169,7 +169,6 @@ def bad_options_and_servers_are_reported():
     fails_with("must be finite numbers", "--rate=nan")
     fails_with("may be in flight", "--clients=100", "--pipeline=100", "--value-bytes=8000000")
     fails_with("cannot be combined with --target", "--in-process=client", "--target=127.0.0.1:1")
-    fails_with("need --in-process", "--stages")
     fails_with("need --in-process", "--nodes=1")
     fails_with("--in-process", "--in-process=both")
     fails_with("1000 clients", "--in-process=client", "--clients=1001")
@@ -181,20 +180,12 @@ def bad_options_and_servers_are_reported():
 def measures_an_in_process_cluster():
     existing = set(os.listdir(tempfile.gettempdir()))
     for through in ("client", "gateway"):
-        result = measured("--in-process=" + through, "--stages", "--requests=2000", "--warm-up=0", "--clients=5", "--pipeline=3",
+        result = measured("--in-process=" + through, "--requests=2000", "--warm-up=0", "--clients=5", "--pipeline=3",
                          "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
         check(result["answered"] == 2000 and result["errors"] == {}, result)
         check(result["reads"]["count"] + result["writes"]["count"] == 2000, result)
-        stages = result["stages"]
-        in_order = [through, "batch wait", "propose", "durable at node 1", "durable at node 2", "durable at node 3", "decide", "apply",
-                    "reply"]
-        # On a busy machine another node's replica may take over. Some stages are then not recorded.
-        check(list(stages) == [each for each in in_order if each in stages] and "decide" in stages, "stages: %s" % list(stages))
-        decided = stages.get("batch wait", {"count": 0})["count"]
-        check(decided <= (result["writes"]["count"] if through == "client" else 2000), "the stages count too many commands: %s" % result)
-        check(all(0 <= each["mean"] < result["writes"]["max"] for each in stages.values()), "a stage is longer than the total latency: %s" % result)
     alone = measured("--in-process=client", "--nodes=1", "--requests=250", "--warm-up=0", "--rate=500", "--clients=2")
-    check(alone["answered"] == 250 and alone["seconds"] > 0.49 and "stages" not in alone, alone)  # A busy machine is only slower.
+    check(alone["answered"] == 250 and alone["seconds"] > 0.49, alone)  # A busy machine is only slower.
     with tempfile.TemporaryDirectory() as directory:
         measured("--in-process=client", "--requests=10", "--warm-up=0", "--data-dir=" + os.path.join(directory, "kept"))
         check(sorted(os.listdir(os.path.join(directory, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir")

@@ -190,7 +190,7 @@ class Client:
 class Cluster:
     """One process per node, on free loopback ports. `layout` maps node names to roles."""
 
-    def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None):
+    def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None, has_http=False):
         """`top` and `extra` are the first and the last lines of the cluster file."""
         self.dir = tempfile.mkdtemp(prefix="synod-test-")
         self.layout = layout or {n: EVERY_ROLE for n in "abc"}
@@ -198,6 +198,7 @@ class Cluster:
         ports = free_ports(2 * len(self.layout))
         self.resp = {}
         self.address = {}
+        self.http = dict(zip(self.layout, free_ports(len(self.layout)))) if has_http else {}
         self.processes = {}
         self.stderr = {}  # by node: a descriptor that replaces the log file
         self.environment = {}  # by node: additional environment variables
@@ -243,6 +244,8 @@ class Cluster:
                     self.node_name(each), self.address[each], json.dumps(self.layout.get(each, EVERY_ROLE))))
                 if each in self.resp:
                     f.write('resp = "127.0.0.1:%d"\n' % self.resp[each])
+                if each in self.http:
+                    f.write('http = "127.0.0.1:%d"\n' % self.http[each])
             f.write(self.extra)
 
     def node_name(self, name):

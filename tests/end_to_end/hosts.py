@@ -21,8 +21,9 @@ def ip(*args, needed=True):
 
 
 class Hosts:
-    def __init__(self, program="synod-node", roles=EVERY_ROLE, extra=""):
-        self.program, self.roles, self.extra = program, roles, extra
+    def __init__(self, program="synod-node", roles=EVERY_ROLE, extra="", ports='resp = "7201"'):
+        """`extra` precedes the nodes in the cluster file, and `ports` is part of each node."""
+        self.program, self.roles, self.extra, self.ports = program, roles, extra, ports
 
     def __enter__(self):
         self.dir = tempfile.mkdtemp(prefix="synod-test-")
@@ -42,20 +43,23 @@ class Hosts:
             print("skipped: no network namespaces here: %s" % problem)
             raise SystemExit(77)
         write_private(os.path.join(self.dir, "secret"), ctl("make-secret"))
-        config = self.config = os.path.join(self.dir, "cluster.conf")
-        with open(config, "w") as f:
+        self.config = os.path.join(self.dir, "cluster.conf")
+        with open(self.config, "w") as f:
             f.write('cluster = "test"\nsecret-file = "secret"\n' + self.extra)
             for name, address in HOSTS.items():
-                f.write('[[node]]\nname = "%s"\naddress = "%s:7301"\nresp = "7201"\n' % (name, address))
+                f.write('[[node]]\nname = "%s"\naddress = "%s:7301"\n%s\n' % (name, address, self.ports.replace("HOST", address)))
                 f.write("roles = %s\n" % json.dumps(self.roles))
-        for name in HOSTS:
-            log = open(os.path.join(self.dir, name + ".log"), "w")
-            self.processes[name] = subprocess.Popen(
-                ["ip", "netns", "exec", TAG + name, os.path.join(BIN, self.program), "--config-file=" + config, "--node=" + name,
-                 "--data-dir=" + os.path.join(self.dir, name)], stdout=subprocess.PIPE, stderr=log, text=True)
-        for name, process in self.processes.items():
-            check(process.stdout.readline().startswith("ready"), "node %s is ready" % name)
+        self.start(*HOSTS)
         return self
+
+    def start(self, *names):
+        for name in names:
+            log = open(os.path.join(self.dir, name + ".log"), "a")
+            self.processes[name] = subprocess.Popen(
+                ["ip", "netns", "exec", TAG + name, os.path.join(BIN, self.program), "--config-file=" + self.config, "--node=" + name,
+                 "--data-dir=" + os.path.join(self.dir, name)], stdout=subprocess.PIPE, stderr=log, text=True)
+        for name in names:
+            check(self.processes[name].stdout.readline().startswith("ready"), "node %s is ready" % name)
 
     def __exit__(self, failure=None, *_):
         for process in self.processes.values():

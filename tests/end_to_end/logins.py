@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Clients with TLS and passwords; users that change while the node runs; limits for clients without a login."""
 
-import asyncio
 import hashlib
 import os
 import resource
@@ -42,7 +41,8 @@ def real_clients(cluster):
 
 def rights(cluster):
     needs = {("GET", "k"): "read", ("TTL", "k"): "read", ("WATCH", "k"): "read", ("SET", "k", "v"): "write", ("FLUSHALL",): "write",
-             ("CLIENT", "LIST"): "admin", ("CLIENT", "KILL", "ID", 9999): "admin", ("CONFIG", "GET", "port"): "admin", ("INFO",): ""}
+             ("CLIENT", "LIST"): "admin", ("CLIENT", "KILL", "ID", 9999): "admin", ("CONFIG", "GET", "port"): "admin", ("INFO",): "",
+             ("CONFIG", "GET", "*"): "admin", ("CONFIG", "SET", "maxmemory", "4gb"): "admin", ("SLOWLOG", "GET"): "admin"}
     for user, has in RIGHTS.items():
         client = cluster.connect(user)
         check(client("ACL", "WHOAMI") == user.encode(), "ACL WHOAMI")
@@ -107,18 +107,21 @@ def changed_users(cluster):
 
 
 def honest_storm():
-    """More clients than the listener holds connect at once, and log in only when all of them are connected."""
-    async def log_in(cluster, context):
-        streams = await asyncio.gather(*(asyncio.open_connection("127.0.0.1", cluster.port, ssl=context) for _ in range(300)))
-        for _, writer in streams:
-            writer.write(b"AUTH %s\r\n" % PASSWORD["password"].encode())
-        return {await reader.readline() for reader, _ in streams}
+    """More clients than the listener holds connect at once, and log in only when all of them are connected.
+
+    The handshakes run one after the other. Interleaved in one busy process, they could be slow enough to count as a flood."""
+    def log_in(cluster, context):
+        connections = [socket.create_connection(("127.0.0.1", cluster.port), 60) for _ in range(300)]
+        streams = [context.wrap_socket(each, server_hostname="127.0.0.1") for each in connections]
+        for stream in streams:
+            stream.sendall(b"AUTH %s\r\n" % PASSWORD["password"].encode())
+        return {stream.recv(100) for stream in streams}
     cluster = SecureCluster()
     write_private(cluster.path("limited"), '#!/bin/sh\nulimit -n 1024\nexec %s "$@"' % cluster.program)  # The listener then holds 64.
     cluster.program = cluster.path("limited")
     os.chmod(cluster.program, 0o700)
     with cluster:
-        check(asyncio.run(log_in(cluster, ssl.create_default_context(cadata=cluster.certificate))) == {b"+OK\r\n"}, "honest clients fail")
+        check(log_in(cluster, ssl.create_default_context(cadata=cluster.certificate)) == {b"+OK\r\n"}, "honest clients fail")
 
 
 def memory_of_strangers():

@@ -14,8 +14,8 @@ from cluster import BIN, CONFIG, Cluster, check
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/example/README.md"
-RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES = ["config/operations/%s.md" % task
-                                                        for task in ("runbook", "members", "backup", "security", "leases", "upgrades")]
+RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
+    "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
 PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "apps/compare/README.md", "tests/README.md",
          *(str(page.relative_to(ROOT)) for page in ROOT.glob("config/operations/*.md"))]
 
@@ -107,7 +107,7 @@ def backup_and_disaster(folder):
     # Node c may have connected late and missed slots. The page then advises --past-gaps.
     accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
     output = run(folder, *blocks(OPERATIONS, "Starting nodes"), accepted, *blocks(RUNBOOK, "Runbook"),
-                 *blocks(UPGRADES, "Raising the version"), compare,
+                 *blocks(MONITORING, "Monitoring", "Rolling restarts"), *blocks(UPGRADES, "Raising the version"), compare,
                  *blocks(BACKUP, "Backup and restore"), STOP_NODES, *blocks(RUNBOOK, "Older copies of several nodes"),
                  "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES, repair)
     check("\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output)

@@ -14,9 +14,9 @@ RIGHTS = {"default": "read,write", "reader": "read", "writer": "write", "operato
 
 
 class SecureCluster(Cluster):
-    def __init__(self, extra="", nodes="a", has_users=True, has_tls=True, rsa_bits=None, secret=None):
+    def __init__(self, extra="", nodes="a", has_users=True, has_tls=True, rsa_bits=None, secret=None, has_http=False):
         """`extra` continues the table [resp-tls]."""
-        super().__init__({name: EVERY_ROLE for name in nodes}, top='users-file = "users"\n' * has_users, secret=secret,
+        super().__init__({name: EVERY_ROLE for name in nodes}, top='users-file = "users"\n' * has_users, secret=secret, has_http=has_http,
                          extra='[resp-tls]\ncertificate = "server.crt"\nkey = "server.key"\n' * has_tls + extra)
         self.port, self.has_users, self.has_tls = self.resp["a"], has_users, has_tls
         self.certificate = make_certificate(self.path("server"), rsa_bits=rsa_bits)

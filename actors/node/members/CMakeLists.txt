@@ -5,9 +5,11 @@ synod_sources(synod
   membership.cpp
   node.cpp
   node_changes.cpp
+  node_health.cpp
   node_hello.cpp
   node_members.cpp
   node_start.cpp
+  node_status.cpp
   node_versions.cpp
   peer_identities.cpp
   release.cpp

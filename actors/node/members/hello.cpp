@@ -150,6 +150,10 @@ std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader h
     return fmt::format("the data directories differ: local=\"{}\" peer=\"{}\"; restore the same backup for every node",
                        described(origin_in(here)), described(origin_in(there)));
   }
+  // A node without a Paxos role may start with an empty directory at any time, and never performs the log.
+  auto has_no_paxos_role = [](const node_description* node) { return node && !node->has_paxos_role(); };
+  if (has_no_paxos_role(sender) || has_no_paxos_role(&self()))
+    here = without_first_values(here, *config_); // `disagreement` ignores an option that one side lacks.
   auto differs = same ? disagreement(here, there) : disagreement(without_members(here), without_members(there));
   if (differs)
     return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);

@@ -42,11 +42,14 @@ wait_for_hello(const cluster& file, const std::string& self,
   caf::actor_system system{settings};
   caf::scoped_actor asker{system};
   auto present = file;
+  // Only nodes with a Paxos role are sure to have the cluster's first values of options.
+  auto is_reliable = [&](auto& node) { return node.name != self && node.has_paxos_role(); };
+  auto has_reliable = std::any_of(file.nodes.begin(), file.nodes.end(), is_reliable);
   for (;;) {
     if (auto secrets = read_secrets(file.secret_file)) // The operator may correct the file while this node waits.
       present.secrets = std::move(*secrets);
     for (auto& node : file.nodes) {
-      if (node.name == self)
+      if (node.name == self || (has_reliable && !is_reliable(node)))
         continue;
       auto hello = request_hello(asker, present, node.address);
       if (hello)

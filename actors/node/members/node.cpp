@@ -1,10 +1,7 @@
 #include "synod/actors/node/members/node.hpp"
 
-#include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
-#include "synod/messages/status.hpp"
-#include "synod/messages/versions.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -12,10 +9,7 @@ namespace synod {
 
 namespace {
 
-constexpr std::chrono::seconds role_status_timeout{2};
-
 constexpr std::chrono::seconds node_tick_interval{1};
-constexpr std::chrono::seconds absence_warning_delay{5};
 constexpr std::chrono::seconds refusal_lifetime{20}; // A refused node that still runs retries sooner than this.
 
 } // namespace
@@ -34,7 +28,7 @@ node::node(caf::actor_config& config, options opts)
 
 node::behavior_type node::make_behavior() {
   install_error_handlers(*this, options_.fatal);
-  started_ = clock().now();
+  started_ = probed_at_ = majority_at_ = leader_at_ = clock().now();
   set_down_handler([this](const caf::down_msg& down) {
     for (auto& [other, link] : links_)
       if (link.other && link.other->address() == down.source) {
@@ -59,6 +53,7 @@ node::behavior_type node::make_behavior() {
   }
   if (options_.connects)
     delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
+  delayed_send(this, health_probes::interval, wake_atom_v);
   return {
     [this](const message<schema::Hello>& hello, const handles& roles) { return on_hello(hello, roles); },
     [this](tick_atom, node_id other) { other == options_.self ? on_tick() : connect(other); },
@@ -70,8 +65,21 @@ node::behavior_type node::make_behavior() {
     [this](const message<schema::AskSnapshot>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::Compare>& request) { forward_to_replica(caf::make_message(request)); },
     [this](caf::get_atom) { return hello_.opening(); },
-    [this](status_atom) { return ask_roles([](auto& item) { return item.name != actor_directory_name; }, status_atom_v); },
-    [this](explain_atom, uint64_t slot) { return ask_roles([](auto& item) { return item.explains; }, explain_atom_v, slot); },
+    [this](status_atom) { return ask_roles(std::nullopt); },
+    [this](explain_atom, uint64_t slot) { return ask_roles(slot); },
+    [this](const peer& change) {
+      if (!options_.connects)
+        notify_roles(change);
+    },
+    [this](wake_atom) { on_probe_timer(); },
+    [this](const message<schema::Highest>& highest) { probes_.on_highest(*highest, clock().now()); },
+    [this](const message<schema::QueryReplies>& replies) { on_probe_read(replies); },
+    [this](stopping_atom, node_id stopping) { on_stopping(stopping); },
+    [this](backup_atom) {
+      on_backup();
+      return caf::ok_atom_v;
+    },
+    [this](health_atom) { return health(); },
   };
 }
 
@@ -82,6 +90,7 @@ void node::on_exit() {
   links_.clear();
   options_.roles.clear();
   change_.reset();
+  probes_.clear();
 }
 
 /// Keeps the original sender, so that the replica replies directly.
@@ -95,6 +104,8 @@ void node::forward_to_replica(caf::message content) {
 void node::notify_roles(const peer& change) {
   for (auto& role : options_.roles)
     caf::anon_send(role.handle, change);
+  probes_.on_peer(change);
+  send_probes();
 }
 
 // -- links --------------------------------------------------------------------
@@ -196,7 +207,6 @@ void node::on_tick() {
                          to_string(self().address), to_string(link.address));
     connect_instead(other);
   }
-  check_majority();
   leave_if_not_needed();
   send_record();
   store_records();
@@ -208,10 +218,9 @@ void node::send_record() {
   auto acceptor = role("acceptor");
   if (!acceptor)
     return;
-  request(acceptor, role_status_timeout, status_atom_v)
+  request(acceptor, node_tick_interval, record_atom_v)
     .then(
-      [this](const message<schema::RoleStatus>& status) {
-        auto record = static_cast<uint64_t>(number_in(*status, durable_record_entry));
+      [this](uint64_t record) {
         if (record <= options_.known->own.record)
           return;
         options_.known->own.record = record;
@@ -232,97 +241,6 @@ void node::store_records() {
   is_storing_records_ = true;
   auto done = [this] { is_storing_records_ = false; }; // If the disk is full, the next new record causes a retry.
   options_.files->submit(disk::lane::background, options_.known->store(*options_.files), when_stored(done, done));
-}
-
-void node::check_majority() {
-  auto& members = options_.members.all().latest();
-  node_set acceptors;
-  for (auto acceptor : reachable())
-    if (members.acceptors().contains(acceptor))
-      acceptors.insert(acceptor);
-  auto has_quorum = members.quorum(phase::accept).satisfied_by(acceptors);
-  if (has_majority_ == has_quorum || (!has_majority_ && !has_quorum && clock().now() - started_ < absence_warning_delay))
-    return; // After a start, give the other nodes time to connect.
-  has_majority_ = has_quorum;
-  events_.changed(has_quorum ? "connected to a majority" : "without a majority",
-                  has_quorum ? "enough acceptors are reachable" : "too few acceptors are reachable",
-                  {{"reachable", acceptors.size()}, {"acceptors", members.acceptors().size()}});
-  if (options_.report_status)
-    options_.report_status(has_quorum ? "a majority is reachable" : "no majority is reachable: commands cannot be performed");
-  if (has_quorum)
-    options_.log->info("a majority is reachable");
-  else
-    options_.log->error(
-      "no majority: {0} of {1} nodes with acceptors are connected to this node, counting itself; its clients get errors; "
-      "connected_acceptors={0}",
-      acceptors.size(), members.acceptors().size());
-}
-
-// -- status -------------------------------------------------------------------
-
-/// Sends a request to the selected roles and combines their replies. Omits roles that do not reply in time.
-template <class... Request>
-node::status_promise node::ask_roles(const std::function<bool(const local_role&)>& is_selected, const Request&... contents) {
-  struct gathered_replies {
-    std::vector<message<schema::RoleStatus>> replies;
-    size_t missing = 1; // this call itself
-  };
-  auto promise = make_response_promise<message<schema::NodeStatus>>();
-  auto all = std::make_shared<gathered_replies>();
-  auto finish_one = [this, all, promise]() mutable {
-    if (--all->missing == 0)
-      promise.deliver(write_status(all->replies));
-  };
-  for (auto& role : options_.roles) {
-    if (!is_selected(role))
-      continue;
-    ++all->missing;
-    request(role.handle, role_status_timeout, contents...)
-      .then(
-        [all, finish_one](const message<schema::RoleStatus>& status) mutable {
-          all->replies.push_back(status);
-          finish_one();
-        },
-        [finish_one](const caf::error&) mutable { finish_one(); });
-  }
-  finish_one();
-  return promise;
-}
-
-message<schema::NodeStatus> node::write_status(const std::vector<message<schema::RoleStatus>>& roles) const {
-  builder<schema::NodeStatus> built{8192};
-  built->setNode(self().name);
-  built->setId(options_.self);
-  built->setVersion(release_version);
-  built->setUptimeMs(
-    static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(clock().now() - started_).count()));
-  if (options_.describe_process)
-    options_.describe_process(*built);
-  auto list = built->initRoles(static_cast<unsigned>(roles.size()));
-  for (unsigned i = 0; i < list.size(); ++i)
-    list.setWithCaveats(i, *roles[i]);
-  std::vector<node_id> shown, copies;
-  for (auto& [other, link] : links_)
-    if (link.other || options_.members.is_member(other))
-      shown.push_back(other);
-  auto connections = built->initConnections(static_cast<unsigned>(shown.size()));
-  for (unsigned i = 0; i < connections.size(); ++i) {
-    auto& link = links_.at(shown[i]);
-    auto is_namesake = link.joiner && options_.members.all().latest().find(link.name);
-    connections[i].setNode(link.name + (is_namesake ? "(not-a-member)" : ""));
-    if (!link.other && link.problem)
-      connections[i].setProblem(*link.problem);
-    connections[i].setUp(link.other != nullptr);
-  }
-  for (auto& [other, known] : options_.known->all())
-    if (known.has_voted_as_copy && options_.members.is_member(other))
-      copies.push_back(other);
-  auto problems = built->initProblems(static_cast<unsigned>(copies.size()));
-  for (unsigned i = 0; i < problems.size(); ++i) {
-    problems[i].setCode("older-copy-voted");
-    problems[i].setText(voting_copy_error(options_.known->find(copies[i])->name));
-  }
-  return built.finish();
 }
 
 } // namespace synod

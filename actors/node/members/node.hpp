@@ -1,6 +1,7 @@
 // The node actor: the roles of one node, and the links to other nodes.
 #pragma once
 
+#include "synod/actors/node/health/health_probes.hpp"
 #include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
@@ -10,6 +11,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/messages/roles.hpp"
+#include "synod/messages/status.hpp"
 
 #include <caf/all.hpp>
 
@@ -44,6 +46,8 @@ namespace synod {
 ///
 /// The node learns configurations from its replica and from hellos (node_members.cpp), and proposes changes for synod-ctl
 /// (node_changes.cpp). A removed node stops when its data is no longer needed (`membership::may_leave`).
+///
+/// The node probes its own health (node_health.cpp), and combines the status of its roles (node_status.cpp).
 ///
 /// Bounds: one link for each member plus `max_joiners`; `max_strangers` names of refused non-members; one change at a time.
 class node : public node_actor::base {
@@ -81,9 +85,13 @@ public:
     std::function<void(const std::string& why)> refuse_directory; ///< exits the process because its directory is an older copy
     std::function<void(const std::string& text)> report_status;   ///< for the service manager; may be empty
     std::function<void()> leave;                                  ///< shuts the process down after the node was removed
-    std::function<void(schema::NodeStatus::Builder)> describe_process; ///< adds memory and credentials to a status; may be empty
-    std::function<void()> report_alive;                                ///< called every second, for a watchdog; may be empty
+    /// Adds memory, credentials and the entries of the process to a status. May be empty.
+    std::function<void(schema::NodeStatus::Builder, status_entries&)> describe_process;
+    int64_t last_backup_ms = 0;         ///< as stored in `last_backup_file`
+    std::function<void()> report_alive; ///< called every second, for a watchdog; may be empty
   };
+
+  static constexpr const char* last_backup_file = "last-backup";
 
   node(caf::actor_config& config, options opts);
 
@@ -155,7 +163,7 @@ private:
   message<schema::Hello> accepting() const;
   handles role_handles() const;
 
-  // links, timer and status (node.cpp)
+  // links and timer (node.cpp)
   bool ensure_link(node_id other, const schema::Hello::Reader& hello);
   bool link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello, const handles& roles);
   void link_down(node_id other, const std::string& why);
@@ -163,13 +171,31 @@ private:
   void on_tick();
   void send_record();
   void store_records();
-  void check_majority();
   void notify_roles(const peer& change);
   void forward_to_replica(caf::message content);
-  template <class... Request>
-  status_promise ask_roles(const std::function<bool(const local_role&)>& is_selected, const Request&... contents);
-  message<schema::NodeStatus> write_status(const std::vector<message<schema::RoleStatus>>& roles) const;
   const node_description& self() const { return *config_->find(options_.self); }
+
+  // health (node_health.cpp)
+  void on_probe_timer();
+  void send_probes();
+  void on_probe_read(const message<schema::QueryReplies>& replies);
+  void on_stopping(node_id stopping);
+  void announce_stop();
+  void on_backup();
+  message<schema::Health> health() const;
+  void report_health();
+  void log_majority(bool has_quorum);
+
+  // status (node_status.cpp)
+  struct role_replies {
+    std::vector<message<schema::RoleStatus>> received;
+    std::vector<std::string> silent_roles;
+  };
+  status_promise ask_roles(std::optional<slot_number> explained);
+  message<schema::NodeStatus> write_status(const role_replies& replies) const;
+  void write_connections(schema::NodeStatus::Builder to) const;
+  status_entries own_entries(schema::Health::Reader health) const;
+  void add_problems(status_entries& to, const role_replies& replies) const;
 
   // learning configurations (node_members.cpp)
   bool learn(const configurations& reported);
@@ -217,7 +243,8 @@ private:
   std::optional<std::string> outdated_replica(const configuration& next) const;
   void raise_version(pending_change& pending);
 
-  static constexpr std::chrono::seconds change_grace_period{5}; // Time for a node that has just started to connect or catch up.
+  static constexpr std::chrono::seconds change_grace_period{5};   // Time for a node that has just started to connect or catch up.
+  static constexpr std::chrono::seconds absence_warning_delay{5}; // A shorter absence of a peer or a majority is no problem.
   static constexpr size_t max_strangers = 64;
   static constexpr size_t max_joiners = 64;
 
@@ -237,10 +264,14 @@ private:
   std::set<std::string> strangers_; // refused non-members that have been logged
   bool is_running_ = false;         // `make_behavior` has run
   caf::actor_clock::time_point started_{};
-  std::optional<bool> has_majority_; // as last logged
-  bool is_storing_records_ = false;  // the durable records of other nodes are being written
-  uint64_t submitted_revision_ = 0;  // of the identities in the latest disk job of `store_identities`
-  bool retry_store_ = false;         // the disk was full; store the members again on the next tick
+  health_probes probes_{self(), config_->election_time()};
+  caf::actor_clock::time_point probed_at_{};   // by the timer
+  caf::actor_clock::time_point majority_at_{}; // when a majority last answered, or when the process started or resumed
+  caf::actor_clock::time_point leader_at_{};   // likewise for the heartbeats of a leader
+  std::optional<bool> has_majority_;           // as last logged
+  bool is_storing_records_ = false;            // the durable records of other nodes are being written
+  uint64_t submitted_revision_ = 0;            // of the identities in the latest disk job of `store_identities`
+  bool retry_store_ = false;                   // the disk was full; store the members again on the next tick
   std::minstd_rand random_;
 };
 

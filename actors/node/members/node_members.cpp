@@ -137,13 +137,15 @@ node_set node::reachable(caf::actor_clock::time_point active_since) const {
 
 // -- reports from replicas ----------------------------------------------------
 
-// Performed comes from the local replica, with the decided configurations, or from a joiner that reports its progress.
+// Performed comes from the local replica, with the decided configurations, from a joiner that reports its progress,
+// or from another replica in reply to a probe.
 void node::on_performed(const message<schema::Performed>& reported) {
   auto from = reported->getNode();
+  probes_.on_report(reported);
   if (from != options_.self) {
     if (links_.contains(from))
       performed_[from] = reported->getBelow();
-    else
+    else if (options_.connects)
       events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
     return;
   }

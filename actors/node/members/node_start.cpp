@@ -10,10 +10,6 @@ namespace synod {
 
 namespace {
 
-bool has_paxos_role(const node_description& node) {
-  return node.has("acceptor") || node.has("leader") || node.has("replica");
-}
-
 /// Returns whether a start has completed, or a role has stored data. Other files may remain from a start that failed.
 bool has_run(disk& files, const std::filesystem::path& path, const node_description& node) {
   auto names = files.list(path);
@@ -54,6 +50,7 @@ caf::error node_start::load(disk& files, bool joins) {
   if (has_stored_id_)
     set_id(file, (*identity)->getId());
   file.origin = origin_in(settings);
+  adopt_first_values(file, settings);
   if (auto differs = members_.role_mismatch(file, id_))
     return invalid_input(*differs);
   auto is_initial_member = members_.empty() && has_run(files, path_, *file.find(name_));
@@ -81,7 +78,7 @@ void node_start::use_initial_members(cluster& file, const std::vector<member>& s
   auto edited = file;
   std::erase_if(file.nodes, [&](auto& node) {
     auto is_stored = std::any_of(stored.begin(), stored.end(), [&](auto& known) { return known.name == node.name; });
-    return node.name != name_ && (is_stored || has_paxos_role(node));
+    return node.name != name_ && (is_stored || node.has_paxos_role());
   });
   for (auto& known : stored) {
     if (known.name == name_)
@@ -108,6 +105,7 @@ void node_start::use(cluster file) {
 caf::error node_start::join(schema::Hello::Reader hello, node_id random_id) {
   auto file = *file_;
   file.origin = origin_in(hello.getSharedSettings().cStr());
+  adopt_first_values(file, hello.getSharedSettings().cStr());
   auto reported = configurations_of(hello.getConfigurations());
   if (auto reason = check_cluster(file, hello, reported))
     return invalid_input(
@@ -137,6 +135,8 @@ caf::error node_start::open(disk& files, uint64_t random_token) {
     return problem;
   if (auto problem = known_->open(files, path_, members_.all()))
     return problem;
+  if (auto stored = read_message<schema::LastBackup>(files, path_ / node::last_backup_file)) // The file is optional.
+    last_backup_ms_ = (*stored)->getTime();
   return members_.needs_storing() ? members_.remember(files, path_)() : caf::error{};
 }
 
@@ -157,6 +157,7 @@ node::options node_start::node_options() const {
   options.self = id_;
   options.token = directory_.token();
   options.known = known_;
+  options.last_backup_ms = last_backup_ms_;
   return options;
 }
 

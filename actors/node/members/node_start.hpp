@@ -16,7 +16,8 @@ public:
   /// `file` must name the node. Without `load`, the node has the id and the members of the file.
   node_start(std::shared_ptr<const cluster> file, std::string name, std::filesystem::path directory);
 
-  /// Reads the node's id, origin and members. `joins` matters only for a directory that has never been used.
+  /// Reads the node's id, origin, members and first values of options. `joins` matters only for a directory that has never been
+  /// used.
   caf::error load(disk& files, bool joins);
 
   bool must_join() const { return members_.empty(); }
@@ -59,6 +60,7 @@ private:
   std::filesystem::path path_;
   node_id id_;
   bool has_stored_id_ = false;
+  int64_t last_backup_ms_ = 0;
   membership members_;
   data_directory directory_;
   std::shared_ptr<peer_identities> known_ = std::make_shared<peer_identities>();

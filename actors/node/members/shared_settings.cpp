@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <charconv>
 #include <iomanip>
 #include <set>
 #include <sstream>
@@ -17,6 +18,10 @@ constexpr std::string_view option_line_begin = "state machine's ";
 constexpr std::string_view member_line_begin = "node ";
 constexpr std::string_view window_line_begin = "WINDOW ";
 constexpr std::string_view origin_line_begin = "restored from ";
+
+std::string option_line_start(const std::string& name) {
+  return fmt::format("{}{} ", option_line_begin, name);
+}
 
 /// Returns the node's Paxos roles. Other roles may differ between cluster files.
 std::string paxos_roles_of(const member& node) {
@@ -52,7 +57,7 @@ std::set<std::string> all_lines(const cluster& config) {
   if (auto lease = leader.duration("lease"); lease.count() > 0)
     lines.insert(fmt::format("lease {} ms, clocks {} millionths wrong", lease.count(), leader.number("lease-clock-drift")));
   for (auto& [name, value] : config.machine_options.all())
-    lines.insert(fmt::format("{}{} {}", option_line_begin, name, value));
+    lines.insert(option_line_start(name) + value);
   if (!config.origin.empty())
     lines.insert(std::string{origin_line_begin} + config.origin);
   auto members = config.members();
@@ -120,6 +125,26 @@ std::string origin_in(const std::string& shared_settings) {
     if (line.starts_with(origin_line_begin))
       return line.substr(origin_line_begin.size());
   return {};
+}
+
+void adopt_first_values(cluster& file, const std::string& shared_settings) {
+  for (auto& line : lines_of(shared_settings))
+    for (auto& name : file.machine_options.first_values()) {
+      auto begin = option_line_start(name);
+      int64_t value = 0;
+      if (!line.starts_with(begin)
+          || std::from_chars(line.data() + begin.size(), line.data() + line.size(), value).ec != std::errc{})
+        continue;
+      file.ignored_machine_options.try_emplace(name, file.machine_options.number(name));
+      file.machine_options.set(name, value);
+    }
+}
+
+std::string without_first_values(const std::string& shared_settings, const cluster& file) {
+  auto lines = lines_of(shared_settings);
+  for (auto& name : file.machine_options.first_values())
+    std::erase_if(lines, [&](auto& line) { return line.starts_with(option_line_start(name)); });
+  return joined(lines);
 }
 
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there) {

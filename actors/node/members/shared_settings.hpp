@@ -28,6 +28,13 @@ std::vector<member> members_in(const std::string& shared_settings);
 /// Returns the origin (`cluster::origin`) in these settings, or an empty string if the cluster was not restored.
 std::string origin_in(const std::string& shared_settings);
 
+/// Gives the state machine's options with `option_spec::is_first_value` the values in these settings. Every replica must start
+/// the log with the same value, whatever its cluster file says now.
+void adopt_first_values(cluster& file, const std::string& shared_settings);
+
+/// Returns the settings without the options that `adopt_first_values` sets.
+std::string without_first_values(const std::string& shared_settings, const cluster& file);
+
 /// Returns the first line that only `here` has and the first that only `there` has, or `nullopt` if the settings are equal.
 /// Ignores options of the state machine that only one side has, because they belong to a later release.
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there);

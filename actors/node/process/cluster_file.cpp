@@ -87,8 +87,8 @@ private:
   }
 
   void read_document(const toml::table& document) {
-    std::vector<std::string> tables{"cluster",    "allow-plain-traffic", "secret-file", "users-file",
-                                    "[resp-tls]", "state-machine",       "node"};
+    std::vector<std::string> tables{"cluster",  "allow-plain-traffic", "secret-file", "users-file",    "[resp-tls]",
+                                    "http-tls", "metrics-open",        "drain-time",  "state-machine", "node"};
     for (auto& [name, role] : known_.roles()) {
       tables.push_back("[" + name + "]");
       result_.role_options.emplace(name, option_values{role.options});
@@ -99,6 +99,12 @@ private:
         result_.name = text(value, name);
       else if (name == "allow-plain-traffic")
         result_.allow_plain_traffic = flag(value, name);
+      else if (name == "http-tls")
+        result_.http_tls = flag(value, name);
+      else if (name == "metrics-open")
+        result_.metrics_open = flag(value, name);
+      else if (name == "drain-time")
+        result_.drain_time = read_drain_time(value);
       else if (name == "secret-file")
         read_named_secret(value);
       else if (name == "users-file")
@@ -116,11 +122,22 @@ private:
     }
     if (!document.contains("state-machine"))
       choose_machine({}, result_.state_machine);
+    if (result_.http_tls && !result_.resp_tls)
+      refuse(document.get("http-tls")->source(),
+             "key 'http-tls': expected also the table [resp-tls], which names the certificate");
     if (!document.contains("cluster"))
       refuse({}, "key 'cluster' is missing: expected the name of the cluster");
     if (!is_name(result_.name))
       refuse(document.get("cluster")->source(), "key 'cluster': expected a name of letters, digits, '-', '_' and '.', at most "
                                                   + std::to_string(max_name_bytes) + " bytes, found '" + result_.name + "'");
+  }
+
+  std::chrono::milliseconds read_drain_time(const toml::node& value) const {
+    const option_spec spec{"drain-time", option_spec::kind::duration, "", "", 0, 600'000};
+    std::variant<int64_t, std::string> parsed;
+    if (auto problem = option_values::parse(spec, text(value, spec.name), parsed))
+      refuse(value.source(), "key 'drain-time': " + *problem);
+    return std::chrono::milliseconds{std::get<int64_t>(parsed)};
   }
 
   /// A relative path starts at the folder of the cluster file.
@@ -290,12 +307,12 @@ private:
           refuse(value.source(), "key 'address': expected an address at which other nodes reach this one, found '"
                                    + text(value, name) + "', which is a wildcard address; the key 'listen' accepts one");
         node.address = *where;
-      } else if (name == "resp") {
-        node.resp = read_resp(value);
+      } else if (name == "resp" || name == "http") {
+        (name == "resp" ? node.resp : node.http) = read_client_address(value, name);
       } else if (name == "roles") {
         read_roles(value, node);
       } else if (name != "listen" && name != "resp-listen") {
-        unknown_key(key.source(), name, "[[node]]", {"name", "id", "address", "listen", "resp", "resp-listen", "roles"});
+        unknown_key(key.source(), name, "[[node]]", {"name", "id", "address", "listen", "resp", "resp-listen", "http", "roles"});
       }
     }
     for (auto* needed : {"name", "address", "roles"})
@@ -322,10 +339,10 @@ private:
     result_.nodes.push_back(std::move(node));
   }
 
-  endpoint read_resp(const toml::node& value) const {
-    auto where = parse_endpoint(text(value, "resp"), "127.0.0.1");
+  endpoint read_client_address(const toml::node& value, const std::string& key) const {
+    auto where = parse_endpoint(text(value, key), "127.0.0.1");
     if (!where)
-      refuse(value.source(), "key 'resp': expected \"HOST:PORT\" or \"PORT\", found '" + text(value, "resp") + "'");
+      refuse(value.source(), "key '" + key + "': expected \"HOST:PORT\" or \"PORT\", found '" + text(value, key) + "'");
     if (where->host == "localhost")
       where->host = "127.0.0.1";
     return *where;
@@ -350,6 +367,8 @@ private:
     note_exposed("address", table, "address", node, node.address);
     if (node.listen)
       note_exposed("address", table, "listen", node, *node.listen);
+    if (node.http)
+      register_address(*table.get("http"), "http", node, *node.http);
     if (!node.resp)
       return;
     register_address(*table.get("resp"), "resp", node, *node.resp);

@@ -70,12 +70,12 @@ std::optional<std::string> check_dates(const tls_files& files, const validity& c
 credentials::credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log)
   : config_{std::move(config)}, log_{std::move(log)}, keys_{std::make_shared<cluster_keys>(*config_)} {}
 
-caf::error credentials::load(bool has_gateway) {
+caf::error credentials::load(bool needs_users, bool needs_certificate) {
   sources_.push_back({"secret-file", {config_->secret_file}, &credentials::load_secrets});
-  if (auto tls = config_->resp_tls.value_or(tls_files{}); has_gateway) {
+  if (needs_users)
     sources_.push_back({"users-file", {config_->users_file}, &credentials::load_users});
+  if (auto tls = config_->resp_tls.value_or(tls_files{}); needs_certificate)
     sources_.push_back({"resp-tls", {tls.certificate, tls.key, tls.authorities}, &credentials::load_client_tls});
-  }
   for (auto& source : sources_) {
     std::erase(source.files, std::filesystem::path{});
     if (source.files.empty())
@@ -192,8 +192,14 @@ caf::expected<std::string> credentials::load_client_tls() {
   if (auto problem = check_dates(files, chain, authorities, {});
       problem && client_tls_ && !check_dates(files, chain_, authorities_, {}))
     return invalid_input(*problem);
+  auto for_http = config_->http_tls
+                    ? load_certificates(tls_side::accepts, {files.certificate, files.key, {}, files.requires_tls_1_3})
+                    : tls_context{};
+  if (!for_http)
+    return for_http.error();
   std::lock_guard guard{mutex_};
   client_tls_ = std::move(*context);
+  http_tls_ = std::move(*for_http);
   chain_ = chain;
   authorities_ = authorities;
   return id;
@@ -211,8 +217,17 @@ void credentials::check_expiry() {
   expiry_ = problem.value_or("");
 }
 
-void credentials::describe(schema::NodeStatus::Builder status) const {
+void credentials::describe(schema::NodeStatus::Builder status, status_entries& entries) const {
   std::lock_guard guard{mutex_};
+  if (client_tls_)
+    entries.gauge("certificate expiry timestamp ms",
+                  std::min(chain_.until, authorities_.value_or(chain_).until).time_since_epoch(),
+                  "When the certificate for clients or the last authority expires, since 1970");
+  entries.problem("certificate-expires", !expiry_.empty(), "this node uses " + expiry_ + "; replace the file");
+  for (auto& each : sources_)
+    entries.problem("reload-failed", !each.failure.empty(),
+                    fmt::format("this node cannot reload {}, so it uses the previous content and may fail at its next start: {}",
+                                each.option, each.failure));
   auto list = status.initCredentials(static_cast<unsigned>(sources_.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setOption(sources_[i].option);
@@ -228,6 +243,11 @@ void credentials::describe(schema::NodeStatus::Builder status) const {
 std::shared_ptr<const user_table> credentials::users() const {
   std::lock_guard guard{mutex_};
   return users_;
+}
+
+tls_context credentials::http_tls() const {
+  std::lock_guard guard{mutex_};
+  return http_tls_;
 }
 
 tls_context credentials::client_tls() const {

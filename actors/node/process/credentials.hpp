@@ -4,7 +4,7 @@
 #include "synod/actors/node/transport/certificates.hpp"
 #include "synod/actors/node/transport/cluster_keys.hpp"
 #include "synod/actors/role/user_table.hpp"
-#include "synod/messages/node.capnp.h"
+#include "synod/messages/status.hpp"
 
 #include <chrono>
 #include <condition_variable>
@@ -33,9 +33,9 @@ public:
 
   credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log);
 
-  /// Loads the files for the first time. Returns an error that names the file. Only a process with a gateway needs users and
-  /// certificates.
-  caf::error load(bool has_gateway);
+  /// Loads the files for the first time. Returns an error that names the file. A process needs users and certificates only for a
+  /// gateway or an HTTP port.
+  caf::error load(bool needs_users, bool needs_certificate);
   /// Calls `poll` every `poll_interval` until this object is destroyed. Uses its own thread, because reading a file may block.
   void start_polling();
   /// Reads the files, and reloads those that have changed, or all of them if `is_forced`.
@@ -48,8 +48,10 @@ public:
   std::shared_ptr<const user_table> users() const;
   /// Returns the context for the next client, or null if the cluster has no `[resp-tls]`.
   tls_context client_tls() const;
-  /// Adds the ids and problems of the credentials to a node's status.
-  void describe(schema::NodeStatus::Builder status) const;
+  /// Like `client_tls`, but returns null without `http-tls`. The context asks for no certificate, because probes need no login.
+  tls_context http_tls() const;
+  /// Adds the ids, entries and problems of the credentials to a node's status.
+  void describe(schema::NodeStatus::Builder status, status_entries& entries) const;
 
 private:
   struct source {
@@ -75,6 +77,7 @@ private:
   std::vector<source> sources_;
   std::shared_ptr<const user_table> users_;
   tls_context client_tls_;
+  tls_context http_tls_;
   validity chain_;
   std::optional<validity> authorities_;
   std::string expiry_; // the present problem with the dates of the certificates

@@ -67,11 +67,15 @@ void log_listening(spdlog::logger& log, const char* callers, const endpoint& wan
              wanted.host, bound.host, callers, key, to_string(bound));
 }
 
-/// Returns the resident memory of this process, or 0 if it is unknown.
-uint64_t resident_bytes() {
-  uint64_t all = 0, resident = 0;
-  std::ifstream{"/proc/self/statm"} >> all >> resident;
-  return resident * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+process_usage usage_of_process() {
+  uint64_t all_pages = 0, resident_pages = 0;
+  std::ifstream{"/proc/self/statm"} >> all_pages >> resident_pages;
+  rusage used{};
+  ::getrusage(RUSAGE_SELF, &used);
+  auto time = [](timeval value) { return std::chrono::seconds{value.tv_sec} + std::chrono::microseconds{value.tv_usec}; };
+  auto resident = resident_pages * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  return {::getpid(), resident, std::max(resident, static_cast<uint64_t>(used.ru_maxrss) << 10), time(used.ru_utime),
+          time(used.ru_stime)};
 }
 
 } // namespace
@@ -85,7 +89,7 @@ public:
       self_{start.self()},
       log_{make_logger(self_.name, in.options_.log_level, in.options_.log_json)} {}
 
-  caf::error open() {
+  caf::error open(bool connects) {
     if (auto problem = start.check(files_))
       return problem;
     if (auto problem = lock_.acquire(start.path()))
@@ -93,6 +97,9 @@ public:
     // Check the ports before changing the directory, because another process may still be running as this node.
     if (auto problem = check_ports(self_))
       return problem;
+    if (self_.http)
+      if (auto bound = process_.open_http(*self_.http, {self_.name}, connects); !bound)
+        return with_context("node " + self_.name, bound.error());
     return start.open(files_, random());
   }
 
@@ -133,6 +140,8 @@ public:
 
   std::shared_ptr<const user_table> users() const override { return process_.credentials_->users(); }
 
+  process_usage usage() const override { return usage_of_process(); }
+
   std::unique_ptr<state_machine> make_state_machine() override {
     return process_.known_.machine(process_.config_->state_machine)->make(process_.config_->machine_options, random());
   }
@@ -145,13 +154,7 @@ public:
   void report(const event& reported) override { log_->debug(to_string(reported, process_.config_.get())); }
   void fatal(const std::string& why) override { exit_now(why, exit_status::failed); }
 
-  /// Exits without cleanup, so that nothing is sent or written after the failure.
-  [[noreturn]] void exit_now(const std::string& why, int status) {
-    log_->critical("{}; exiting", why);
-    if (process_.options_.before_exit)
-      process_.options_.before_exit();
-    ::_exit(status);
-  }
+  [[noreturn]] void exit_now(const std::string& why, int status) { process_.exit_now(*log_, why, status); }
 
   node_start start;
   std::optional<endpoint> clients_at;
@@ -176,24 +179,82 @@ uint64_t process::random() {
   return random_();
 }
 
+/// Exits without cleanup, so that nothing is sent or written after the failure.
+void process::exit_now(spdlog::logger& log, const std::string& why, int status) const {
+  log.critical("{}; exiting", why);
+  if (options_.before_exit)
+    options_.before_exit();
+  ::_exit(status);
+}
+
+uint64_t process::open_files_of_node(bool connects) const {
+  return max_open_files() / (connects ? 1 : config_->nodes.size());
+}
+
+/// Loads only the files that the nodes of this process need, because a witness may lack the others.
+caf::error process::load_credentials(const std::string& node, bool connects) {
+  if (credentials_)
+    return caf::none;
+  auto needs_users = false, needs_certificate = !connects && config_->http_tls;
+  for (auto& hosted : config_->nodes) {
+    if (connects && hosted.name != node)
+      continue;
+    needs_users |= hosted.has("gateway") || (hosted.http && !is_loopback(hosted.http->host) && !config_->metrics_open);
+    needs_certificate |= hosted.has("gateway") || (hosted.http && config_->http_tls);
+  }
+  credentials_.emplace(config_, make_logger(node, options_.log_level, options_.log_json));
+  if (auto problem = credentials_->load(needs_users, needs_certificate)) {
+    credentials_.reset();
+    return invalid_input(text_of(problem));
+  }
+  credentials_->start_polling();
+  return caf::none;
+}
+
+caf::expected<endpoint> process::open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects) {
+  for (auto& [address, port] : http_ports_)
+    if (address == to_string(where) && std::find(port.nodes.begin(), port.nodes.end(), nodes.front()) != port.nodes.end())
+      return port.bound;
+  if (auto problem = load_credentials(nodes.front(), connects))
+    return problem;
+  auto log = make_logger(nodes.front(), options_.log_level, options_.log_json);
+  auto fatal = [this, log](const std::string& why) { exit_now(*log, why, exit_status::failed); };
+  auto port = open_http_port(system_, *config_, *credentials_, {where, nodes, open_files_of_node(connects), log, fatal});
+  if (!port)
+    return port.error();
+  log->info("listening for health checks and metrics: address={}", to_string(port->bound));
+  if (is_loopback(port->bound.host) && !is_loopback(where.host))
+    log->warn("the name {0} resolves to a loopback address on this host (see /etc/hosts), so other hosts cannot connect; use the "
+              "host 0.0.0.0 in the key 'http'; host={0}",
+              where.host);
+  return http_ports_.emplace_back(to_string(where), std::move(*port)).second.bound;
+}
+
+/// Runs in the loop.
+void process::describe(schema::NodeStatus::Builder status, status_entries& entries) {
+  auto used = usage_of_process();
+  status.setResidentBytes(used.resident_bytes);
+  entries.gauge("resident bytes", in_bytes(used.resident_bytes), "Memory of the process")
+    .counter("cpu us", used.user_time + used.system_time, "Processor time of all threads of the process")
+    .histogram("loop pause", loop_scheduler::of(system_).pauses(), "Time for which the event loop works without polling");
+  credentials_->describe(status, entries);
+}
+
 caf::error process::start(node_start prepared, bool connects) {
+  if (nodes_.empty())
+    config_ = prepared.config();
   auto& started = nodes_.emplace_back();
   started.environment = std::make_shared<local_environment>(*this, std::move(prepared));
   auto& start = started.environment->start;
   auto& self = *(started.self = &start.self());
-  started.environment->open_files = max_open_files() / (connects ? 1 : config_->nodes.size());
+  started.environment->open_files = open_files_of_node(connects);
   auto& loop = loop_scheduler::of(system_);
   loop.post(loop_task{[&loop, log = started.environment->shared_log()] {
     loop.on_warning([log](const std::string& what) { log->warn("{}", what); });
   }});
-  if (!credentials_) {
-    credentials_.emplace(config_, started.environment->shared_log());
-    auto has_gateway = connects ? self.has("gateway") : !config_->nodes_with("gateway").empty();
-    if (auto problem = credentials_->load(has_gateway))
-      return invalid_input(text_of(problem));
-    credentials_->start_polling();
-  }
-  if (auto problem = started.environment->open())
+  if (auto problem = load_credentials(self.name, connects))
+    return problem;
+  if (auto problem = started.environment->open(connects))
     return problem;
   identity who{config_, self.id, start.directory().incarnation()};
   started.roles.push_back({actor_directory_name, spawn_actor_directory(known_, started.environment, self.id)});
@@ -226,15 +287,14 @@ caf::error process::start(node_start prepared, bool connects) {
   options.seed = random();
   options.log = started.environment->shared_log();
   options.report_alive = options_.report_alive;
-  options.describe_process = [this](schema::NodeStatus::Builder status) {
-    status.setResidentBytes(resident_bytes());
-    credentials_->describe(status);
-  };
+  options.describe_process = [this](auto status, auto& entries) { describe(status, entries); };
   options.fatal = [environment = started.environment.get()](const std::string& why) { environment->fatal(why); };
   options.refuse_directory = [environment = started.environment.get()](const std::string& why) {
     environment->exit_now(why, exit_status::bad_arguments);
   };
   started.actor = caf::actor_cast<caf::actor>(system_.spawn<node>(options));
+  for (auto& [address, port] : http_ports_)
+    caf::anon_send(port.actor, caf::add_atom_v, self.name, started.actor);
   return caf::none;
 }
 
@@ -254,12 +314,10 @@ caf::error process::start_role(hosted_node& of, const std::string& name, const i
   caf::scoped_actor asker{system_};
   asker->monitor(*spawned);
   caf::error problem;
-  asker->request(*spawned, caf::infinite, status_atom_v)
-    .receive(
-      [&](const message<schema::RoleStatus>& reported) {
-        of.record = std::max(of.record, static_cast<uint64_t>(number_in(*reported, durable_record_entry)));
-      },
-      [&](caf::error& why) { problem = std::move(why); });
+  auto on_error = [&](caf::error& why) { problem = std::move(why); };
+  asker->request(*spawned, caf::infinite, status_atom_v).receive([](const message<schema::RoleStatus>&) {}, on_error);
+  if (!problem && name == "acceptor")
+    asker->request(*spawned, caf::infinite, record_atom_v).receive([&](uint64_t record) { of.record = record; }, on_error);
   if (problem == caf::sec::request_receiver_down)
     asker->receive([&](caf::down_msg& down) { problem = std::move(down.reason); });
   if (problem)
@@ -302,8 +360,7 @@ caf::error process::introduce() {
     for (auto& of : nodes_)
       if (&to != &of)
         for (auto& role : of.roles)
-          for (auto& receiver : to.roles)
-            caf::anon_send(receiver.handle, peer{of.self->id, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
+          caf::anon_send(to.actor, peer{of.self->id, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
   return caf::none;
 }
 
@@ -333,6 +390,16 @@ std::optional<endpoint> process::clients_at(const node_description& node) const 
 void process::reload_credentials() {
   nodes_.front().environment->log().info("reloading credentials: SIGHUP was received; a changed cluster file needs a restart");
   credentials_->request_reload();
+}
+
+void process::announce_stop(std::chrono::milliseconds drain_time) {
+  for (auto& node : nodes_) {
+    caf::anon_send(node.actor, stopping_atom_v, node.self->id);
+    if (drain_time.count() > 0)
+      node.environment->log().info(
+        "this node is unready, and keeps serving before it stops; a second signal ends that time; drain_time_ms={}",
+        drain_time.count());
+  }
 }
 
 /// Lets another node lead first. Otherwise the other nodes would have to treat the stop as a crash.
@@ -371,6 +438,8 @@ void process::stop() {
   for (auto& node : nodes_)
     if (node.peer_listener)
       node.peer_listener->close();
+  for (auto& [address, port] : std::exchange(http_ports_, {}))
+    caf::anon_send_exit(port.actor, caf::exit_reason::user_shutdown);
   for (auto& node : nodes_)
     caf::anon_send_exit(node.actor, caf::exit_reason::user_shutdown);
   for (auto& node : nodes_)

@@ -49,6 +49,10 @@ caf::error parse_options(dev_program_options& options, int argc, char** argv) {
   app.add_option("--resp-port", options.first_port, "Redis port of the first node; the other nodes use the following ports")
     ->check(CLI::Range(1, 65527))
     ->capture_default_str();
+  app
+    .add_option("--http-port", options.http_port,
+                "Port for the health checks and metrics of all nodes (default: one below the first Redis port)")
+    ->check(CLI::Range(0, 65535));
   app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
   add_common(app, options);
   return parse_command_line(app, argc, argv);

@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/members/join.hpp"
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
@@ -39,7 +40,8 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr std::chrono::seconds max_shutdown_time{5};
+constexpr std::chrono::seconds max_shutdown_time{8};  // after the drain time
+constexpr std::chrono::seconds default_drain_time{2}; // for a node with an HTTP port
 constexpr std::chrono::seconds join_warning_interval{10};
 constexpr int removal_tries = 5;
 
@@ -48,7 +50,11 @@ std::string error_prefix;        // "node NAME: "
 std::string temporary_directory; // synod-dev's temporary data directory, or empty
 
 std::string describe_options(const registry& known) {
-  std::string text = "Options of the cluster file, with their defaults:\n";
+  std::string text = "Options of the cluster file, with their defaults:\n"
+                     "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
+                     "http, the default is 0\n"
+                     "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
+                     "metrics-open = false  # other hosts may read /metrics without a login\n";
   auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {
     text += "[" + name + "]  # " + help + "\n";
     for (auto& option : options) {
@@ -137,8 +143,8 @@ sigset_t block_signals(on_hangup hangup) {
 }
 
 /// Raises the limit on open files to the hard limit, and lowers max-clients to fit it. Exits with an error if the limit is too
-/// low to start, because a library might otherwise abort without a message. `nodes` and `gateways` count those in this process.
-void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
+/// low to start, because a library might otherwise abort without a message. The counts are those in this process.
+void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways, size_t http_ports) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
     return;
@@ -150,7 +156,7 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
     auto share = open_files / nodes;
     auto strangers = config.users_file.empty() ? 0 : socket_server::spare_sockets_for(share);
     return 24 + 2 * config.nodes.size() + nodes * (11 + listener::max_pending_for(share))
-           + gateways * (socket_server::max_arriving_for(share) + strangers);
+           + gateways * (socket_server::max_arriving_for(share) + strangers) + http_ports * descriptors_of_http_port(share);
   };
   auto min_open_files = reserved_of(0) + gateways * min_clients;
   if (limit.rlim_cur < min_open_files)
@@ -172,7 +178,8 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways) {
 /// Waits for SIGTERM, SIGINT or SIGHUP on its own thread, for the life of the process.
 ///
 /// Starting can take long, so a stop signal during the start exits at once; data directories tolerate a crash at any time.
-/// After the start, a stop signal wakes `wait`, and the shutdown must finish within `max_shutdown_time`.
+/// After the start, a stop signal makes the nodes unready. The drain time or a second signal then wakes `wait`, and the shutdown
+/// must finish within `max_shutdown_time`.
 class signal_waiter {
 public:
   signal_waiter(const sigset_t& waited_for, on_hangup hangup) : waited_for_{waited_for}, hangup_{hangup} {
@@ -180,8 +187,9 @@ public:
   }
 
   /// Call it after all nodes have started. An earlier SIGHUP needs no reload, because changed files are also found by polling.
-  void mark_started(process& running) {
+  void mark_started(process& running, std::chrono::milliseconds drain_time) {
     std::lock_guard guard{mutex_};
+    drain_time_ = drain_time;
     running_ = &running;
   }
 
@@ -195,10 +203,11 @@ private:
     for (int received = 0; sigwait(&waited_for_, &received) == 0 && received == SIGHUP && hangup_ == on_hangup::reload;)
       if (std::lock_guard guard{mutex_}; running_)
         running_->reload_credentials();
+    if (std::lock_guard guard{mutex_}; !running_)
+      abandon_start();
+    drain();
     {
       std::lock_guard guard{mutex_};
-      if (!running_)
-        abandon_start();
       was_received_ = true;
       changed_.notify_one();
     }
@@ -206,15 +215,29 @@ private:
     exit_now(exit_status::failed);
   }
 
+  void drain() {
+    notify_service_manager(
+      fmt::format("STOPPING=1\nEXTEND_TIMEOUT_USEC={}", 2 * (drain_time_ + max_shutdown_time) / std::chrono::microseconds{1}));
+    running_->announce_stop(drain_time_);
+    auto end = std::chrono::steady_clock::now() + drain_time_;
+    for (std::chrono::nanoseconds left; (left = end - std::chrono::steady_clock::now()).count() > 0;) {
+      timespec limit{left / std::chrono::seconds{1}, (left % std::chrono::seconds{1}).count()};
+      if (auto received = sigtimedwait(&waited_for_, nullptr, &limit); received == SIGTERM || received == SIGINT)
+        return;
+    }
+  }
+
   sigset_t waited_for_;
   on_hangup hangup_;
+  std::chrono::milliseconds drain_time_{0};
   std::mutex mutex_;
   std::condition_variable changed_;
   process* running_ = nullptr; // null during the start
   bool was_received_ = false;
 };
 
-void print_dev_banner(const process& running, const cluster& config, const std::string& where) {
+void print_dev_banner(const process& running, const cluster& config, const std::string& where,
+                      const std::optional<endpoint>& http) {
   std::cout << "Synod " << release_version << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
   std::optional<endpoint> first;
   for (auto& node : config.nodes)
@@ -222,18 +245,42 @@ void print_dev_banner(const process& running, const cluster& config, const std::
       std::cout << "  node " << node.name << ": Redis clients at " << to_string(*clients) << "\n";
       first = first ? first : clients;
     }
+  if (auto address = http ? (config.http_tls ? "https://" : "http://") + to_string(*http) : ""; http)
+    std::cout << "  health and metrics: " << address << "/readyz, " << address << "/metrics\n";
   if (first)
     std::cout << "Try: redis-cli -h " << first->host << " -p " << first->port
               << (config.state_machine == "key-value" ? " set greeting hello\n" : " command list\n");
   std::cout << "Ctrl-C stops the cluster." << std::endl;
 }
 
-/// Sets `config.origin` from the nodes' data directories. Returns an error text if their origins differ, or `nullopt`.
-std::optional<std::string> find_origin(cluster& config, const fs::path& all) {
+/// Opens the port that serves all nodes of synod-dev. A busy default port is no error, because the user may not need it.
+std::optional<endpoint> open_dev_http(process& running, const cluster& config, std::optional<uint16_t> wanted) {
+  std::vector<std::string> names;
+  for (auto& node : config.nodes)
+    names.push_back(node.name);
+  auto first =
+    std::find_if(config.nodes.begin(), config.nodes.end(), [](auto& node) { return node.resp && node.resp->port > 0; });
+  auto port = wanted.value_or(first == config.nodes.end() ? 0 : first->resp->port - 1);
+  auto is_used = std::any_of(config.nodes.begin(), config.nodes.end(), [port](auto& node) {
+    return node.node_port().port == port || (node.resp && node.client_port().port == port);
+  });
+  auto bound = running.open_http({"127.0.0.1", is_used && !wanted ? uint16_t{0} : port}, names, false);
+  if (!bound && (wanted || bound.error() == caf::sec::invalid_argument))
+    flush_and_exit(report_error(bound.error()));
+  if (!bound)
+    print_warning(text_of(bound.error()) + "; choose another port with --http-port");
+  return bound ? std::optional{*bound} : std::nullopt;
+}
+
+/// Sets the origin and the first values of options from the nodes' data directories. Returns an error text if their origins
+/// differ, or `nullopt`.
+std::optional<std::string> read_stored_settings(cluster& config, const fs::path& all) {
   local_disk files;
   const node_description* first = nullptr;
   for (auto& node : config.nodes) {
-    auto origin = data_directory::origin_of(files, all / node.name);
+    auto settings = data_directory::shared_settings_in(files, all / node.name);
+    adopt_first_values(config, settings);
+    auto origin = origin_in(settings);
     if (first && origin != config.origin)
       return fmt::format("{}: node '{}' was restored from {}, node '{}' from {}: all nodes must be restored from the same backup",
                          all.string(), first->name, config.origin.empty() ? "nothing" : config.origin, node.name,
@@ -309,33 +356,35 @@ int run_node(const registry& known, int argc, char** argv) {
       names += (names.empty() ? "" : ", ") + node.name;
     return bad_arguments("unknown node '" + name + "': " + options.config_file + " has " + names);
   }
-  raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"));
+  raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"), config->find(name)->http.has_value());
   node_start start{std::make_shared<const cluster>(std::move(*config)), name, options.data_directory};
-  if (auto problem = prepare(start, options))
-    return bad_arguments(text_of(problem));
-  auto shared = start.config();
-  auto& self = start.self();
   auto& running = *new process{known,
-                               shared,
+                               start.config(),
                                {options.log_level,
                                 options.log_json,
                                 {},
                                 [](const std::string& text) { notify_service_manager("STATUS=" + text); },
                                 [] { ::kill(::getpid(), SIGTERM); },
                                 feed_watchdog}};
+  // `start` tries again and reports a failure, after it has checked that no other process runs as this node.
+  if (auto where = start.self().http)
+    std::ignore = running.open_http(*where, {name}, true);
+  if (auto problem = prepare(start, options))
+    flush_and_exit(bad_arguments(text_of(problem)));
+  auto shared = start.config();
+  auto& self = start.self();
   auto problem = running.start(std::move(start), true);
   if (!problem)
     problem = running.publish();
   if (problem)
     flush_and_exit(report_error(problem)); // Skip the shutdown: a role that failed to start may have left actors that never stop.
-  signal.mark_started(running);
+  signal.mark_started(running, shared->drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0}));
   std::cout << "ready node=" << self.name;
   if (auto clients = running.clients_at(self))
     std::cout << " resp=" << to_string(*clients);
   std::cout << std::endl;
   notify_service_manager("READY=1");
   signal.wait();
-  notify_service_manager("STOPPING=1");
   running.stop();
   flush_and_exit(exit_status::clean);
 }
@@ -355,7 +404,9 @@ int run_dev(const registry& known, int argc, char** argv) {
   if (!config)
     return bad_arguments(text_of(config.error()));
   auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
-  raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size());
+  auto http_ports = std::count_if(config->nodes.begin(), config->nodes.end(), [](auto& node) { return node.http.has_value(); });
+  raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size(),
+                         1 + static_cast<size_t>(http_ports));
   if (options.data_directory.empty()) {
     std::error_code missing;
     std::string pattern = (fs::temp_directory_path(missing) / "synod-dev-XXXXXX").string();
@@ -364,10 +415,11 @@ int run_dev(const registry& known, int argc, char** argv) {
     options.data_directory = temporary_directory = pattern;
   }
   auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, like `running` below.
-  if (auto wrong = find_origin(*config, options.data_directory))
+  if (auto wrong = read_stored_settings(*config, options.data_directory))
     return bad_arguments(*wrong);
   auto shared = std::make_shared<const cluster>(std::move(*config));
   auto& running = *new process{known, shared, {options.log_level, options.log_json, remove_temporary_directory}};
+  auto http = open_dev_http(running, *shared, options.http_port);
   caf::error problem;
   for (uint32_t i = 0; i < shared->nodes.size() && !problem; ++i)
     problem = running.start({shared, shared->nodes[i].name, fs::path{options.data_directory} / shared->nodes[i].name}, false);
@@ -377,8 +429,8 @@ int run_dev(const registry& known, int argc, char** argv) {
     problem = running.publish();
   if (problem)
     flush_and_exit(report_error(problem)); // Skip the shutdown, as in `run_node`.
-  signal.mark_started(running);
-  print_dev_banner(running, *shared, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"));
+  signal.mark_started(running, {});        // All nodes stop together, so clients have nowhere else to go.
+  print_dev_banner(running, *shared, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"), http);
   signal.wait();
   running.stop();
   flush_and_exit(exit_status::clean);

@@ -1,7 +1,9 @@
 #include "synod/actors/node/restore/survivors.hpp"
 
+#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/restore/restored_log.hpp"
 #include "synod/actors/node/restore/surviving_nodes.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/replica/state_comparison.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
@@ -20,11 +22,25 @@ namespace {
 
 constexpr slot_number max_lost_slots = 10'000'000; // Each takes a record in the new log.
 
+/// The new cluster may perform the old log from its first slot, so it needs the options with which the old cluster started.
+cluster with_first_values(disk& files, cluster file, const survivor_options& options) {
+  for (auto& directory : options.directories)
+    if (files.list(directory / "acceptor") || files.list(directory / "replica")) { // A gateway may have other values.
+      adopt_first_values(file, data_directory::shared_settings_in(files, directory));
+      break;
+    }
+  return file;
+}
+
 /// The steps of one restore.
 class survivor_restore {
 public:
   survivor_restore(const restore_tools& tools, const cluster& file, const survivor_options& options)
-    : tools_{tools}, file_{file}, options_{options}, slots_{tools.files}, state_{state_before_restore(tools, file)} {}
+    : tools_{tools},
+      file_{with_first_values(tools.files, file, options)},
+      options_{options},
+      slots_{tools.files},
+      state_{state_before_restore(tools, file_)} {}
 
   caf::error read() {
     auto failure = read_nodes();
@@ -177,7 +193,7 @@ private:
   }
 
   const restore_tools& tools_;
-  const cluster& file_;
+  const cluster file_;
   const survivor_options& options_;
   std::vector<surviving_node> nodes_;
   surviving_slots slots_;

@@ -105,9 +105,9 @@ std::optional<std::string> data_directory::check_format(schema::Identity::Reader
                      identity.getFormatVersion(), format_version);
 }
 
-std::string data_directory::origin_of(disk& files, const fs::path& path) {
+std::string data_directory::shared_settings_in(disk& files, const fs::path& path) {
   auto found = read_message<schema::Identity>(files, path / identity_file);
-  return found ? origin_in((*found)->getSharedSettings().cStr()) : std::string{}; // `check` reports the error.
+  return found ? (*found)->getSharedSettings().cStr() : ""; // `check` reports the error.
 }
 
 bool data_directory::is_sealed(disk& files, const fs::path& path) {

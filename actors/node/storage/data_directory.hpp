@@ -51,8 +51,8 @@ public:
                   const std::vector<std::string>& roles);
   /// Returns why this program cannot use the format of a directory, or `nullopt` if it can.
   static std::optional<std::string> check_format(schema::Identity::Reader identity);
-  /// Returns the stored `cluster::origin`, or an empty string if there is none or `identity` is unreadable. Blocks.
-  static std::string origin_of(disk& files, const std::filesystem::path& path);
+  /// Returns the stored shared settings, or an empty string if `identity` is missing or unreadable. Blocks.
+  static std::string shared_settings_in(disk& files, const std::filesystem::path& path);
   /// Returns whether a start or a restore has completed in this directory.
   static bool is_sealed(disk& files, const std::filesystem::path& path);
   /// Records the existing entries as required for later starts. Call it after the roles have started and before they talk to

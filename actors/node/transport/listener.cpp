@@ -24,6 +24,7 @@ namespace {
 constexpr int listener_backlog = 4096;
 constexpr uint64_t wake_id = 0, listening_id = 1;
 constexpr size_t accepts_per_round = 64;
+constexpr size_t urgent_accepts_per_pause = 32;
 constexpr size_t max_handshake_reads = 128;
 constexpr std::chrono::milliseconds handshake_time_per_round{1};
 constexpr std::chrono::microseconds accept_cost{100}; // an upper estimate of the work that is not measured for each connection
@@ -82,18 +83,29 @@ void listener::run() {
     read_outcomes();
     auto has_work = has_callers || queue_.has_ready();
     auto has_served = serve_some();
-    auto has_accepted = has_callers && accept_some();
+    // A round replaces only a part of the handshakes, so that each can make progress.
+    auto has_accepted = has_callers && accept_some(std::clamp<size_t>(options_.max_pending / 8, 1, accepts_per_round));
     while (!pending_.empty() && pending_.begin()->second.deadline <= clock::now())
       refuse(pending_.begin()->first, "it did not complete the handshake in time");
     warnings_.flush(clock::now());
-    auto used = thread_time();
-    budget_.charge(used - std::exchange(charged, used), clock::now());
+    budget_.charge(thread_time() - charged, clock::now());
     if (has_work && !has_served && !has_accepted && !sleep(blocked_pause))
       return;
-    for (clock::duration pause; is_flooded() && (pause = budget_.pause(clock::now())) > pause.zero(); paused_at_ = clock::now())
-      if (!sleep(std::min<clock::duration>(pause, max_budget_pause)))
-        return;
+    if (!wait_for_budget())
+      return;
+    charged = thread_time();
   }
+}
+
+/// Returns false if the thread must stop.
+bool listener::wait_for_budget() {
+  for (clock::duration pause; is_flooded() && (pause = budget_.pause(clock::now())) > pause.zero();) {
+    paused_at_ = clock::now();
+    auto has_accepted = options_.is_urgent && accept_some(urgent_accepts_per_pause);
+    if (!sleep(std::min<clock::duration>(pause, has_accepted ? blocked_pause : max_budget_pause)))
+      return false;
+  }
+  return true;
 }
 
 void listener::on_proved(const arrival& proved) {
@@ -150,10 +162,10 @@ bool listener::watch(int operation, int socket, uint64_t id, uint32_t events) {
 
 // -- accepting ------------------------------------------------------------------
 
-/// Returns whether a connection was accepted. A round replaces only a part of the handshakes, so that each can make progress.
-bool listener::accept_some() {
+/// Returns whether a connection was accepted.
+bool listener::accept_some(size_t at_most) {
   size_t count = 0;
-  for (; count < std::clamp<size_t>(options_.max_pending / 8, 1, accepts_per_round) && may_accept(); ++count) {
+  for (; count < at_most && may_accept(); ++count) {
     auto accepted = accept_at(socket_);
     if (accepted.out_of_descriptors)
       on_out_of_descriptors();

@@ -60,6 +60,9 @@ public:
     std::chrono::milliseconds timeout{3000};
     std::shared_ptr<const cluster> config{}; ///< only the names of these nodes are logged; may be null
     std::function<bool()> is_paused{};       ///< returns true while `on_accepted` must not be called; may be empty
+    /// Set this if a late answer is as bad as none. The thread then also accepts while it pauses, up to 32 connections per
+    /// millisecond. So a flooding host loses connections, and other hosts do not wait behind it in the backlog.
+    bool is_urgent = false;
   };
 
   /// The functions in `opts` are called in the listener's thread.
@@ -95,10 +98,11 @@ private:
   };
 
   void run();
+  bool wait_for_budget();
   bool sleep(clock::duration time);
   bool poll_sockets(bool& has_callers);
   bool watch(int operation, int socket, uint64_t id, uint32_t events);
-  bool accept_some();
+  bool accept_some(size_t at_most);
   bool may_accept();
   void on_out_of_descriptors();
   void evict();

@@ -61,6 +61,7 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
     unit_{std::make_unique<loop_unit>(*this)} {
   require(probe_loop_descriptors());
   require(uv_loop_init(&loop_));
+  require(uv_loop_configure(&loop_, UV_METRICS_IDLE_TIME));
   // With a uv_async_t, the loop spins until the waking thread continues. That thread may be waiting for the same processor.
   arrival_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   poll_readable(arrival_, arrival_fd_, [](uv_poll_t* poll, int, int) {
@@ -134,7 +135,8 @@ void loop_scheduler::run() {
   sigaddset(&broken_pipe, SIGPIPE);
   pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
   make_ring();
-  while (!ended_) {
+  auto busy_ns = [this] { return static_cast<int64_t>(uv_hrtime() - uv_metrics_idle_time(&loop_)); };
+  for (auto before = busy_ns(); !ended_;) {
     uv_run(&loop_, ready_.empty() ? UV_RUN_ONCE : UV_RUN_NOWAIT);
     for (auto& handler : handlers_)
       handler->on_polled();
@@ -144,6 +146,8 @@ void loop_scheduler::run() {
       for (auto& handler : handlers_)
         handler->on_turn_end();
     } while (++turns < max_turns && is_next_turn_short());
+    auto after = busy_ns();
+    pauses_.add(std::chrono::nanoseconds{after - std::exchange(before, after)});
   }
   end();
 }

@@ -3,6 +3,7 @@
 
 #include "synod/actors/node/storage/disk_ring.hpp"
 #include "synod/actors/node/transport/loop_clock.hpp"
+#include "synod/messages/status.hpp"
 
 #include <caf/all.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
@@ -68,6 +69,8 @@ public:
   bool is_busy() const { return !ready_.empty(); }
   /// Returns whether an actor had more messages than it could handle in the last turn.
   bool is_overloaded() const { return is_overloaded_; }
+  /// Returns how long the loop has worked between two polls. New input waits for that time.
+  const latency_histogram& pauses() const { return pauses_; }
   /// Handlers must not be added or removed during `on_polled` or `on_turn_end`.
   void add_handler(std::shared_ptr<loop_handler> handler) { handlers_.push_back(std::move(handler)); }
   /// Call this from the close callback of the handler's last libuv handle.
@@ -115,6 +118,7 @@ private:
   std::vector<caf::resumable*> running_;
   std::vector<std::shared_ptr<loop_handler>> handlers_;
   std::function<void(const std::string& warning)> warning_sink_;
+  latency_histogram pauses_;
   bool is_overloaded_ = false;
   bool ended_ = false;
 

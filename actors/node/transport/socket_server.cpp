@@ -7,6 +7,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -43,6 +45,12 @@ std::string local_address(const uv_tcp_t& socket) {
   return to_string(endpoint_of(address));
 }
 
+int descriptor_of(const uv_tcp_t& socket) {
+  uv_os_fd_t descriptor = -1;
+  uv_fileno(reinterpret_cast<const uv_handle_t*>(&socket), &descriptor);
+  return descriptor;
+}
+
 /// Sends as much as the socket accepts at once.
 void write_before_close(uv_tcp_t& socket, char* bytes, size_t size) {
   auto buffer = buffer_of(bytes, size);
@@ -61,7 +69,7 @@ struct connection_in_transit {
 } // namespace
 
 socket_server::socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls, uint64_t open_files,
-                             size_t max_clients)
+                             size_t max_clients, port_kind kind)
   : system_{system},
     log_{std::move(log)},
     tls_{tls ? std::move(tls) : [] { return tls_context{}; }},
@@ -70,13 +78,14 @@ socket_server::socket_server(caf::actor_system& system, std::shared_ptr<spdlog::
     max_sockets_{max_clients + spare_sockets_for(open_files)},
     max_in_transit_{max_in_transit_for(open_files)},
     in_transit_{max_in_transit_},
-    listener_{{.port_name = "client",
+    listener_{{.port_name = kind == port_kind::http ? "http" : "client",
                .make_handshake = [this] { return std::make_unique<client_handshake>(tls_()); },
                .on_accepted = [this](peer_connection arrived, const auto& record) { pass_to_loop(std::move(arrived), record); },
                .log = log_,
                .max_pending = listener::max_pending_for(open_files),
                .timeout = handshake_timeout,
-               .is_paused = [this] { return in_transit_ >= max_in_transit_; }}} {}
+               .is_paused = [this] { return in_transit_ >= max_in_transit_; },
+               .is_urgent = kind == port_kind::http}} {}
 
 void socket_server::start() {
   loop_scheduler::of(system_).post(loop_task{[self = shared_from_this()] { self->begin(); }});
@@ -232,9 +241,9 @@ void socket_server::on_read(accepted_socket& connection, ssize_t size, const uv_
   stranger_timer timer{connection};
   if (size > 0) {
     read_budget_bytes_ -= std::min(read_budget_bytes_, static_cast<size_t>(size));
-    if (connection.tls)
+    if (connection.tls && !connection.is_finishing)
       decrypt(connection, {buffer.base, static_cast<size_t>(size)});
-    else if (events_)
+    else if (events_ && !connection.is_finishing)
       events_->on_bytes(connection.id, {buffer.base, static_cast<size_t>(size)});
     if (connection.is_stranger && !connection.closing)
       count_stranger_input(connection, static_cast<size_t>(size));
@@ -248,9 +257,9 @@ void socket_server::on_read(accepted_socket& connection, ssize_t size, const uv_
 void socket_server::decrypt(accepted_socket& connection, std::string_view bytes) {
   connection.tls->receive(bytes);
   std::optional<size_t> size;
-  while (!connection.closing && (size = connection.tls->read(buffer_.data(), buffer_.size())) > 0u)
+  while (!connection.closing && !connection.is_finishing && (size = connection.tls->read(buffer_.data(), buffer_.size())) > 0u)
     events_->on_bytes(connection.id, {buffer_.data(), *size});
-  if (connection.closing)
+  if (connection.closing || connection.is_finishing)
     return;
   if (connection.tls->failure())
     return close_with_warning(connection, "TLS has failed: " + *connection.tls->failure());
@@ -265,6 +274,8 @@ void socket_server::decrypt(accepted_socket& connection, std::string_view bytes)
 
 /// Handles the end of a client's input. The client may still read replies, so the gateway decides when to close.
 void socket_server::end(accepted_socket& connection) {
+  if (connection.is_finishing)
+    return close(connection.id);
   connection.ended = true;
   uv_read_stop(reinterpret_cast<uv_stream_t*>(&connection.socket));
   if (events_)
@@ -333,10 +344,33 @@ void socket_server::write(accepted_socket& connection, std::string& bytes) {
 
 size_t socket_server::unsent_bytes(uint64_t id) const {
   auto found = accepted_.find(id);
+  if (int bytes = 0; found != accepted_.end() && found->second->is_finishing)
+    return ::ioctl(descriptor_of(found->second->socket), SIOCOUTQ, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
   if (found == accepted_.end() || found->second->unsent == 0)
     return 0;
   // Reports at least one byte until the write callback has run, because `on_sent` is still to come.
   return std::max<size_t>(1, uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&found->second->socket)));
+}
+
+void socket_server::end_tls(accepted_socket& connection) {
+  if (!connection.tls)
+    return;
+  connection.tls->close();
+  write_before_close(connection.socket, connection.tls->output().data(), connection.tls->output().size());
+}
+
+void socket_server::finish(uint64_t id) {
+  auto found = accepted_.find(id);
+  if (found == accepted_.end() || found->second->is_finishing)
+    return;
+  auto& connection = *found->second;
+  if (connection.ended)
+    return close(id);
+  connection.is_finishing = true;
+  end_tls(connection);
+  if (::shutdown(descriptor_of(connection.socket), SHUT_WR) != 0)
+    return close(id);
+  read(id, true);
 }
 
 void socket_server::close(uint64_t id) {
@@ -350,10 +384,8 @@ void socket_server::close(uint64_t id) {
   if (connection->is_stranger)
     listener_.on_failed();
   connection->closing = true;
-  if (connection->tls) {
-    connection->tls->close();
-    write_before_close(connection->socket, connection->tls->output().data(), connection->tls->output().size());
-  }
+  if (!connection->is_finishing)
+    end_tls(*connection);
   discard(*connection);
   if (events_)
     events_->on_close(id);

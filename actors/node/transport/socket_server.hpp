@@ -27,8 +27,9 @@ class logger;
 
 namespace synod {
 
-/// The client sockets of a gateway. Runs in the loop of the actors (loop_scheduler.hpp), so a command passes from its socket to
-/// the roles without a thread switch. A `listener` accepts the connections and runs their TLS handshakes in another thread.
+/// The client sockets of a gateway or an HTTP port. Runs in the loop of the actors (loop_scheduler.hpp), so a command passes from
+/// its socket to the roles without a thread switch. A `listener` accepts the connections and runs their TLS handshakes in another
+/// thread.
 ///
 /// Bounds: one turn reads `turn_bytes` in total and `read_bytes` per client. Clients whose read was deferred come first in the
 /// next turn. So clients cannot starve the roles or each other.
@@ -61,10 +62,14 @@ public:
   /// Returns the TLS context for a new client, or null for plain text. Called from any thread.
   using tls_source = std::function<tls_context()>;
 
+  enum class port_kind { client, http };
+
   /// `system` must have a `loop_scheduler`.
   static std::shared_ptr<socket_server> make(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls = {},
-                                             uint64_t open_files = UINT64_MAX, size_t max_clients = max_strangers) {
-    return std::shared_ptr<socket_server>{new socket_server{system, std::move(log), std::move(tls), open_files, max_clients}};
+                                             uint64_t open_files = UINT64_MAX, size_t max_clients = max_strangers,
+                                             port_kind kind = port_kind::client) {
+    return std::shared_ptr<socket_server>{
+      new socket_server{system, std::move(log), std::move(tls), open_files, max_clients, kind}};
   }
 
   /// Binds and listens. Call it once, before `start`.
@@ -78,6 +83,7 @@ public:
   size_t unsent_bytes(uint64_t id) const override;
   void read(uint64_t id, bool on) override;
   void close(uint64_t id) override;
+  void finish(uint64_t id) override;
   void set_stranger(uint64_t id, bool is_stranger) override;
   void end_turn_soon() override { turn_ends_soon_ = true; }
 
@@ -89,7 +95,8 @@ private:
     std::unique_ptr<tls_stream> tls; // null: plain text
     listener::arrival record;
     bool reading = false;
-    bool ended = false; // the client has closed its sending side
+    bool ended = false;        // the client has closed its sending side
+    bool is_finishing = false; // the output has ended, and input is discarded
     bool closing = false;
     size_t unsent = 0;
     uint64_t last_read_turn = 0;
@@ -116,7 +123,7 @@ private:
   static size_t max_in_transit_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 64, 1, 64); }
 
   socket_server(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls, uint64_t open_files,
-                size_t max_clients);
+                size_t max_clients, port_kind kind);
   void begin();
   void on_polled() override;
   void on_turn_end() override;
@@ -132,6 +139,7 @@ private:
   void decrypt(accepted_socket& connection, std::string_view bytes);
   void write(accepted_socket& connection, std::string& bytes);
   void end(accepted_socket& connection);
+  static void end_tls(accepted_socket& connection);
   void close_with_warning(accepted_socket& connection, const std::string& why);
 
   // socket_server_trust.cpp

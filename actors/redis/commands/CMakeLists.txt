@@ -1,4 +1,5 @@
 synod_sources(synod
+  config.cpp
   info.cpp
   keys.cpp
   strings.cpp

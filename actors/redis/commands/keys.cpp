@@ -30,7 +30,7 @@ void type(const machine& m, arguments args, reply result) {
 
 /// Writes an error and returns true if the store is full and the new name is longer, because that would grow the store.
 bool refuses_longer_name(const machine& m, arguments args, reply result) {
-  auto refuses = args[2].size() > args[1].size() && m.data().bytes() > m.bounds().store_bytes;
+  auto refuses = args[2].size() > args[1].size() && m.is_full();
   if (refuses)
     result.error(errors::out_of_memory);
   return refuses;

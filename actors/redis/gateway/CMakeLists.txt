@@ -1,12 +1,15 @@
 synod_sources(synod
   client_commands.cpp
+  command_statistics.cpp
   connection.cpp
   connection_replies.cpp
   gateway.cpp
   gateway_commands.cpp
   gateway_replica.cpp
   gateway_role.cpp
+  gateway_shutdown.cpp
   gateway_status.cpp
   local_commands.cpp
+  server_commands.cpp
   transaction.cpp
 )

@@ -21,7 +21,7 @@ constexpr const char* no_majority = "TRYAGAIN no majority answers: the command w
 
 /// Returns whether the gateway can produce all of these INFO sections by itself.
 bool needs_no_state_machine(arguments sections) {
-  constexpr std::string_view own[] = {"server", "clients", "persistence", "stats", "replication"};
+  constexpr std::string_view own[] = {"server", "clients", "persistence", "stats", "replication", "cpu", "commandstats", "synod"};
   return !sections.empty() && std::all_of(sections.begin(), sections.end(), [&](auto section) {
     return std::any_of(std::begin(own), std::end(own), [&](auto name) { return redis::equals_ignoring_case(section, name); });
   });
@@ -188,13 +188,20 @@ void connection::refuse_large_read(size_t bytes) {
 
 bool connection::perform(const gateway_command& command, arguments args) {
   client_.last_command = command.spec.name;
+  if (command.replicated_form)
+    if (auto* replicated = command.replicated_form(args))
+      return perform_replicated(*replicated, args);
+  if (command.answer == info_command && !services_.await_status(client_.id))
+    return false;
   switch (command.how) {
     case gateway_command::kind::info:
-      if (!transaction_.open() && (!services_.has_majority() || needs_no_state_machine(args.subspan(1)))) {
+      if (!transaction_.open()
+          && (!services_.has_majority() || services_.status_lacks_majority() || needs_no_state_machine(args.subspan(1)))) {
         answer_locally(command, args);
         return true;
       }
       [[fallthrough]];
+    case gateway_command::kind::settings:
     case gateway_command::kind::machine:
       if (transaction_.open())
         queue(args, command);
@@ -204,17 +211,32 @@ bool connection::perform(const gateway_command& command, arguments args) {
         refuse_without_majority();
       return true;
     case gateway_command::kind::local:
+      if (command.needs == gateway_command::requirement::admin && !pending_.empty())
+        return false; // SLOWLOG and CONFIG must see the earlier commands as complete.
       transaction_.open() ? queue(args, command) : answer_locally(command, args);
       return true;
     case gateway_command::kind::immediate:
       answer_locally(command, args);
       return true;
     case gateway_command::kind::watch:
-      return watch(args.subspan(1));
+      return watch(command, args.subspan(1));
     case gateway_command::kind::exec:
-      return exec();
+      return exec(command);
   }
   return true;
+}
+
+bool connection::perform_replicated(const gateway_command& command, arguments args) {
+  std::vector<std::string_view> joined{args.begin() + 1, args.end()};
+  joined.front() = command.spec.name;
+  if (command.how == gateway_command::kind::settings && !transaction_.open() && !services_.has_majority()) {
+    enqueue_reply(settings_reply(arguments{joined}.subspan(1), client_.version, *error_reply(no_majority)));
+    return true;
+  }
+  auto is_started = perform(command, joined);
+  if (is_started && command.spec.access == command_spec::write)
+    services_.warn("a client has sent CONFIG SET maxmemory", client_.remote_address);
+  return is_started;
 }
 
 bool connection::submit(arguments args, const gateway_command& command) {
@@ -233,10 +255,12 @@ bool connection::submit(arguments args, const gateway_command& command) {
     return false;
   if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
     return wait_for_session();
-  auto is_info = command.how == gateway_command::kind::info;
-  begin_pending(is_info ? kind::info : kind::simple, as_read);
+  auto is_info = command.how == gateway_command::kind::info, is_settings = command.how == gateway_command::kind::settings;
+  begin_pending(is_info ? kind::info : is_settings ? kind::settings : kind::simple, as_read, command);
   if (is_info)
     pending_.back().bytes = services_.info(args.subspan(1));
+  if (is_settings)
+    setting_patterns_.try_emplace(pending_.back().ticket, args.begin() + 1, args.end());
   return true;
 }
 
@@ -247,14 +271,17 @@ bool connection::wait_for_session() {
 }
 
 void connection::queue(arguments args, const gateway_command& command) {
+  ++statistics_.by_command[&command].calls;
   if (transaction_.queue(args, command))
     return reply_status("QUEUED");
-  report_refused("the transaction exceeds command-limit");
+  report_refused("the transaction exceeds a limit");
+  if (transaction_.has_too_many_infos())
+    return reply_error("ERR a transaction may contain INFO at most " + std::to_string(transaction::max_infos) + " times");
   reply_error("ERR the transaction is larger than the limit of " + std::to_string(transaction_.limit_bytes())
               + " bytes (command-limit)");
 }
 
-bool connection::watch(arguments keys) {
+bool connection::watch(const gateway_command& command, arguments keys) {
   if (transaction_.open()) {
     reply_error("ERR WATCH inside MULTI is not allowed");
     return true;
@@ -279,11 +306,11 @@ bool connection::watch(arguments keys) {
   if (!services_.submit_versions(next_ticket(), keys, logged_in_flight_ > 0))
     return wait_for_session();
   transaction_.begin_watch(keys);
-  begin_pending(kind::versions, false);
+  begin_pending(kind::versions, false, command);
   return true;
 }
 
-bool connection::exec() {
+bool connection::exec(const gateway_command& command) {
   if (!transaction_.open()) {
     reply_error("ERR EXEC without MULTI");
     return true;
@@ -309,13 +336,14 @@ bool connection::exec() {
   if (!services_.submit_transaction(next_ticket(), transaction_))
     return wait_for_session();
   transaction_.begin_execution();
-  begin_pending(kind::transaction, false);
+  begin_pending(kind::transaction, false, command);
   return true;
 }
 
 // -- local replies --------------------------------------------------------------
 
 void connection::answer_locally(const gateway_command& command, arguments args) {
+  ++statistics_.by_command[&command].calls;
   std::string bytes;
   auto out = writer_to(bytes);
   perform_locally(command, args, out);
@@ -340,11 +368,13 @@ void connection::enqueue_reply(std::string bytes) {
     output_ += bytes;
   } else {
     held_bytes_ += bytes.size();
-    pending_.push_back({next_ticket_++, kind::local, client_.version, false, true, std::move(bytes)});
+    pending_.push_back(
+      {next_ticket_++, kind::local, client_.version, false, true, std::move(bytes), nullptr, {}, arguments_.end()});
   }
 }
 
 void connection::reply_error(std::string_view text) {
+  ++statistics_.error_replies;
   std::string bytes;
   writer_to(bytes).error(text);
   enqueue_reply(std::move(bytes));

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 
 namespace synod {
@@ -95,7 +96,7 @@ public:
   size_t pending() const { return pending_.size(); }
 
 private:
-  enum class kind : uint8_t { local, simple, info, versions, transaction };
+  enum class kind : uint8_t { local, simple, info, settings, versions, transaction };
 
   struct pending_reply {
     uint64_t ticket;
@@ -103,7 +104,11 @@ private:
     int version;  // of RESP, when the command was dispatched
     bool as_read; // bypasses the log
     bool done = false;
-    std::string bytes; // the reply; for an unanswered INFO, the gateway's sections
+    std::string bytes;                        // the reply; for an unanswered INFO, the gateway's sections
+    const gateway_command* command = nullptr; // null for a local reply
+    time_point since{};
+    uint64_t arguments_at = 0; // in `arguments_`
+    uint32_t arguments_bytes = 0;
   };
 
   bool process();
@@ -112,9 +117,10 @@ private:
   // These return false if the command has to wait.
   bool dispatch(arguments args);
   bool perform(const gateway_command& command, arguments args);
+  bool perform_replicated(const gateway_command& command, arguments args);
   bool submit(arguments args, const gateway_command& command);
-  bool watch(arguments keys);
-  bool exec();
+  bool watch(const gateway_command& command, arguments keys);
+  bool exec(const gateway_command& command);
   bool wait_for_session();
 
   std::optional<std::string> denial_of(const gateway_command& command) const;
@@ -129,7 +135,11 @@ private:
   void perform_locally(const gateway_command& command, arguments args, resp::writer out);
 
   ticket next_ticket() const { return {client_.id, next_ticket_}; }
-  void begin_pending(kind reply_kind, bool as_read);
+  void begin_pending(kind reply_kind, bool as_read, const gateway_command& command);
+  void count_answered(const pending_reply& answered);
+  std::string settings_reply(arguments patterns, int version, schema::Reply::Reader of_machine);
+  std::string settings_reply(const pending_reply& awaited, schema::Reply::Reader of_machine);
+  static message<schema::Reply> error_reply(std::string_view text);
   pending_reply* find_unanswered(uint64_t ticket);
   void write_reply(pending_reply& awaited, schema::Reply::Reader reply);
   void end_pending(pending_reply& awaited, std::string bytes);
@@ -144,13 +154,16 @@ private:
 
   client_state client_;
   gateway_services& services_;
+  command_statistics& statistics_ = services_.statistics();
   resp::parser parser_;
   std::string backlog_; // input that arrived while a parsed command was waiting
   transaction transaction_;
   std::string output_;
 
-  std::deque<pending_reply> pending_; // with consecutive tickets
-  size_t held_bytes_ = 0;             // of complete replies that wait for earlier ones
+  std::deque<pending_reply> pending_;                             // with consecutive tickets
+  size_t held_bytes_ = 0;                                         // of complete replies that wait for earlier ones
+  argument_queue arguments_;                                      // of the commands in `pending_`
+  std::map<uint64_t, std::vector<std::string>> setting_patterns_; // of each unanswered CONFIG GET, by ticket
   size_t pending_limit_ = initial_pending;
   size_t reply_bytes_ = pending_limit_bytes / initial_pending; // moving average of the reply size
   size_t last_reply_bytes_ = 0;

@@ -55,17 +55,20 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
               .seed = environment_->random()},
              events_},
     warnings_{[this](const std::string& line) { environment_->log().warn("gateway {}", line); }} {
+  statistics_.slow.threshold = options_.slowlog_threshold;
   sockets_->events(this);
 }
 
 gateway::behavior_type gateway::make_behavior() {
   install_error_handlers(*this, environment_);
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
-  started_ = clock().now();
+  started_ = event_time_ = rate_sample_.first = clock().now();
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
-    [this](status_atom) { return status(); },
+    [this](status_atom) { return role_status("gateway", entries()); },
+    [this](const message<schema::Health>& health) { on_health(health); },
+    [this](const message<schema::NodeStatus>& status) { on_node_status(status); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
     [this](const message<schema::CommandReplies>& replies) { on_command_replies(replies); },
     [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
@@ -80,39 +83,6 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
   sockets_->end_turn_soon();
   context(nullptr);
   return result;
-}
-
-void gateway::on_exit_message(const caf::exit_msg& exit_message) {
-  if (exit_message.source != address()) // See `install_error_handlers`.
-    return events_.ignored("exit message", "another actor sent it");
-  if (exit_message.reason != caf::exit_reason::normal)
-    return quit(exit_message.reason);
-  events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
-  shutdown_deadline_ = clock().now() + shutdown_timeout;
-  for (auto& [id, client] : clients_)
-    sockets_->read(id, false);
-  exit_if_drained();
-}
-
-void gateway::exit_if_drained() {
-  if (!shutdown_deadline_)
-    return;
-  auto late = clock().now() >= *shutdown_deadline_;
-  if (late)
-    session_.end(*this);
-  auto has_all = [this](auto& entry) { return entry.second.state.output().empty() && sockets_->unsent_bytes(entry.first) == 0; };
-  if (late || (session_.idle() && std::all_of(clients_.begin(), clients_.end(), has_all)))
-    quit(caf::exit_reason::user_shutdown);
-}
-
-void gateway::on_exit() {
-  for (auto id : dirty_) // Send the last replies before the sockets close.
-    if (auto found = clients_.find(id); found != clients_.end())
-      send_output(id, found->second.state);
-  warnings_.flush(clock().now() + log_throttle::interval);
-  sockets_->stop();
-  clients_.clear();
-  replicas_.clear();
 }
 
 // -- sockets --------------------------------------------------------------------
@@ -160,7 +130,9 @@ void gateway::on_bytes(uint64_t id, std::string_view bytes) {
   auto found = clients_.find(id);
   if (found == clients_.end())
     return events_.ignored("input", "the client is disconnected", {{"client", id}});
-  found->second.state.receive(bytes, clock().now());
+  input_bytes_ += bytes.size();
+  event_time_ = clock().now();
+  found->second.state.receive(bytes, event_time_);
   mark_dirty(found->second, id);
 }
 
@@ -226,6 +198,8 @@ void gateway::mark_dirty(client_entry& entry, uint64_t id) {
 }
 
 void gateway::on_turn_end() {
+  if (!dirty_.empty())
+    event_time_ = clock().now();
   // The loop uses an index, because serving one client may add others to `dirty_`.
   for (size_t i = 0; i < dirty_.size(); ++i)
     serve(dirty_[i]);
@@ -243,6 +217,8 @@ void gateway::serve(uint64_t id) {
   if (client.ended)
     return sockets_->close(id);
   client.dirty = false;
+  if (client.is_finishing)
+    return;
   do { // Sending the output may unblock further commands, which produce more output.
     if (!send_output(id, client.state) || client.state.finished())
       return;
@@ -254,15 +230,21 @@ void gateway::serve(uint64_t id) {
     sockets_->read(id, !shutdown_deadline_ && !client.state.closing() && !client.state.blocked());
 }
 
-/// Passes the output to the socket, and closes a finished connection. Returns false if it was closed, which destroys `state`.
+/// Passes the output to the socket, and closes a finished connection. Returns false in that case, because `state` may be
+/// destroyed.
 bool gateway::send_output(uint64_t id, connection& state) {
-  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes))
+  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes)) {
+    output_bytes_ += state.output().size();
     sockets_->send(id, state.output());
+  }
   if (!clients_.contains(id))
     return false; // A failed send closes the connection.
   if (!state.finished() || !state.output().empty() || sockets_->unsent_bytes(id) != 0)
     return true;
-  sockets_->close(id);
+  if (!shutdown_deadline_)
+    sockets_->close(id);
+  else if (!std::exchange(clients_.at(id).is_finishing, true))
+    sockets_->finish(id);
   return false;
 }
 
@@ -292,7 +274,7 @@ void gateway::report_delayed(uint64_t client_id, const char* reason) {
 // -- commands -------------------------------------------------------------------
 
 bool gateway::submit(ticket origin, arguments command) {
-  return flush_when_full(session_.submit(origin, clock().now(), [&](auto& to) { to.command(command); }));
+  return flush_when_full(session_.submit(origin, event_time_, [&](auto& to) { to.command(command); }));
 }
 
 bool gateway::submit_transaction(ticket origin, const transaction& whole) {
@@ -300,17 +282,16 @@ bool gateway::submit_transaction(ticket origin, const transaction& whole) {
   for (auto& command : whole.commands())
     if (!command.local())
       commands.push_back(command.args);
-  return flush_when_full(session_.submit(origin, clock().now(), [&](auto& to) { to.transaction(whole.watched(), commands); }));
+  return flush_when_full(session_.submit(origin, event_time_, [&](auto& to) { to.transaction(whole.watched(), commands); }));
 }
 
 bool gateway::submit_read(ticket origin, arguments command) {
-  return flush_when_full(session_.read(origin, clock().now(), [&](auto& to) { to.command(command); }));
+  return flush_when_full(session_.read(origin, event_time_, [&](auto& to) { to.command(command); }));
 }
 
 bool gateway::submit_versions(ticket origin, arguments keys, bool decided) {
-  auto now = clock().now();
   auto pack = [&](auto& to) { to.versions(keys); };
-  return flush_when_full(decided ? session_.submit(origin, now, pack) : session_.read_alone(origin, now, pack));
+  return flush_when_full(decided ? session_.submit(origin, event_time_, pack) : session_.read_alone(origin, event_time_, pack));
 }
 
 bool gateway::may_log_read(size_t bytes) {
@@ -339,6 +320,7 @@ void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
 }
 
 void gateway::fail(ticket origin, session_failure failure, std::string_view why) {
+  event_time_ = clock().now();
   if (auto found = clients_.find(origin.connection); found != clients_.end()) {
     auto error = error_of(failure, why);
     report_refused(origin.connection, error.c_str());
@@ -390,12 +372,12 @@ void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
 
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
-  auto now = clock().now();
+  auto now = event_time_ = clock().now();
   auto timed_out = session_.timed_out();
   session_.on_tick(now, *this);
   check_replica(now, session_.timed_out() > timed_out);
   probe_majority(now, session_.timed_out() > timed_out);
-  poll_replica_status(now);
+  measure_rate(now);
   logged_read_bytes_ -= std::min(logged_read_bytes_, logged_read_bytes_per_tick);
   give_up_waiting(now);
   close_inactive(now);

@@ -26,9 +26,12 @@ namespace synod {
 /// next replica if the current one reports that it is lagging, or answers nothing for `request_timeout` while commands time out.
 /// After leaving the local replica it avoids that replica for twice `request_timeout`. Repeated failures double this backoff, up
 /// to ten times `request_timeout`.
+/// The gateway also leaves a replica that its node reports as unusable. It leaves the replica of another node that is about to
+/// stop when the commands in flight are answered, so that none has an unknown outcome.
 ///
-/// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers the commands in flight, and
-/// exits. Commands without a reply after `shutdown_timeout` get an error. Any other reason stops the gateway immediately.
+/// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers every command that it has read,
+/// and exits. Commands without a reply after `shutdown_timeout` get an error. Clients that have received everything have
+/// `linger_time` to close their side (`sockets::finish`). Any other reason stops the gateway immediately.
 ///
 /// Bounds:
 /// - Connections above `max_clients` are refused. Each `connection` has bounds of its own.
@@ -39,6 +42,7 @@ namespace synod {
 ///   client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client with the most unread bytes
 ///   is disconnected.
 /// - Users without the right to write together put about `logged_read_bytes_per_tick` into the log. Further commands wait.
+/// - INFO waits for a status of the node, which the gateway requests at most once per `min_status_interval`.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 ///   Only clients with a login count against `max_clients`, so that strangers cannot lock others out. The sockets limit them.
 class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
@@ -58,9 +62,12 @@ public:
     std::shared_ptr<const state_machine> machine; ///< only describes its commands; holds no data
     std::vector<setting> settings;                ///< for CONFIG
     std::shared_ptr<const cluster> config{};      ///< for node names in the log; may be null
+    std::chrono::milliseconds slowlog_threshold{10};
   };
 
-  static constexpr std::chrono::seconds shutdown_timeout{1};
+  static constexpr std::chrono::seconds shutdown_timeout{3};
+  static constexpr std::chrono::milliseconds linger_time{300};
+  static constexpr std::chrono::milliseconds min_status_interval{5};
   static constexpr std::chrono::seconds login_timeout{30};
   static constexpr size_t logged_read_bytes_per_tick = 128u << 10; ///< there are ten ticks in a second
 
@@ -87,6 +94,8 @@ private:
     bool is_admitted = false;                // counted in admitted_
     bool dirty = false;                      // is in dirty_
     bool ended = false;                      // to be closed at the end of the turn
+    bool is_finishing = false;               // has all its replies, during the shutdown
+    uint64_t awaited_status = 0;             // the value of statuses_received_ for which its INFO waits, or 0
     size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
     size_t unread_bytes = 0;                 // counted in unread_bytes_
     std::optional<time_point> waits_since{}; // the first tick that saw a command wait for a full session
@@ -112,11 +121,14 @@ private:
   bool may_log_read(size_t bytes) override;
   void report_denied(denial why, std::string_view user, const std::string& client) override;
   const gateway_commands& commands() const override { return commands_; }
-  time_point now() const override { return clock().now(); }
+  command_statistics& statistics() override { return statistics_; }
+  time_point now() const override { return event_time_; }
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
   void warn(std::string_view warning, const std::string& client) override;
   void report_refused(uint64_t client_id, const char* reason) override;
   void report_delayed(uint64_t client_id, const char* reason) override;
+  bool await_status(uint64_t client_id) override;
+  bool status_lacks_majority() const override;
   std::string info(arguments sections) const override;
   const std::vector<setting>& settings() const override { return options_.settings; }
   std::vector<client_view> clients() const override;
@@ -139,7 +151,7 @@ private:
   void serve(uint64_t id);
   bool send_output(uint64_t id, connection& state);
   bool flush_when_full(bool accepted);
-  void flush() { replicas_.flush(*this, session_); }
+  void flush();
   /// Returns the backoff for the local replica. The first pause is long enough to try two other replicas.
   backoff make_local_backoff() const { return {2 * options_.request_timeout, 10 * options_.request_timeout}; }
   std::string name_of_node(node_id id) const { return name_or_id(id, options_.config.get()); }
@@ -150,14 +162,19 @@ private:
   void check_replica(time_point now, bool timed_out);
   static constexpr uint64_t probe_number = UINT64_MAX; // The session uses no such number for a query.
   void probe_majority(time_point now, bool timed_out);
-  void poll_replica_status(time_point now);
+  void on_health(const message<schema::Health>& health);
+  bool avoids(node_id replica) const;
+  bool has_better_replica() const;
+  void on_node_status(const message<schema::NodeStatus>& status);
+  void request_status();
+  void measure_rate(time_point now);
   void note_reply(bool to_probe = false);
   void give_up_waiting(time_point now);
   void close_inactive(time_point now);
   void limit_unread();
   void renew_users();
   bool has_space_for(const std::string& client);
-  message<schema::RoleStatus> status() const;
+  status_entries entries() const;
 
   environment_ptr environment_;
   event_reporter events_{*environment_, "gateway"};
@@ -178,17 +195,31 @@ private:
   time_point last_reply_{};                    // from any replica, also to a probe
   std::optional<time_point> unanswered_since_; // start of the silence in which a command timed out; reset by any reply
   time_point probed_{};                        // when the last probe was sent
-  time_point status_requested_{};              // when the replica's status was last requested
-  std::string leader_ = "-";                   // name of the active leader's node, for INFO
-  int64_t slots_behind_ = 0;
-  backoff local_backoff_;   // until the local replica may be used again
-  backoff lagging_backoff_; // limits how often the gateway leaves a lagging replica
+  message<schema::Health> health_;             // the node's latest report; null before the first one
+  bool waits_to_leave_ = false;                // the current replica is about to stop, so it gets no further commands
+  backoff local_backoff_;                      // until the local replica may be used again
+  backoff lagging_backoff_;                    // limits how often the gateway leaves a lagging replica
   client_session session_;
 
   log_throttle warnings_;
 
+  node_actor node_;
+  message<schema::NodeStatus> node_status_; // for INFO; null before the first one
+  uint64_t statuses_requested_ = 0;
+  uint64_t statuses_received_ = 0;
+  time_point next_status_{};
+  std::vector<uint64_t> status_waiters_; // clients
+
+  time_point event_time_{}; // saves reading the clock for each command
   time_point started_{};
   std::optional<time_point> shutdown_deadline_; // set during an orderly shutdown
+  bool is_out_of_time_ = false;                 // that deadline has passed, so all further commands are refused
+  std::optional<time_point> lingers_until_;
+  command_statistics statistics_;
+  uint64_t input_bytes_ = 0;
+  uint64_t output_bytes_ = 0;
+  uint64_t commands_per_second_ = 0;
+  std::pair<time_point, uint64_t> rate_sample_; // when the rate was last measured, and the commands until then
   uint64_t connections_ = 0;
   uint64_t refused_ = 0;
   std::array<uint64_t, 3> denials_{}; // by `denial`

@@ -28,22 +28,28 @@ std::vector<gateway_command> combined(std::span<const gateway_command> own, std:
     if (row.how == gateway_command::kind::info && !of_machine.find(row.spec.name))
       row.how = gateway_command::kind::local;
   for (auto& spec : machine_commands)
-    rows.push_back({spec});
+    if (std::string_view{spec.name}.find('|') == std::string_view::npos)
+      rows.push_back({spec});
   return rows;
 }
 
-std::vector<gateway_command> subcommands_of(std::span<const gateway_command> commands) {
+std::vector<gateway_command> subcommands_of(std::span<const gateway_command> commands,
+                                            std::span<const command_spec> machine_commands) {
+  const command_table<> of_machine{machine_commands};
   std::vector<gateway_command> rows;
   for (auto& command : commands)
     if (command.subcommands)
       std::ranges::copy(command.subcommands(), std::back_inserter(rows));
+  for (auto& row : rows)
+    if (!of_machine.find(row.spec.name))
+      row.replicated_form = nullptr;
   return rows;
 }
 
 } // namespace
 
 gateway_commands::gateway_commands(std::span<const gateway_command> own, std::span<const command_spec> machine_commands)
-  : commands_{combined(own, machine_commands)}, subcommands_{subcommands_of(own)} {}
+  : commands_{combined(own, machine_commands)}, subcommands_{subcommands_of(own, machine_commands)} {}
 
 const gateway_command* gateway_commands::find(std::string_view name) const {
   auto* command = commands_.find(name);

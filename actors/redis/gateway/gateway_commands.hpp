@@ -23,6 +23,7 @@ struct gateway_command {
     local,     ///< answered by the gateway; queued after MULTI
     immediate, ///< answered by the gateway; never queued, even after MULTI
     info,      ///< answered by both, if the state machine has a command of this name; otherwise `local`
+    settings,  ///< CONFIG GET of settings of the gateway and of the state machine
     watch,     ///< the connection asks the replica for versions
     exec,      ///< the connection submits the queued commands
   };
@@ -36,16 +37,22 @@ struct gateway_command {
   /// Returns the subcommands, which have full names such as "client|id". Null for a command without subcommands.
   std::span<const gateway_command> (*subcommands)() = nullptr;
   requirement needs = requirement::login;
+  /// For a subcommand of which the state machine may perform a part. Returns the state machine's command if the arguments need
+  /// it, or null. That command has the subcommand's full name, and gets the arguments after the subcommand.
+  const gateway_command* (*replicated_form)(arguments args) = nullptr;
 
   bool is_permitted(const user_rights& rights) const {
+    if (needs == requirement::admin)
+      return rights.admin;
     if (how == kind::machine || how == kind::watch)
       return spec.access == command_spec::write ? rights.write : rights.read;
-    return needs != requirement::admin || rights.admin;
+    return true;
   }
 };
 
 /// The commands of the gateway and of the state machine, with Redis's subcommands and errors. The gateway's command wins if both
-/// have the same name. Names are not copied and must outlive this object.
+/// have the same name. Clients reach a command of the state machine with "|" in its name only through `replicated_form`. Names
+/// are not copied and must outlive this object.
 class gateway_commands {
 public:
   using table = command_table<gateway_command>;

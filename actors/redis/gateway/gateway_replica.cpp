@@ -1,15 +1,26 @@
 // How a gateway chooses its replica and detects the loss of a majority.
 #include "synod/actors/redis/gateway/gateway.hpp"
 
-#include "synod/messages/status.hpp"
-
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
 
 namespace synod {
 
+namespace {
+
+bool lists(capnp::List<uint32_t>::Reader nodes, node_id wanted) {
+  for (auto node : nodes)
+    if (node == wanted)
+      return true;
+  return false;
+}
+
+} // namespace
+
 void gateway::on_peer(const peer& change) {
+  if (change.role == "node" && change.node == options_.node)
+    node_ = caf::actor_cast<node_actor>(change.handle);
   if (change.role != "replica")
     return; // The node announces every role.
   if (change.node == options_.node)
@@ -25,15 +36,18 @@ void gateway::lose_replica(const char* why) {
   events_.changed("without a replica", why, {{"replica", node_ref{replicas_.node()}}});
   environment_->log().warn("gateway stopped using a replica: {}; opening a new session; replica={}", why,
                            name_of_node(replicas_.node()));
+  waits_to_leave_ = false;
   session_.lose_replica(*this);
 }
 
 /// Chooses the local replica if it is connected and its backoff has expired, otherwise the next replica by node id.
 void gateway::choose_replica(time_point now) {
   auto previous = replicas_.node();
-  auto prefers_local = local_backoff_.due(now) && replicas_.has_local();
+  auto prefers_local = local_backoff_.due(now) && replicas_.has_local() && !avoids(options_.node);
   if (!replicas_.choose(prefers_local))
     return events_.delayed("commands", "no replica is connected");
+  while (has_better_replica())
+    replicas_.choose(false);
   if (replicas_.node() != previous)
     environment_->log().info("gateway now uses the replica of {}",
                              replicas_.is_local() ? "this node" : "node " + name_of_node(replicas_.node()));
@@ -46,7 +60,8 @@ void gateway::choose_replica(time_point now) {
 /// Switches replicas if the current one does not answer, or if the local one has become available.
 void gateway::check_replica(time_point now, bool timed_out) {
   auto silent = (timed_out || !has_majority()) && now - answered_ >= options_.request_timeout && replicas_.size() > 1;
-  auto to_local = !replicas_.is_local() && local_backoff_.due(now) && replicas_.has_local() && session_.idle();
+  auto to_local =
+    !replicas_.is_local() && local_backoff_.due(now) && replicas_.has_local() && !avoids(options_.node) && session_.idle();
   if (!replicas_.current() || (!silent && !to_local))
     return;
   leave_replica(silent ? "the replica did not answer within request-timeout" : "the local replica is available", now);
@@ -55,14 +70,15 @@ void gateway::check_replica(time_point now, bool timed_out) {
 /// A majority counts as lost only after a silence that is longer than an election.
 bool gateway::has_majority() const {
   constexpr std::chrono::milliseconds shortest{5000};
-  return !unanswered_since_ || clock().now() - *unanswered_since_ < std::max(options_.request_timeout, shortest);
+  return !is_out_of_time_
+         && (!unanswered_since_ || clock().now() - *unanswered_since_ < std::max(options_.request_timeout, shortest));
 }
 
 void gateway::note_reply(bool to_probe) {
-  last_reply_ = clock().now();
+  last_reply_ = event_time_ = clock().now();
   if (!to_probe)
     answered_ = last_reply_;
-  if (!has_majority())
+  if (!has_majority() && !is_out_of_time_)
     environment_->log().info("gateway accepts commands again: a majority answers");
   if (unanswered_since_)
     events_.changed("in contact with a majority", "a replica answered");
@@ -90,25 +106,30 @@ void gateway::probe_majority(time_point now, bool timed_out) {
   send(replicas_.current(), probe.finish());
 }
 
-/// Requests the replica's status every second, because INFO must reply without waiting for a replica.
-void gateway::poll_replica_status(time_point now) {
-  constexpr std::chrono::seconds interval{1};
-  if (!replicas_.current() || now - status_requested_ < interval)
+bool gateway::avoids(node_id replica) const {
+  return health_ && (lists(health_->getUnusableReplicas(), replica) || lists(health_->getStoppingReplicas(), replica));
+}
+
+/// Returns whether the current replica should be left for another one.
+bool gateway::has_better_replica() const {
+  return replicas_.current() && avoids(replicas_.node()) && replicas_.any([this](node_id other) { return !avoids(other); });
+}
+
+/// Without this report, commands would wait for request-timeout at a quarantined or frozen replica.
+void gateway::on_health(const message<schema::Health>& health) {
+  health_ = health;
+  if (has_better_replica() && lists(health->getUnusableReplicas(), replicas_.node()))
+    leave_replica("the replica is quarantined or does not answer", clock().now());
+  waits_to_leave_ = has_better_replica();
+  flush();
+}
+
+void gateway::flush() {
+  if (waits_to_leave_ && session_.in_flight() > 0)
     return;
-  status_requested_ = now;
-  request(replicas_.current(), interval, status_atom_v)
-    .then(
-      [this, asked = replicas_.node()](const message<schema::RoleStatus>& status) {
-        leader_ = text_in(*status, "active leader");
-        slots_behind_ = number_in(*status, "missing slots");
-        // Otherwise reads would wait for request-timeout, because such a replica ignores them.
-        if (text_in(*status, "quarantined") == "yes" && replicas_.current() && replicas_.node() == asked
-            && replicas_.size() > 1) {
-          leave_replica("the replica is quarantined", clock().now());
-          flush();
-        }
-      },
-      [this](const caf::error&) { events_.ignored("failed status request", "the request is repeated every second"); });
+  if (waits_to_leave_)
+    leave_replica("the node of the replica is about to stop", clock().now());
+  replicas_.flush(*this, session_);
 }
 
 /// Switches to another replica. Leaving the local replica starts its backoff.

@@ -33,6 +33,7 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
                  {"save", ""},
                  {"timeout", std::to_string(idle_timeout.count() / 1000)}},
     .config = context.self.config,
+    .slowlog_threshold = given.duration("slowlog-threshold"),
   };
 }
 
@@ -76,6 +77,7 @@ role_definition gateway_role() {
            {"unread-timeout", kind::duration, "60s",
             "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
            {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
+           {"slowlog-threshold", kind::duration, "10ms", "a command that takes at least this time gets an entry in SLOWLOG"},
            {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
           spawn_gateway<gateway>,
           check_gateway_limits};

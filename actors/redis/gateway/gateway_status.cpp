@@ -4,56 +4,207 @@
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/messages/versions.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+
 namespace synod {
 
-std::string gateway::info(arguments sections) const {
-  std::string text;
-  auto begin = [&](std::string_view name, std::string_view title) {
-    auto wanted = redis::wants_section(sections, name);
+namespace {
+
+/// Builds the text of INFO.
+class info_text {
+public:
+  info_text(arguments sections, status_entries own) : sections_{sections}, own_{std::move(own)} {}
+
+  /// Starts a section and returns true, if the client has asked for it.
+  bool begin(std::string_view title, bool is_default = true) {
+    auto wanted = (is_default ? redis::wants_section : redis::wants_extra_section)(sections_, lower_case(title));
     if (wanted)
-      text.append(text.empty() ? "" : "\r\n").append("# ").append(title).append("\r\n");
+      text_.append(text_.empty() ? "" : "\r\n").append("# ").append(title).append("\r\n");
     return wanted;
-  };
-  auto line = [&](std::string_view name, const std::string& value) {
-    text.append(name).append(":").append(value).append("\r\n");
-  };
-  if (begin("server", "Server")) {
-    auto uptime = std::chrono::duration_cast<std::chrono::seconds>(clock().now() - started_);
-    line("redis_version", "7.0.15");
-    line("synod_version", release_version);
-    line("redis_mode", "standalone");
-    line("synod_node", options_.node_name);
-    line("tcp_port", std::to_string(sockets_->port()));
-    line("uptime_in_seconds", std::to_string(uptime.count()));
   }
-  if (begin("clients", "Clients")) {
-    line("connected_clients", std::to_string(clients_.size()));
-    line("maxclients", std::to_string(options_.max_clients));
-    line("unread_reply_bytes", std::to_string(unread_bytes_));
-    line("blocked_clients", "0"); // No command blocks.
+
+  void line(std::string_view name, const auto& value) {
+    auto added = fmt::format("{}:{}", name, value);
+    std::replace_if(
+      added.begin(), added.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
+    text_.append(added).append("\r\n");
   }
-  if (begin("persistence", "Persistence"))
-    line("loading", "0");
-  if (begin("stats", "Stats")) {
-    line("total_connections_received", std::to_string(connections_));
-    line("rejected_connections", std::to_string(refused_));
-    line("total_commands_processed", std::to_string(session_.submitted()));
-    line("commands_timed_out", std::to_string(session_.timed_out()));
-    line("acl_access_denied_auth", std::to_string(denials_[static_cast<size_t>(denial::wrong_password)]));
-    line("acl_access_denied_cmd", std::to_string(denials_[static_cast<size_t>(denial::no_permission)]));
-    line("synod_denied_without_login", std::to_string(denials_[static_cast<size_t>(denial::no_login)]));
+
+  /// Adds a number of the gateway's status under its name in Redis.
+  void entry(std::string_view name, std::string_view own_name) {
+    for (auto& each : own_.all())
+      if (each.name == own_name)
+        line(name, std::get<int64_t>(each.value));
   }
-  if (begin("replication", "Replication")) {
-    line("role", "master");
-    line("connected_slaves", "0");
-    auto is_known = has_majority() && leader_ != "-"; // False until the replica knows a leader.
-    line("synod_majority", is_known ? "yes" : "no");
-    line("synod_leader", is_known ? leader_ : "-");
-    if (is_known)
-      line("synod_slots_behind", std::to_string(slots_behind_));
-  }
-  return text;
+
+  std::string take() { return std::move(text_); }
+
+private:
+  arguments sections_;
+  status_entries own_;
+  std::string text_;
+};
+
+void add_replication(info_text& to, schema::Health::Reader health) {
+  auto has_leader = health.getHasMajority() && health.getLeader().size() > 0;
+  to.line("role", "master");
+  to.line("connected_slaves", 0);
+  to.line("synod_majority", health.getHasMajority() ? "yes" : "no");
+  to.line("synod_leader", has_leader ? health.getLeader().cStr() : "-");
+  if (has_leader)
+    to.line("synod_slots_behind", health.getMissingSlots());
+  to.line("synod_ready", health.getHasMajority() && health.getNoReads().size() == 0 ? "yes" : "no");
+  to.line("synod_failures_tolerated", health.getFailuresTolerated());
 }
+
+void add_machine_counters(info_text& to, schema::NodeStatus::Reader status) {
+  for (auto role : status.getRoles())
+    for (auto entry : role.getMachine().getEntries())
+      if (entry.getKind() == schema::Entry::Kind::COUNTER)
+        to.line(snake_case(entry.getName().cStr()), value_text(entry));
+}
+
+void add_command_statistics(info_text& to, const command_statistics& statistics) {
+  std::map<std::string, command_statistics::usage> by_name; // CONFIG has a local and a replicated form.
+  for (auto& [command, usage] : statistics.by_command) {
+    by_name[command->spec.name].calls += usage.calls;
+    by_name[command->spec.name].time += usage.time;
+  }
+  for (auto& [name, usage] : by_name) {
+    auto us = usage.time / std::chrono::microseconds{1};
+    to.line("cmdstat_" + name, fmt::format("calls={},usec={},usec_per_call={:.2f}", usage.calls, us,
+                                           static_cast<double>(us) / static_cast<double>(usage.calls)));
+  }
+}
+
+void add_all_entries(info_text& to, schema::NodeStatus::Reader status) {
+  for (auto part : parts_of(status))
+    for (auto entry : part.getEntries())
+      to.line(snake_case(fmt::format("synod {} {}", part.getRole().cStr(), entry.getName().cStr())), value_text(entry));
+}
+
+std::string seconds_text(std::chrono::microseconds time) {
+  return fmt::format("{}.{:06}", time.count() / 1'000'000, time.count() % 1'000'000);
+}
+
+} // namespace
+
+// -- INFO -----------------------------------------------------------------------
+
+/// A status that is already in flight may be older than the command, so the client waits for the next one. All waiting clients
+/// share one request.
+bool gateway::await_status(uint64_t client_id) {
+  if (shutdown_deadline_) // A slow role must not delay the commands after INFO beyond the deadline.
+    return true;
+  auto& awaited = clients_.at(client_id).awaited_status;
+  if (awaited == 0 && node_) {
+    awaited = statuses_requested_ + 1;
+    status_waiters_.push_back(client_id);
+    request_status();
+  }
+  if (statuses_received_ < awaited)
+    return false;
+  awaited = 0;
+  return true;
+}
+
+void gateway::request_status() {
+  if (statuses_requested_ > statuses_received_ || status_waiters_.empty())
+    return;
+  ++statuses_requested_;
+  auto now = clock().now();
+  auto pause = std::max(next_status_ - now, time_point::duration{0});
+  next_status_ = now + pause + min_status_interval;
+  pause.count() > 0 ? delayed_send(node_, pause, status_atom_v) : send(node_, status_atom_v);
+}
+
+void gateway::on_node_status(const message<schema::NodeStatus>& status) {
+  if (statuses_received_ == statuses_requested_)
+    return events_.ignored("NodeStatus", "it was not requested");
+  node_status_ = status;
+  ++statuses_received_;
+  std::erase_if(status_waiters_, [this](uint64_t id) {
+    auto found = clients_.find(id);
+    if (found != clients_.end())
+      mark_dirty(found->second, id);
+    return found == clients_.end() || found->second.awaited_status <= statuses_received_;
+  });
+  request_status();
+}
+
+bool gateway::status_lacks_majority() const {
+  constexpr uint64_t connected_after_ms = 5000; // After a start, the read is worth waiting for.
+  return node_status_ && node_status_->getUptimeMs() >= connected_after_ms && !node_status_->getHealth().getHasMajority();
+}
+
+std::string gateway::info(arguments sections) const {
+  info_text text{sections, entries()};
+  auto node = node_status_ ? *node_status_ : schema::NodeStatus::Reader{};
+  auto usage = environment_->usage();
+  if (text.begin("Server")) {
+    auto uptime = clock().now() - started_;
+    text.line("redis_version", "7.0.15");
+    text.line("synod_version", release_version);
+    text.line("redis_mode", "standalone");
+    text.line("synod_node", options_.node_name);
+    text.line("os", "Linux");
+    text.line("process_id", usage.id);
+    text.entry("tcp_port", "port");
+    text.line("uptime_in_seconds", uptime / std::chrono::seconds{1});
+    text.line("uptime_in_days", uptime / std::chrono::days{1});
+  }
+  if (text.begin("Clients")) {
+    text.entry("connected_clients", "clients");
+    text.entry("maxclients", "clients limit");
+    text.entry("unread_reply_bytes", "unread reply bytes");
+    text.line("blocked_clients", 0); // No command blocks.
+  }
+  if (text.begin("Persistence")) // Tools wait while one of these is set. Synod's snapshots need no waiting.
+    for (auto* name : {"loading", "rdb_bgsave_in_progress", "aof_rewrite_in_progress"})
+      text.line(name, 0);
+  if (text.begin("Stats")) {
+    text.entry("total_connections_received", "connections");
+    text.entry("rejected_connections", "refused connections");
+    text.entry("total_commands_processed", "commands");
+    text.line("instantaneous_ops_per_sec", commands_per_second_);
+    text.entry("total_net_input_bytes", "received bytes");
+    text.entry("total_net_output_bytes", "sent bytes");
+    text.entry("commands_timed_out", "commands timed out");
+    text.entry("acl_access_denied_auth", "failed logins");
+    text.entry("acl_access_denied_cmd", "commands without permission");
+    text.entry("synod_denied_without_login", "commands without login");
+    text.line("evicted_keys", 0); // A full store evicts nothing.
+    add_machine_counters(text, node);
+  }
+  if (text.begin("Replication"))
+    add_replication(text, node.getHealth());
+  if (text.begin("CPU")) {
+    text.line("used_cpu_sys", seconds_text(usage.system_time));
+    text.line("used_cpu_user", seconds_text(usage.user_time));
+  }
+  if (text.begin("Commandstats", false))
+    add_command_statistics(text, statistics_);
+  if (text.begin("Synod", false))
+    add_all_entries(text, node);
+  if (text.begin("Memory")) { // The last section, because the state machine has more lines for it.
+    text.line("used_memory_rss", usage.resident_bytes);
+    text.line("used_memory_peak", usage.peak_resident_bytes);
+  }
+  return text.take();
+}
+
+void gateway::measure_rate(time_point now) {
+  auto& [since, commands] = rate_sample_;
+  auto passed_ms = static_cast<uint64_t>((now - since) / std::chrono::milliseconds{1});
+  if (passed_ms < 1000)
+    return;
+  commands_per_second_ = (session_.submitted() - commands) * 1000 / passed_ms;
+  rate_sample_ = {now, session_.submitted()};
+}
+
+// -- clients and status -----------------------------------------------------------
 
 std::vector<client_view> gateway::clients() const {
   std::vector<client_view> all;
@@ -73,16 +224,33 @@ void gateway::disconnect_client(uint64_t id) {
   mark_dirty(found->second, id);
 }
 
-message<schema::RoleStatus> gateway::status() const {
-  auto number = [](uint64_t value) { return static_cast<int64_t>(value); };
-  return role_status("gateway", {{"port", number(sockets_->port())},
-                                 {"clients", number(clients_.size())},
-                                 {"commands", number(session_.submitted())},
-                                 {"commands timed out", number(session_.timed_out())},
-                                 {"commands waiting", number(session_.waiting())},
-                                 {"bytes in flight", number(session_.bytes_at_replica())},
-                                 {"unread reply bytes", number(unread_bytes_)},
-                                 {"session", number(session_.session())}});
+status_entries gateway::entries() const {
+  auto denied = [this](denial why) { return denials_[static_cast<size_t>(why)]; };
+  status_entries all;
+  all.gauge("port", sockets_->port(), "The port for Redis clients")
+    .gauge("clients", clients_.size(), "Connected clients")
+    .gauge("clients limit", options_.max_clients, "Limit for clients that have logged in (max-clients)")
+    .counter("connections", connections_, "Accepted connections")
+    .counter("refused connections", refused_, "Connections that were refused because of max-clients")
+    .counter("commands", session_.submitted(), "Commands and transactions that were passed to a replica")
+    .counter("commands timed out", session_.timed_out(), "Commands without a reply within request-timeout")
+    .gauge("commands waiting", session_.waiting(), "Commands that wait for a decision")
+    .histogram("read duration", statistics_.reads, "Time from the start of a read to its reply")
+    .histogram("write duration", statistics_.writes, "Time from the start of a write or transaction to its reply")
+    .gauge("bytes in flight", in_bytes(session_.bytes_at_replica()), "Writes that were sent and have no reply")
+    .gauge("outstanding bytes", in_bytes(std::max(outstanding_bytes(), read_bytes())),
+           "Writes or reads without a reply, whichever are more")
+    .gauge("outstanding limit bytes", in_bytes(options_.outstanding_limit_bytes), "Above it, commands wait (outstanding-limit)")
+    .gauge("unread reply bytes", in_bytes(unread_bytes_), "Replies that clients have not read")
+    .gauge("unread reply limit bytes", in_bytes(options_.unread_limit_bytes), "Above it, clients are disconnected (unread-limit)")
+    .counter("error replies", statistics_.error_replies, "Commands that were refused or have failed, for example with OOM")
+    .counter("received bytes", in_bytes(input_bytes_), "Input from clients")
+    .counter("sent bytes", in_bytes(output_bytes_), "Output to clients")
+    .counter("failed logins", denied(denial::wrong_password), "Logins with a wrong user name or password")
+    .counter("commands without login", denied(denial::no_login), "Commands that were refused before a login")
+    .counter("commands without permission", denied(denial::no_permission), "Commands that were refused for lack of a right")
+    .gauge("session", session_.session(), "Id of the open session, or 0");
+  return all;
 }
 
 } // namespace synod

@@ -3,7 +3,6 @@
 #include "synod/actors/redis/protocol/redis_text.hpp"
 
 #include <algorithm>
-#include <map>
 
 namespace synod {
 
@@ -156,10 +155,6 @@ void reset(local_context& caller, arguments, resp::writer out) {
 
 // -- server ---------------------------------------------------------------------
 
-void info(local_context& caller, arguments args, resp::writer out) {
-  out.verbatim(caller.services.info(args.subspan(1)));
-}
-
 void time(local_context& caller, arguments, resp::writer out) {
   auto now = caller.services.wall_clock_us();
   out.array(2);
@@ -209,25 +204,6 @@ void command_count(local_context& caller, arguments, resp::writer out) {
   out.integer(static_cast<int64_t>(caller.services.commands().size()));
 }
 
-/// Replies with the settings whose names match one of the patterns. A setting that is named in full keeps the client's spelling.
-void config_get(local_context& caller, arguments args, resp::writer out) {
-  uint64_t pattern_bytes_left = 1u << 20; // Limits how long matching blocks other clients.
-  std::map<const setting*, std::string_view> matching;
-  for (auto word : args.subspan(2)) {
-    auto pattern = lower_case(word);
-    for (auto& setting : caller.services.settings())
-      if (redis::matches(pattern, setting.name, pattern_bytes_left))
-        matching.emplace(&setting, redis::equals_ignoring_case(word, setting.name) ? word : setting.name);
-  }
-  if (pattern_bytes_left == 0)
-    return out.error("ERR the patterns take too long to match");
-  out.map(matching.size());
-  for (auto& [which, name] : matching) {
-    out.bulk(name);
-    out.bulk(which->value);
-  }
-}
-
 std::span<const gateway_command> command_subcommands() {
   constexpr auto l = gateway_command::kind::local;
   constexpr auto r = command_spec::read;
@@ -235,16 +211,6 @@ std::span<const gateway_command> command_subcommands() {
     {{"command|count", 2, r}, l, command_count},
     {{"command|help", 2, r}, l, subcommand_help},
     {{"command|info", -2, r}, l, command_info},
-  };
-  return table;
-}
-
-std::span<const gateway_command> config_subcommands() {
-  constexpr auto l = gateway_command::kind::local;
-  constexpr auto r = command_spec::read;
-  static constexpr gateway_command table[] = {
-    {{"config|get", -3, r}, l, config_get, nullptr, gateway_command::requirement::admin},
-    {{"config|help", 2, r}, l, subcommand_help},
   };
   return table;
 }
@@ -288,8 +254,10 @@ std::span<const gateway_command> local_commands() {
     {{"reset", 1, r}, kind::immediate, reset, nullptr, no_login},
     {{"client", -2, r}, kind::local, nullptr, client_subcommands},
     {{"command", -1, r}, kind::local, all_commands, command_subcommands},
-    {{"info", -1, r}, kind::info, info},
+    {{"info", -1, r}, kind::info, info_command},
     {{"config", -2, r}, kind::local, nullptr, config_subcommands},
+    {{"slowlog", -2, r}, kind::local, nullptr, slowlog_subcommands},
+    {{"latency", -2, r}, kind::local, nullptr, latency_subcommands},
     {{"time", 1, r}, kind::local, time},
     {{"multi", 1, r}, kind::immediate, multi},
     {{"exec", 1, r}, kind::exec},
@@ -298,6 +266,10 @@ std::span<const gateway_command> local_commands() {
     {{"unwatch", 1, r}, kind::local, unwatch},
   };
   return table;
+}
+
+void info_command(local_context& caller, arguments args, resp::writer out) {
+  out.verbatim(caller.services.info(args.subspan(1)));
 }
 
 void subcommand_help(local_context& caller, arguments args, resp::writer out) {

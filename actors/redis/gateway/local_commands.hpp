@@ -19,7 +19,16 @@ struct local_context {
 /// Returns the gateway's own commands. WATCH and EXEC are listed too, although `connection` implements them.
 std::span<const gateway_command> local_commands();
 std::span<const gateway_command> client_subcommands();
+std::span<const gateway_command> config_subcommands();
+std::span<const gateway_command> slowlog_subcommands();
+std::span<const gateway_command> latency_subcommands();
 
+/// Writes the reply to CONFIG GET: the gateway's settings that match a pattern, and the names and values in `of_machine` if that
+/// reply is an array. Writes the error in `of_machine` if nothing else matches.
+void write_settings(gateway_services& services, arguments patterns, schema::Reply::Reader of_machine, resp::writer out);
+
+/// INFO without the sections of the state machine.
+void info_command(local_context& caller, arguments args, resp::writer out);
 /// HELP of a command with subcommands: replies with their names.
 void subcommand_help(local_context& caller, arguments args, resp::writer out);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/gateway/client_state.hpp"
+#include "synod/actors/redis/gateway/command_statistics.hpp"
 #include "synod/actors/redis/gateway/gateway_commands.hpp"
 #include "synod/actors/redis/gateway/transaction.hpp"
 #include "synod/actors/role/client_session.hpp"
@@ -48,6 +49,8 @@ public:
   /// Counts and logs a denial. `user` is empty or a name from the users file, never text from the client.
   virtual void report_denied(denial why, std::string_view user, const std::string& client) = 0;
   virtual const gateway_commands& commands() const = 0;
+  virtual command_statistics& statistics() = 0;
+  /// Returns the time of the socket event or message that is being handled. Reads no clock.
   virtual client_state::time_point now() const = 0;
   virtual int64_t wall_clock_us() const = 0;
   /// Logs a warning with the client's address, rate-limited for each `warning`. `warning` must be a string literal.
@@ -55,6 +58,10 @@ public:
   /// Report an event about a client's command. `reason` must not contain keys, values or passwords.
   virtual void report_refused(uint64_t client_id, const char* reason) = 0;
   virtual void report_delayed(uint64_t client_id, const char* reason) = 0;
+  /// Fetches the node's status for a client's INFO. Returns false until it has arrived; the connection then retries.
+  virtual bool await_status(uint64_t client_id) = 0;
+  /// Returns whether that status shows that a read would time out.
+  virtual bool status_lacks_majority() const = 0;
   /// Returns the gateway's part of these INFO sections, or of all sections if the list is empty.
   virtual std::string info(arguments sections) const = 0;
   virtual const std::vector<setting>& settings() const = 0;

@@ -1,5 +1,6 @@
 #include "synod/actors/redis/gateway/transaction.hpp"
 
+#include "synod/actors/redis/gateway/local_commands.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 
 #include <utility>
@@ -21,7 +22,8 @@ bool transaction::begin() {
 
 bool transaction::queue(arguments args, const gateway_command& command) {
   queued_bytes_ += counted_bytes(args);
-  if (queued_bytes_ + watched_bytes_ > limit_bytes_) {
+  infos_ += command.answer == info_command;
+  if (queued_bytes_ + watched_bytes_ > limit_bytes_ || has_too_many_infos()) {
     failed_ = true;
     clear_and_free(queue_);
     return false;
@@ -33,7 +35,7 @@ bool transaction::queue(arguments args, const gateway_command& command) {
 void transaction::discard() {
   open_ = failed_ = false;
   clear_and_free(queue_);
-  queued_bytes_ = 0;
+  queued_bytes_ = infos_ = 0;
   unwatch();
 }
 
@@ -104,7 +106,7 @@ void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, con
       version = write_local(queued, {});
     else if (next >= replies.size())
       out.error("ERR the state machine has not answered this command"); // Keeps the announced array length.
-    else if (queued.command->how == gateway_command::kind::info)
+    else if (queued.command->how != gateway_command::kind::machine)
       version = write_local(queued, replies[next++]);
     else
       out.in_version(version).reply(replies[next++]);

@@ -18,11 +18,14 @@ size_t counted_bytes(arguments list);
 /// state machine and of the gateway's local commands.
 ///
 /// Bound: queued arguments and watched keys share `limit_bytes`; each counts as its size plus 32 bytes. After the limit was
-/// exceeded, EXEC performs nothing.
+/// exceeded, EXEC performs nothing. The same holds for more than `max_infos` INFO commands, each of which takes the
+/// gateway far more time than another command.
 class transaction {
 public:
   /// A version that no key has. A failed WATCH records it, so that EXEC performs nothing.
   static constexpr uint64_t no_version = UINT64_MAX;
+
+  static constexpr size_t max_infos = 100;
 
   struct queued {
     std::vector<std::string> args;
@@ -66,13 +69,14 @@ public:
   const std::map<std::string, uint64_t, std::less<>>& watched() const { return watched_; }
   /// Notes that EXEC was submitted. Closes the transaction, but keeps its commands for `write_reply`.
   void begin_execution();
-  /// Writes the reply to a local command or to INFO. Returns the RESP version for the following replies.
+  /// Writes the reply to a command that the gateway answers at least in part. Returns the RESP version for the following replies.
   using local_replier = std::function<int(const queued& command, schema::Reply::Reader machine_reply)>;
   /// Writes the reply to EXEC: the state machine's replies and those of `write_local`, in the order of the commands.
   void write_reply(schema::Reply::Reader reply, resp::writer out, const local_replier& write_local) const;
   void end_execution();
 
   size_t limit_bytes() const { return limit_bytes_; }
+  bool has_too_many_infos() const { return infos_ > max_infos; }
   size_t queued_bytes() const { return queued_bytes_; }
   size_t watched_bytes() const { return watched_bytes_; }
 
@@ -84,6 +88,7 @@ private:
   bool failed_ = false;
   std::vector<queued> queue_;
   size_t queued_bytes_ = 0;
+  size_t infos_ = 0;
   std::map<std::string, uint64_t, std::less<>> watched_;
   size_t watched_bytes_ = 0;
   std::vector<std::string> watching_; // keys of the WATCH in flight

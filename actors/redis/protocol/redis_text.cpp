@@ -155,12 +155,34 @@ std::optional<std::string> check_database_index(std::string_view number) {
   return std::nullopt;
 }
 
+bool wants_extra_section(std::span<const std::string_view> sections, std::string_view section) {
+  return std::any_of(sections.begin(), sections.end(), [&](std::string_view text) {
+    return equals_ignoring_case(text, section) || equals_ignoring_case(text, "all") || equals_ignoring_case(text, "everything");
+  });
+}
+
 bool wants_section(std::span<const std::string_view> sections, std::string_view section) {
-  auto names_it = [&](std::string_view text) {
-    return equals_ignoring_case(text, section) || equals_ignoring_case(text, "all") || equals_ignoring_case(text, "everything")
-           || equals_ignoring_case(text, "default");
-  };
-  return sections.empty() || std::any_of(sections.begin(), sections.end(), names_it);
+  return sections.empty() || wants_extra_section(sections, section) || wants_extra_section(sections, "default");
+}
+
+std::optional<std::string_view> matching_setting(std::span<const std::string_view> patterns, std::string_view name,
+                                                 uint64_t& bytes_left) {
+  for (auto pattern : patterns) {
+    bytes_left -= std::min<uint64_t>(bytes_left, pattern.size() + 1);
+    if (bytes_left == 0)
+      break;
+    if (matches(lower_case(pattern), name, bytes_left))
+      return equals_ignoring_case(pattern, name) ? pattern : name;
+  }
+  return std::nullopt;
+}
+
+std::string errors::unknown_setting(std::string_view name) {
+  return "ERR Unknown option or number of arguments for CONFIG SET - '" + excerpt(name) + "'";
+}
+
+std::string errors::invalid_setting(std::string_view name, std::string_view why) {
+  return "ERR CONFIG SET failed (possibly related to argument '" + excerpt(name) + "') - " + std::string{why};
 }
 
 bool equals_ignoring_case(std::string_view text, std::string_view lower) {

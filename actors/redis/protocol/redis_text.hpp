@@ -38,16 +38,28 @@ std::optional<std::string> check_database_index(std::string_view number);
 
 /// Returns whether INFO with the arguments `sections` includes `section`, which must be in lower case.
 bool wants_section(std::span<const std::string_view> sections, std::string_view section);
+/// Like `wants_section`, for a section that INFO omits by default.
+bool wants_extra_section(std::span<const std::string_view> sections, std::string_view section);
+
+/// Returns the name under which CONFIG GET lists a setting, or `nullopt` if no pattern matches it. A setting that is named in
+/// full keeps the client's spelling. `bytes_left` is as for `matches`.
+std::optional<std::string_view> matching_setting(std::span<const std::string_view> patterns, std::string_view name,
+                                                 uint64_t& bytes_left);
+/// The first value of `bytes_left` for CONFIG GET. Limits how long matching blocks other clients.
+constexpr uint64_t setting_pattern_bytes = 1u << 20;
 
 bool equals_ignoring_case(std::string_view text, std::string_view lower_case);
 
 namespace errors {
 inline constexpr const char* syntax = "ERR syntax error";
 inline constexpr const char* not_an_integer = "ERR value is not an integer or out of range";
+inline constexpr const char* slow_patterns = "ERR the patterns take too long to match";
 inline constexpr const char* no_such_key = "ERR no such key";
 inline constexpr const char* too_long = "ERR string exceeds maximum allowed size (value-limit)";
 inline constexpr const char* out_of_memory = "OOM command not allowed when used memory > 'maxmemory'.";
 std::string invalid_expire(std::string_view command);
+std::string unknown_setting(std::string_view name);
+std::string invalid_setting(std::string_view name, std::string_view why);
 } // namespace errors
 
 } // namespace synod::redis

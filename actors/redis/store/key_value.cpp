@@ -10,7 +10,8 @@ state_machine_definition key_value_machine() {
     "key-value",
     "strings with expiry, with Redis's commands",
     {{"value-limit", kind::bytes, "8MiB", "maximum size of a value", 1024, 32 << 20},
-     {"store-limit", kind::bytes, "4GiB", "maximum size of all keys and values; above it, commands that add data fail", 1 << 20}},
+     {"store-limit", kind::bytes, "4GiB",
+      "first value of maxmemory, the maximum size of all keys and values; CONFIG SET changes it", 1 << 20, INT64_MAX, true}},
     [](const option_values& options, uint64_t seed) {
       return std::make_unique<key_value::machine>(
         key_value::machine::limits{options.bytes("value-limit"), options.bytes("store-limit")}, seed);

@@ -15,7 +15,7 @@ namespace {
 const command_table<command>& all_commands() {
   static const auto table = [] {
     std::vector<command> rows;
-    for (auto group : {string_commands(), key_commands(), info_commands()})
+    for (auto group : {string_commands(), key_commands(), info_commands(), config_commands()})
       rows.insert(rows.end(), group.begin(), group.end());
     return command_table<command>{rows};
   }();
@@ -61,21 +61,43 @@ void machine::prefetch(std::span<const arguments> commands) const {
 void machine::apply(arguments args, reply result) {
   ++decided_seed_;
   auto& found = command_of(args);
-  if (found.grows && data_.bytes() > limits_.store_bytes)
+  if (found.grows && is_full())
     return result.error(errors::out_of_memory);
   if (found.apply)
     found.apply(*this, args, result);
   else if (result.wanted()) {
     random_.seed(static_cast<std::minstd_rand::result_type>(decided_seed_ % std::minstd_rand::max() + 1));
-    found.query(*this, args, result);
+    read(found.query, args, result);
   }
 }
 
 void machine::query(arguments args, reply result) const {
   if (auto& found = command_of(args); found.query)
-    found.query(*this, args, result);
+    read(found.query, args, result);
   else
     result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+}
+
+void machine::read(void (*command)(const machine&, arguments, reply), arguments args, reply result) const {
+  auto before = data_.lookups();
+  command(*this, args, result);
+  read_lookups_.hits += data_.lookups().hits - before.hits;
+  read_lookups_.misses += data_.lookups().misses - before.misses;
+}
+
+/// INFO lists the counters, so they have Redis's names.
+void machine::describe(status_entries& to) const {
+  to.gauge("keys", data_.size(), "Stored keys")
+    .gauge("expiring keys", data_.expiring(), "Stored keys with a time to live")
+    .gauge("store bytes", in_bytes(data_.bytes()), "Size of all keys and values, with their overhead")
+    .gauge("store limit bytes", in_bytes(limits_.store_bytes), "Above this size, commands that add data fail (maxmemory)")
+    .counter("expired keys", data_.expired_keys(), "Keys that were removed because their time to live ended")
+    .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")
+    .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found");
+}
+
+std::map<std::string, int64_t> machine::changeable_options() const {
+  return {{"store-limit", static_cast<int64_t>(limits_.store_bytes)}};
 }
 
 uint64_t machine::version(std::string_view key) const {

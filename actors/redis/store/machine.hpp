@@ -17,6 +17,9 @@ public:
     size_t store_bytes = size_t{4} << 30; ///< for keys, values and overhead; above it, commands that add data fail
   };
 
+  /// From this version on, `limits::store_bytes` is replicated state, which CONFIG SET changes.
+  static constexpr uint16_t version_with_config = 2;
+
   /// `seed` affects only RANDOMKEY as a query. A RANDOMKEY that is decided in a slot returns the same key on all replicas.
   machine(limits bounds, uint64_t seed) : limits_{bounds}, random_{static_cast<std::minstd_rand::result_type>(seed | 1)} {}
 
@@ -27,6 +30,9 @@ public:
   void query(arguments command, reply result) const override;
   uint64_t version(std::string_view key) const override;
   std::optional<int64_t> next_deadline() const override { return data_.next_deadline(); }
+  void describe(status_entries& to) const override;
+  bool is_full() const override { return data_.bytes() > limits_.store_bytes; }
+  std::map<std::string, int64_t> changeable_options() const override;
   void snapshot(const std::function<void(std::string_view)>& write) const override;
   std::unique_ptr<snapshot_source> begin_snapshot() override;
   std::optional<std::string> restore(const std::function<std::string()>& read) override;
@@ -34,16 +40,20 @@ public:
   store& data() { return data_; }
   const store& data() const { return data_; }
   const limits& bounds() const { return limits_; }
+  void set_store_limit(size_t bytes) { limits_.store_bytes = bytes; }
   uint64_t random() const { return random_(); }
 
 private:
+  void read(void (*command)(const machine&, arguments, reply), arguments args, reply result) const;
+  std::string snapshot_head() const;
   bool restore_head(std::string_view& rest);
   std::optional<std::string> restore_chunks(const std::function<std::string()>& read);
 
   store data_;
   limits limits_;
   mutable std::minstd_rand random_;
-  uint64_t decided_seed_ = 0; // differs from command to command, and is the same at every replica
+  uint64_t decided_seed_ = 0;                 // differs from command to command, and is the same at every replica
+  mutable store::lookup_counts read_lookups_; // of the reads that this replica has answered
 };
 
 /// A command's description and the function that performs it.
@@ -57,6 +67,7 @@ struct command {
 std::span<const command> string_commands();
 std::span<const command> key_commands();
 std::span<const command> info_commands();
+std::span<const command> config_commands();
 
 /// Returns whether `word` is EX, PX, EXAT or PXAT.
 bool is_expiry(std::string_view word);

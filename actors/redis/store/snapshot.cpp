@@ -8,15 +8,16 @@
 
 namespace synod::key_value {
 
-// Format version 1. Numbers have eight bytes, little-endian. The first chunk starts with
-//   "synkv" 0 0 1            the format and its version
+// Numbers have eight bytes, little-endian. The first chunk starts with
+//   "synkv" 0 0 N            the format; N is 2 if the state machine's version has CONFIG SET, and 1 before that
+//   store limit              only in format 2
 //   log time, last version
 //   number of shards that keys were removed from; of each: its index, and the version of the last removal.
 // Whole entries follow in every chunk, in any order: key size, key, value size, value, deadline (log time, or 0), version.
 
 namespace {
 
-constexpr std::string_view format{"synkv\0\0\1", 8};
+constexpr std::string_view plain_format{"synkv\0\0\1", 8}, format_with_limit{"synkv\0\0\2", 8};
 
 template <class T>
 void put_number(std::string& to, T number) {
@@ -57,8 +58,7 @@ void put_entry(std::string& to, const entry& stored) {
   put_number(to, stored.version());
 }
 
-std::string head_of(const store& data) {
-  std::string head{format};
+void put_clock_and_removals(std::string& head, const store& data) {
   put_number(head, data.now());
   put_number(head, data.last_version());
   auto& removals = data.removals();
@@ -68,7 +68,6 @@ std::string head_of(const store& data) {
       put_number(head, i);
       put_number(head, removals[i]);
     }
-  return head;
 }
 
 /// A copy-on-write snapshot: writes the store as it was at construction, shard by shard, while commands continue.
@@ -79,8 +78,8 @@ std::string head_of(const store& data) {
 /// Bound: one copy of each entry that changes during the snapshot. After FLUSHALL, the snapshot owns all unwritten shards.
 class copy_on_write_snapshot final : public snapshot_source, private store::watcher {
 public:
-  explicit copy_on_write_snapshot(store& of)
-    : store_{of}, last_version_{of.last_version()}, head_{head_of(of)}, digest_{hash_for_digest(head_)} {
+  copy_on_write_snapshot(store& of, std::string head)
+    : store_{of}, last_version_{of.last_version()}, head_{std::move(head)}, digest_{hash_for_digest(head_)} {
     store_.watch(this);
   }
   ~copy_on_write_snapshot() override { store_.watch(nullptr); }
@@ -153,9 +152,18 @@ private:
 
 } // namespace
 
+std::string machine::snapshot_head() const {
+  auto has_limit = version_in_use() >= version_with_config;
+  std::string head{has_limit ? format_with_limit : plain_format};
+  if (has_limit)
+    put_number(head, limits_.store_bytes);
+  put_clock_and_removals(head, data_);
+  return head;
+}
+
 /// Writes entries ordered by shard and key, so that equal stores produce equal bytes on every host.
 void machine::snapshot(const std::function<void(std::string_view)>& write) const {
-  auto chunk = head_of(data_);
+  auto chunk = snapshot_head();
   for (size_t i = 0; i < store::shard_count; ++i) {
     for (auto* stored : store::sorted(data_.at(i))) {
       put_entry(chunk, *stored);
@@ -169,15 +177,18 @@ void machine::snapshot(const std::function<void(std::string_view)>& write) const
 }
 
 std::unique_ptr<snapshot_source> machine::begin_snapshot() {
-  return std::make_unique<copy_on_write_snapshot>(data_);
+  return std::make_unique<copy_on_write_snapshot>(data_, snapshot_head());
 }
 
 bool machine::restore_head(std::string_view& rest) {
   int64_t now = 0;
   uint64_t version = 0, removals = 0, index = 0, removal = 0;
-  if (!rest.starts_with(format))
+  auto has_limit = rest.starts_with(format_with_limit);
+  if (!has_limit && !rest.starts_with(plain_format))
     return false;
-  rest.remove_prefix(format.size());
+  rest.remove_prefix(plain_format.size());
+  if (has_limit && !take_number(rest, limits_.store_bytes))
+    return false;
   if (!take_number(rest, now) || !take_number(rest, version) || !take_number(rest, removals))
     return false;
   data_.restore_clock(now, version);
@@ -205,7 +216,7 @@ std::optional<std::string> machine::restore_chunks(const std::function<std::stri
   for (auto chunk = read(); !chunk.empty(); chunk = read()) {
     std::string_view rest{chunk};
     if (std::exchange(first, false) && !restore_head(rest))
-      return "the snapshot's header is damaged or is not format 1 of the key-value state machine";
+      return "the snapshot's header is damaged or is not format 1 or 2 of the key-value state machine";
     while (!rest.empty()) {
       std::string_view key, value;
       int64_t expires = 0;

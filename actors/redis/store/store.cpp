@@ -77,6 +77,7 @@ void store::advance(int64_t now) {
   now_ = now;
   for (size_t i = 0; i < expiries_per_batch && !deadlines_.empty() && deadlines_.begin()->first <= now_; ++i) {
     remove(look_up(deadlines_.begin()->second));
+    ++expired_keys_;
   }
 }
 
@@ -104,7 +105,9 @@ int64_t store::mean_time_left() const {
 
 const entry* store::find(std::string_view key) const {
   auto where = look_up(key);
-  return !is_stored(where) || expired(**where.position) ? nullptr : where.position->get();
+  auto is_found = is_stored(where) && !expired(**where.position);
+  ++(is_found ? lookups_.hits : lookups_.misses);
+  return is_found ? where.position->get() : nullptr;
 }
 
 /// An absent key has the version of the last removal in its shard, so creating and deleting a key changes its version. An expired

@@ -80,6 +80,14 @@ public:
   void set_expiry(std::string_view key, int64_t expires);
   void clear();
 
+  // Statistics since this object was created. They differ between replicas, so no reply may depend on them.
+  struct lookup_counts {
+    uint64_t hits = 0;
+    uint64_t misses = 0;
+  };
+  lookup_counts lookups() const { return lookups_; }
+  uint64_t expired_keys() const { return expired_keys_; }
+
   size_t size() const { return size_; }
   size_t bytes() const { return bytes_; }
   size_t expiring() const { return deadlines_.size(); }
@@ -126,6 +134,8 @@ private:
   size_t size_ = 0;
   size_t bytes_ = 0;
   watcher* watcher_ = nullptr;
+  mutable lookup_counts lookups_;
+  uint64_t expired_keys_ = 0;
 };
 
 } // namespace synod::key_value

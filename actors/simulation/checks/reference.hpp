@@ -63,6 +63,9 @@ public:
   void query(arguments command, reply result) const override { inner_->query(command, result); }
   uint64_t version(std::string_view key) const override { return inner_->version(key); }
   std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
+  void describe(status_entries& to) const override { inner_->describe(to); }
+  bool is_full() const override { return inner_->is_full(); }
+  std::map<std::string, int64_t> changeable_options() const override { return inner_->changeable_options(); }
   void snapshot(const std::function<void(std::string_view)>& write) const override { inner_->snapshot(write); }
   std::unique_ptr<snapshot_source> begin_snapshot() override { return inner_->begin_snapshot(); }
   uint32_t snapshot_format() const override { return inner_->snapshot_format(); }
@@ -70,6 +73,8 @@ public:
     observer_->on_restore();
     return inner_->restore(read);
   }
+
+  state_machine& inner() { return *inner_; }
 
 private:
   std::unique_ptr<state_machine> inner_;

@@ -114,6 +114,12 @@ std::string scripted_cluster::reply_to(request sent, duration limit) {
   return reply;
 }
 
+std::string scripted_cluster::all_replies_to(request sent, duration limit) {
+  auto& pending = requests_.at(sent);
+  wait_until("the gateway closes the connection", limit, [&] { return pending.is_closed; });
+  return pending.received;
+}
+
 void scripted_cluster::send_next(request sent, const std::string& command, duration limit) {
   await_reply(sent, limit);
   requests_.at(sent) = {command, now()};

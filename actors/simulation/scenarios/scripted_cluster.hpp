@@ -64,6 +64,8 @@ public:
   std::string reply_to(request sent, duration limit = patience);
   /// Waits for the reply like `reply_to`, and then sends another command on the same connection.
   void send_next(request sent, const std::string& command, duration limit = patience);
+  /// Waits until the gateway closes the connection. Returns all bytes that it has sent.
+  std::string all_replies_to(request sent, duration limit = patience);
   /// Sends a command, and checks that the reply starts with `expected`.
   void expect(node at, const std::string& command, const std::string& expected, duration limit = patience);
 
@@ -101,6 +103,12 @@ public:
 
   /// Returns the node's reply to a status request.
   message<schema::NodeStatus> status(node at);
+
+  /// Returns what /readyz reports: "ok", or the reason.
+  std::string readiness(node at, bool for_writes = false);
+
+  /// Returns "yes" if synod-ctl ok-to-stop succeeds, or else its reason.
+  std::string ok_to_stop(node victim);
 
   /// Returns the node actor's problems, refusals and missing connections, one in each line.
   std::string problems(node at);

@@ -1,6 +1,8 @@
 // Part of class scripted_cluster: what an operator does.
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
+#include "synod/actors/node/health/ok_to_stop.hpp"
+
 namespace synod::simulation {
 
 simulated_host& scripted_cluster::idle_host(const std::vector<std::unique_ptr<simulated_host>>& among) {
@@ -48,6 +50,25 @@ message<schema::NodeStatus> scripted_cluster::status(node at) {
   });
   wait_until(host(at).name() + " reports its status", patience, [&] { return static_cast<bool>(*reply); });
   return *reply;
+}
+
+std::string scripted_cluster::readiness(node at, bool for_writes) {
+  auto health = std::make_shared<message<schema::Health>>();
+  host(at).ask(caf::make_message(health_atom_v), [health](const caf::message& content) {
+    if (content.match_elements<message<schema::Health>>())
+      *health = content.get_as<message<schema::Health>>(0);
+  });
+  wait_until(host(at).name() + " reports its health", patience, [&] { return static_cast<bool>(*health); });
+  auto reason = for_writes ? (*health)->getNoWrites() : (*health)->getNoReads();
+  return reason.size() == 0 ? "ok" : reason.cStr();
+}
+
+std::string scripted_cluster::ok_to_stop(node victim) {
+  std::vector<message<schema::NodeStatus>> reached;
+  for (auto& each : world_.hosts)
+    if (each->alive() && !each->is_paused())
+      reached.push_back(status(each->index()));
+  return why_not_stop(host(victim).node_name(), reached).value_or("yes");
 }
 
 std::string scripted_cluster::problems(node at) {

@@ -72,6 +72,9 @@ public:
 
   uint64_t version(std::string_view key) const override { return inner_->version(key); }
   std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
+  void describe(status_entries& to) const override { inner_->describe(to); }
+  bool is_full() const override { return inner_->is_full(); }
+  std::map<std::string, int64_t> changeable_options() const override { return inner_->changeable_options(); }
 
   void snapshot(const std::function<void(std::string_view)>& write) const override {
     write(first_chunk());

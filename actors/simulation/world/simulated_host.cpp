@@ -5,7 +5,6 @@
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/simulation/workloads/client_endpoint.hpp"
 #include "synod/actors/simulation/world/simulated_transport.hpp"
-#include "synod/messages/status.hpp"
 
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
@@ -224,9 +223,9 @@ uint64_t simulated_host::durable_record() {
   auto record = std::make_shared<uint64_t>(0);
   for (auto& role : roles_)
     if (role.name == "acceptor")
-      ask(role.handle, caf::make_message(status_atom_v), [record](const caf::message& reply) {
-        if (reply.match_elements<message<schema::RoleStatus>>())
-          *record = static_cast<uint64_t>(number_in(*reply.get_as<message<schema::RoleStatus>>(0), durable_record_entry));
+      ask(role.handle, caf::make_message(record_atom_v), [record](const caf::message& reply) {
+        if (reply.match_elements<uint64_t>())
+          *record = reply.get_as<uint64_t>(0);
       });
   context_.time.settle({&main_});
   return *record;
@@ -446,8 +445,20 @@ void simulated_host::stop(stop_mode how) {
   main_.process = 0;
 }
 
-std::shared_ptr<const bool> simulated_host::retire() {
+void simulated_host::announce_stop() {
   context_.tracer.record(context_.time.now(), "{} RECEIVES SIGTERM", name());
+  if (alive_ && node_)
+    context_.time.as(main_, [&] { caf::anon_send(roles_.back().handle, stopping_atom_v, start_->self().id); });
+}
+
+void simulated_host::stop_gateway() {
+  for (auto& role : roles_)
+    if (role.name == "gateway")
+      context_.time.as(main_, [&] { caf::anon_send_exit(role.handle, caf::exit_reason::normal); });
+}
+
+std::shared_ptr<const bool> simulated_host::retire() {
+  announce_stop();
   auto has_replied = std::make_shared<bool>(true);
   for (auto& role : roles_)
     if (role.name == "leader")

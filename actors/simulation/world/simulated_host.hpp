@@ -88,7 +88,12 @@ public:
   /// Starts the process. If startup needs more than `operations` modifying disk operations, the power fails at that point.
   void start(std::optional<uint64_t> operations = std::nullopt);
   void stop(stop_mode how);
-  /// Asks the local leader to hand over, as a process does before a clean stop. The result becomes true when it has replied.
+  /// Makes the node unready, as a process does after SIGTERM.
+  void announce_stop();
+  /// Lets the gateway answer the commands that it has read, and exit.
+  void stop_gateway();
+  /// Announces the stop and asks the local leader to hand over, as a process does before a clean stop. The result becomes true
+  /// when it has replied.
   std::shared_ptr<const bool> retire();
   /// Pauses or resumes the process.
   void pause(bool on);

@@ -139,7 +139,8 @@ std::string describe(const caf::message& content) {
       || is(std::type_identity<HigherBallot>{},
             [](HigherBallot::Reader notice) { return fmt::format("higher ballot {}", to_string(ballot_of(notice.getBallot()))); })
       || is(std::type_identity<Request>{}, [](Request::Reader request) { return "request " + describe(request); })
-      || is(std::type_identity<Query>{}, [](Query::Reader query) { return fmt::format("query {}", query.getNumber()); })
+      || is(std::type_identity<Query>{},
+            [](Query::Reader query) { return fmt::format("{} {}", query.getIsProbe() ? "probe" : "query", query.getNumber()); })
       || is(std::type_identity<Opened>{},
             [](Opened::Reader opened) {
               return fmt::format("opened number {}: {}", opened.getNumber(),
@@ -180,6 +181,11 @@ std::string describe(const caf::message& content) {
                                                    : fmt::format("hello{}", hello.getAccepts() ? ", accepts" : "");
             })
       || is(std::type_identity<RoleStatus>{}, [](RoleStatus::Reader) { return std::string{"reply to status"}; })
+      || is(std::type_identity<NodeStatus>{}, [](NodeStatus::Reader) { return std::string{"status of the node"}; })
+      || is(std::type_identity<Health>{},
+            [](Health::Reader health) {
+              return fmt::format("health: {}", health.getNoWrites().size() > 0 ? health.getNoWrites().cStr() : "ready");
+            })
       || is(std::type_identity<Ping>{},
             [](Ping::Reader ping) {
               return fmt::format("ping ballot {}{}", to_string(ballot_of(ping.getBallot())),

@@ -255,6 +255,13 @@ struct the_highest_slot_too_early {
   }
 };
 
+/// Reports that it can vote, whatever the state of its disk.
+struct hides_a_full_disk {
+  std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
+    return self.full() ? the_highest_slot_too_early{}(self, content, sender) : content;
+  }
+};
+
 /// Reports the highest slot as of the previous request.
 struct an_old_highest_slot {
   std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
@@ -329,6 +336,8 @@ std::vector<mutant> wrong_acceptors() {
      acceptor_that<rewritten<retries_under_another_ballot>>},
     {"votes-on-full-disk", "an acceptor with a full disk votes without storing the pvalue",
      acceptor_that<rewritten<votes_with_full_disk>>},
+    {"hides-full-disk", "an acceptor with a full disk answers probes as if it could vote",
+     acceptor_that<rewritten<hides_a_full_disk>>, nullptr, nullptr, "ready-with-full-disks"},
     {"highest-too-early", "an acceptor reports a highest slot that is not durable",
      acceptor_that<rewritten<the_highest_slot_too_early>>},
     {"forgets-first-kept", "an acceptor forgets its first kept slot on restart", acceptor_that<without_first_kept>},

@@ -1,6 +1,8 @@
 // Node actors with bugs. The registry cannot replace a node actor, so each mutant changes what node actors send to each other.
 #include "simulation/mutants.hpp"
+
 #include "synod/actors/node/members/membership.hpp"
+#include "synod/messages/roles.hpp"
 
 namespace synod::test {
 
@@ -40,6 +42,12 @@ void claim_snapshot(caf::message& content) {
   });
 }
 
+/// A node announces its stop in the name of no node, so its peers ignore the announcement.
+void stop_unannounced(caf::message& content) {
+  if (content.match_elements<stopping_atom, node_id>())
+    content.get_mutable_as<node_id>(1) = 0;
+}
+
 } // namespace
 
 std::vector<mutant> wrong_nodes() {
@@ -56,6 +64,7 @@ std::vector<mutant> wrong_nodes() {
      {},
      nullptr,
      claim_snapshot},
+    {"stops-unannounced", "a node does not announce its stop to its peers", {}, nullptr, stop_unannounced, "rolling-restart"},
   };
 }
 

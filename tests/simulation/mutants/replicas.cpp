@@ -2,6 +2,7 @@
 #include "simulation/mutants.hpp"
 #include "simulation/rewriting.hpp"
 
+#include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/replica/replica_role.hpp"
 #include "synod/actors/simulation/checks/reference.hpp"
 
@@ -113,6 +114,33 @@ role_definition fails_here() {
   };
   return role;
 }
+
+key_value::machine& store_of(state_machine& observed) {
+  return dynamic_cast<key_value::machine&>(dynamic_cast<simulation::observed_machine&>(observed).inner());
+}
+
+/// Starts the log with the store-limit that the cluster file has now.
+role_definition takes_limit_from_file() {
+  auto role = replica_role();
+  role.spawn = [](const role_context& context) {
+    auto options = replica_options(context);
+    options.fresh_state = [fresh = options.fresh_state, limit = options.file_options.at("store-limit")] {
+      auto state = fresh();
+      store_of(*state.machine).set_store_limit(static_cast<size_t>(limit));
+      return state;
+    };
+    return spawn_replica(context, options);
+  };
+  return role;
+}
+
+/// Returns to the first store-limit after restoring a snapshot.
+class forgets_the_store_limit : public execution {
+public:
+  forgets_the_store_limit(replicated_state initial, const role_context& context) : execution{std::move(initial)} {
+    store_of(*state().machine).set_store_limit(context.self.config->machine_options.bytes("store-limit"));
+  }
+};
 
 /// Checks commands against the newest version of its release instead of the version in use.
 class performs_later_commands : public execution {
@@ -371,6 +399,10 @@ std::vector<mutant> wrong_replicas() {
      execution_variant<performs_later_commands>},
     {"forgets-version", "a replica forgets the version in use on restart", execution_variant<forgets_the_version>, nullptr,
      nullptr, "all-nodes-go-back"},
+    {"store-limit-from-file", "a replica takes the store's limit from a changed cluster file", takes_limit_from_file, nullptr,
+     nullptr, "store-limit-is-replicated"},
+    {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot",
+     execution_variant<forgets_the_store_limit>, nullptr, nullptr, "store-limit-is-replicated"},
     {"compares-across-formats", "a replica compares digests of different snapshot formats", filtered<ignores_formats>},
     {"configuration-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
     {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},

@@ -1,5 +1,4 @@
 synod_sources(unit-tests
   command_source_test.cpp
   latencies_test.cpp
-  stages_test.cpp
 )

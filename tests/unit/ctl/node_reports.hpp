@@ -13,7 +13,8 @@ namespace synod::test {
 using role_report = std::pair<std::string, std::vector<status_entry>>;
 
 inline ctl::node_report reached(const std::string& name, node_id id, const std::vector<role_report>& roles,
-                                const std::vector<std::pair<std::string, std::string>>& connections = {}) {
+                                const std::vector<std::pair<std::string, std::string>>& connections = {},
+                                const std::vector<std::pair<const char*, const char*>>& problems = {}) {
   ctl::node_report x;
   x.node = {name, id, {"127.0.0.1", 7301}, {}, {}};
   builder<schema::NodeStatus> built;
@@ -33,6 +34,11 @@ inline ctl::node_report reached(const std::string& name, node_id id, const std::
     links[i].setUp(connections[i].second == "up");
     if (connections[i].second != "up" && connections[i].second != "down")
       links[i].setProblem(connections[i].second);
+  }
+  auto own = built->initProblems(static_cast<unsigned>(problems.size()));
+  for (unsigned i = 0; i < own.size(); ++i) {
+    own[i].setCode(problems[i].first);
+    own[i].setText(problems[i].second);
   }
   x.status = built.finish();
   return x;

@@ -106,23 +106,20 @@ TEST_CASE("status states each problem and what to do") {
   CHECK(has(text, "c     127.0.0.1:7303  -                -           -  unreachable\n"));
 }
 
-TEST_CASE("status reports a leader that no majority answers") {
-  auto a = leader("active", 5);
-  a.second.push_back({"majority", std::string{"does not answer"}});
-  auto text = ctl::status_text({reached("a", 1, {a})}, 256);
-  CHECK(has(text, "PROBLEM: no majority of acceptors answers the leader of node a, so it cannot decide commands; start"));
+TEST_CASE("status adds the problems that a node knows, unless the reports of all nodes show them better") {
+  auto b = reached("b", 2, {replica(1)}, {},
+                   {{"disk-full", "full"}, {"replica-behind", "lags"}, {"no-leader", "none"}, {"not-connected", "cut"}});
+  auto found = ctl::problems_of({reached("a", 1, {leader("active", 1000), replica(1000)}), b}, 256);
+  REQUIRE(found.size() == 2);
+  CHECK(found[0].text.starts_with("the replica of node b lags by 999 slots"));
+  CHECK(found[1].code + " " + found[1].node + " " + found[1].text == "disk-full b full");
+  CHECK(ctl::problems_of({b}, 256, false).size() == 3);
 }
 
-TEST_CASE("status reports a stalled disk, unperformed decisions and a replica that snapshots do not help") {
-  auto a = replica(100);
-  a.second.push_back({"repeated snapshot installs", int64_t{3}});
-  auto found = ctl::problems_of({reached("a", 1, {leader("active", 356), a, {"acceptor", {{"pending write ms", int64_t{1000}}}}}),
-                                 reached("b", 2, {{"acceptor", {{"pending write ms", int64_t{999}}}}})},
-                                256);
-  REQUIRE(found.size() == 3);
+TEST_CASE("status reports unperformed decisions") {
+  auto found = ctl::problems_of({reached("a", 1, {leader("active", 356), replica(100)})}, 256);
+  REQUIRE(found.size() == 1);
   CHECK(found[0].text == "slots below 356 are decided, but no replica has performed slot 100; check the logs of the replicas");
-  CHECK(std::string{found[1].code} == "snapshots-in-vain");
-  CHECK(found[2].text == "the acceptor of node a has waited 1 s for a disk write; check the disk's health and load");
   CHECK(ctl::problems_of({reached("a", 1, {leader("active", 355), replica(100)})}, 256).empty());
 }
 

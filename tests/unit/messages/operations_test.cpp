@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "all kinds of operations are read as they were packed
 
 TEST_CASE_FIXTURE(fixture, "a packed SET takes 5 bytes more than its name, key and value") {
   subject.command({"SET", "key:000000012345", std::string(64, 'x')});
-  CHECK(packed().size_bytes() < 3 + 16 + 64 + 20 + 48); // Includes the overhead of the message.
+  CHECK(packed().size_bytes() < 3 + 16 + 64 + 20 + 56); // Includes the overhead of a Query.
   CHECK(subject.size_bytes() == 3 + 16 + 64 + 5);
 }
 

@@ -1,3 +1,4 @@
+add_subdirectory(health)
 add_subdirectory(members)
 add_subdirectory(process)
 add_subdirectory(restore)

@@ -38,7 +38,7 @@ struct fixture {
     options.members.begin(*config);
     options.self = config->find("c")->id;
     options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};
-    options.describe_process = [](schema::NodeStatus::Builder status) { status.setResidentBytes(12345); };
+    options.describe_process = [](schema::NodeStatus::Builder status, status_entries&) { status.setResidentBytes(12345); };
     options.token = 9;
     options.links.make_connector =
       [this](const std::string&) { // The real one has a thread, which would race with the test's scheduler.
@@ -97,11 +97,24 @@ struct fixture {
     return {reply, brought};
   }
   /// Runs both steps of the hello.
-  void connect(probe& from, const other& value) {
+  void connect(probe& from, const other& value, const char* its_role = "leader") {
     send_hello(from, value.hellos->opening());
-    auto [reply, brought] = send_hello(from, value.hellos->accepting({"leader"}), {from.ptr()});
+    auto [reply, brought] = send_hello(from, value.hellos->accepting({its_role}), {from.ptr()});
     REQUIRE(reply);
     CHECK(brought.size() == 2);
+  }
+  /// Lets time pass while the local acceptor answers the node's probes, and that of node b too if `b_answers`.
+  void pass_answering(std::chrono::milliseconds time, bool b_answers) {
+    for (auto step = health_probes::interval / 4; time.count() > 0; time -= step) {
+      for (auto [acceptor, name] : {std::pair{&role, "c"}, {&b, "b"}})
+        while ((*acceptor)->has<message<schema::AskHighest>>() && (acceptor == &role || b_answers)) {
+          builder<schema::Highest> highest;
+          highest->setAcceptor(config->find(name)->id);
+          highest->setRound(std::get<0>((*acceptor)->take<message<schema::AskHighest>>())->getRound());
+          acceptor->send(subject, highest.finish());
+        }
+      in.pass(step);
+    }
   }
   /// Returns the handle of the last `peer` message to the local role; null if it reported a loss or there was none.
   caf::strong_actor_ptr last_peer_handle() {
@@ -255,9 +268,9 @@ TEST_CASE_FIXTURE(fixture, "an unknown node is logged once") {
 }
 
 TEST_CASE_FIXTURE(fixture, "missing nodes and a missing majority are logged once") {
-  in.pass(std::chrono::seconds{3});
+  pass_answering(std::chrono::seconds{3}, false);
   CHECK_FALSE(has(logged.str(), "majority")); // The others may be about to start, too.
-  in.pass(std::chrono::seconds{7});
+  pass_answering(std::chrono::seconds{7}, false);
   auto text = logged.str();
   CHECK(has(text, "node a has not connected"));
   CHECK(has(text, "node b has not connected"));
@@ -265,11 +278,10 @@ TEST_CASE_FIXTURE(fixture, "missing nodes and a missing majority are logged once
   CHECK(has(text, "no majority: 1 of 3"));
   CHECK(host->reported("node is now without a majority"));
   CHECK(text.find("majority") == text.rfind("majority"));
-  connect(b, {*this, "b", 7});
-  in.pass(std::chrono::seconds{2});
+  connect(b, {*this, "b", 7}, "acceptor");
+  pass_answering(std::chrono::seconds{2}, true);
   CHECK(has(logged.str(), "a majority is reachable"));
-  send_hello(b, other{*this, "b", 7}.hellos->refusing("no"));
-  in.pass(std::chrono::seconds{2});
+  pass_answering(std::chrono::seconds{4}, false); // Node b stays connected.
   CHECK(logged.str().rfind("no majority: 1 of 3") > logged.str().rfind("a majority is reachable"));
 }
 

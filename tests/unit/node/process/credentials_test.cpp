@@ -19,7 +19,7 @@ TEST_CASE("a changed file is loaded when it is stable, and an invalid one is rep
   std::ofstream{config->users_file} << line("a");
   std::ostringstream logged;
   credentials subject{config, std::make_shared<spdlog::logger>("a", std::make_shared<spdlog::sinks::ostream_sink_mt>(logged))};
-  REQUIRE(!subject.load(true));
+  REQUIRE(!subject.load(true, true));
   auto users_after = [&](const std::string& content) {
     std::ofstream{config->users_file} << content;
     logged.str("");

@@ -126,8 +126,8 @@ TEST_CASE_FIXTURE(fixture, "a restored node starts with the backup's slot and st
 
 TEST_CASE_FIXTURE(fixture, "nodes with different origins have different shared settings") {
   REQUIRE(restore() == "");
-  CHECK(data_directory::origin_of(*files, "/data") == config.origin);
-  CHECK(data_directory::origin_of(*files, "/none") == "");
+  CHECK(origin_in(data_directory::shared_settings_in(*files, "/data")) == config.origin);
+  CHECK(data_directory::shared_settings_in(*files, "/none") == "");
   auto other = config;
   other.origin.clear();
   REQUIRE(disagreement(shared_settings_of(config), shared_settings_of(other)));

@@ -1,1 +1,4 @@
-synod_sources(unit-tests key_value_test.cpp)
+synod_sources(unit-tests
+  config_test.cpp
+  key_value_test.cpp
+)

@@ -6,5 +6,6 @@ synod_sources(unit-tests
   gateway_test.cpp
   gateway_unread_test.cpp
   local_commands_test.cpp
+  server_commands_test.cpp
   transaction_test.cpp
 )

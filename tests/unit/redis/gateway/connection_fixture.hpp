@@ -57,7 +57,10 @@ struct test_services : gateway_services {
   void warn(std::string_view what, const std::string&) override { warned += what; }
   void report_refused(uint64_t, const char*) override {}
   void report_delayed(uint64_t, const char*) override {}
-  client_state::time_point now() const override { return client_state::time_point{} + std::chrono::seconds{70}; }
+  command_statistics& statistics() override { return counted; }
+  client_state::time_point now() const override { return time; }
+  bool await_status(uint64_t) override { return true; }
+  bool status_lacks_majority() const override { return false; }
   std::string info(arguments sections) const override { return sections.empty() ? information : ""; }
   const std::vector<setting>& settings() const override { return known_settings; }
   std::vector<client_view> clients() const override {
@@ -74,6 +77,8 @@ struct test_services : gateway_services {
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;
   std::vector<submitted> all;
+  command_statistics counted;
+  client_state::time_point time{std::chrono::seconds{70}};
   bool full = false;
   bool has_space = true; // for another client
   std::vector<std::pair<denial, std::string>> denials;

@@ -466,4 +466,19 @@ TEST_CASE_FIXTURE(fixture, "unanswered reads get an error at shutdown") {
   CHECK(clients->stopped);
 }
 
+TEST_CASE_FIXTURE(fixture, "a gateway that stops waits for a slow client, and ignores a reply after its deadline") {
+  reach(local_replica, 1);
+  open(local_replica, 77);
+  clients->connect(5);
+  clients->buffer_bytes = 0;
+  receive(5, "SET a 1\r\n");
+  caf::anon_send_exit(subject, caf::exit_reason::normal);
+  in.pass(gateway::shutdown_timeout + std::chrono::milliseconds{100});
+  REQUIRE_FALSE(clients->stopped);
+  respond(local_replica, 77, 1, "late");
+  in.pass(gateway::linger_time);
+  CHECK(clients->take(5).find("late") == std::string::npos);
+  CHECK(clients->stopped);
+}
+
 } // namespace synod::gateway_test

@@ -104,8 +104,8 @@ TEST_CASE_FIXTURE(fixture, "COMMAND describes all commands in the form of Redis 
 }
 
 TEST_CASE_FIXTURE(fixture, "the error for an unknown subcommand names HELP, which lists the known ones") {
-  CHECK(say("CONFIG SET timeout 1") == "-ERR unknown subcommand 'SET'. Try CONFIG HELP.\r\n");
-  CHECK(say("CONFIG HELP") == "*2\r\n+get\r\n+help\r\n");
+  CHECK(say("CONFIG REWRITE") == "-ERR unknown subcommand 'REWRITE'. Try CONFIG HELP.\r\n");
+  CHECK(say("CONFIG HELP") == "*3\r\n+get\r\n+help\r\n+set\r\n");
   CHECK(say("COMMAND DOCS") == "-ERR unknown subcommand 'DOCS'. Try COMMAND HELP.\r\n");
   CHECK(say("COMMAND HELP") == "*3\r\n+count\r\n+help\r\n+info\r\n");
   CHECK(say("CLIENT TRACKING on") == "-ERR unknown subcommand 'TRACKING'. Try CLIENT HELP.\r\n");

@@ -1,0 +1,5 @@
+synod_sources(synod
+  metrics_text.cpp
+  monitor.cpp
+  server.cpp
+)

@@ -1,0 +1,95 @@
+// The actor behind an HTTP port: health checks and metrics.
+#pragma once
+
+#include "synod/actors/http/server.hpp"
+#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/user_table.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace spdlog {
+class logger;
+}
+
+namespace synod::http {
+
+/// Answers the requests to one HTTP port, for one node or for all nodes of synod-dev. config/operations/monitoring.md describes
+/// the paths. The actor runs before its nodes do, so that /livez answers during a long start. It asks the node actors for their
+/// health and status, and never sends anything to other hosts.
+///
+/// Bounds: those of `server`. The status is gathered at most once per `scrape_interval`, for up to `max_waiting_scrapes`
+/// requests, and `max_scrapes_of_host` of one host. Further requests get the status 429.
+class monitor_actor : public caf::event_based_actor {
+public:
+  struct options {
+    std::string cluster;
+    std::vector<std::string> nodes; ///< announce each when it has started: `caf::add_atom`, its name, its node actor
+    size_t max_logins = 64;         ///< connections that have logged in; further ones stay strangers
+    size_t max_connections = 320;   ///< the limit that the sockets apply, for the metrics
+    bool metrics_open = false;      ///< other hosts need no login
+    bool accepts_passwords = false; ///< the port is encrypted, or the network is trusted
+    std::function<std::shared_ptr<const user_table>()> users; ///< may return null
+    std::shared_ptr<spdlog::logger> log;
+    std::function<void(const std::string& why)> fatal; ///< exits the process
+  };
+
+  static constexpr std::chrono::milliseconds scrape_interval{100};
+  static constexpr size_t max_waiting_scrapes = 32;
+  static constexpr size_t max_scrapes_of_host = 8;
+
+  monitor_actor(caf::actor_config& config, std::shared_ptr<sockets> clients, options opts);
+
+  caf::behavior make_behavior() override;
+  void on_exit() override;
+  const char* name() const override { return "monitor"; }
+
+  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override;
+
+private:
+  using names = std::vector<std::string>;
+
+  struct readiness_check {
+    uint64_t client;
+    names nodes;
+    bool for_writes = false;
+    unsigned status_when_stopping = 503;
+  };
+  struct scrape {
+    uint64_t client;
+    std::string host;
+    names nodes;
+  };
+
+  void on_request(uint64_t client, const http::request& received);
+  void on_readiness_request(uint64_t client, const http::request& received, names nodes);
+  void on_metrics_request(uint64_t client, const http::request& received, names nodes);
+  std::optional<http::response> check_login(uint64_t client, const http::request& received);
+  void start_checks();
+  void schedule_scrapes();
+  void start_scrapes();
+  void finish_scrapes(const std::map<std::string, message<schema::NodeStatus>>& statuses);
+  template <class Schema, class Request>
+  void ask_nodes(const names& nodes, Request question, std::function<void(const std::map<std::string, message<Schema>>&)> then);
+  message<schema::RoleStatus> status() const;
+
+  std::shared_ptr<sockets> sockets_;
+  options options_;
+  server server_;
+  std::map<std::string, node_actor> started_; // by name
+  std::vector<readiness_check> checks_;       // that `start_checks` has not seen
+  std::vector<scrape> waiting_;               // for the next gathering
+  std::vector<scrape> gathering_;
+  bool is_scrape_scheduled_ = false;
+  server::time_point next_scrape_{};
+  uint64_t scrapes_ = 0;
+  uint64_t refused_scrapes_ = 0;
+  uint64_t failed_logins_ = 0;
+  log_throttle warnings_;
+};
+
+} // namespace synod::http

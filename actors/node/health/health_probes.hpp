@@ -1,0 +1,106 @@
+// Finds out what a node can serve now.
+#pragma once
+
+#include "synod/actors/role/cluster.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+namespace synod {
+
+/// Plans a node's probes, and judges its health from their answers. The state of links would not suffice, because a frozen peer
+/// stays connected for 20 s. Every `interval`, there are two kinds of probes:
+///
+/// - AskHighest to each acceptor. The replies show whether a majority answers, and how many acceptors the cluster can spare. A
+///   read alone would not show that, because it needs only a quorum, and with a lease no acceptor at all.
+/// - A read at the local replica, which shares its read round with the reads of clients. A node with a gateway also reads at the
+///   other replicas if it has no replica, or a quarantined one.
+///
+/// An answer counts for `lifetime` from the moment when its probe was sent. A node therefore turns unready within that time, and
+/// stays ready during pauses of up to `lifetime - interval`, such as an election. If the cluster file makes elections longer, a
+/// read counts for that much longer, but only while a majority answers.
+///
+/// Bounds: one entry for each connected acceptor and replica. A replica gets no further read until it has answered, or until
+/// `retry_pause` has passed.
+class health_probes {
+public:
+  using time_point = caf::actor_clock::time_point;
+
+  static constexpr std::chrono::milliseconds interval{400};
+  static constexpr std::chrono::milliseconds lifetime{2400};
+  static constexpr std::chrono::seconds retry_pause{10};
+
+  struct probe {
+    caf::strong_actor_ptr to;
+    caf::message content;
+  };
+
+  /// `election_time` is the time after which another leader may replace a silent one.
+  health_probes(node_description self, std::chrono::milliseconds election_time)
+    : self_{std::move(self)}, read_lifetime_{std::max(lifetime, lifetime - default_election_time + election_time)} {}
+
+  /// Call for each role that becomes reachable or unreachable, including the local ones.
+  void on_peer(const peer& change);
+  /// Returns the probes to send now. Call it every `interval`, and after `on_peer` and `on_read`.
+  std::vector<probe> due(time_point now);
+
+  void on_highest(schema::Highest::Reader highest, time_point now);
+  /// Returns false if the replies belong to no probe in flight.
+  bool on_read(schema::QueryReplies::Reader replies);
+  void on_report(const message<schema::Performed>& report);
+  /// Notes that this node or another one is about to stop. For another node, the note lasts until it disconnects.
+  void on_stopping(node_id node) { stopping_.insert(node); }
+  bool is_stopping() const { return stopping_.contains(self_.id); }
+
+  /// Returns the acceptors of `members` that have answered recently.
+  node_set answering(const configuration& members, time_point now) const;
+
+  /// `members` is the latest configuration. `linked` has the nodes whose links have carried something recently; it matters only
+  /// for nodes without an acceptor.
+  message<schema::Health> judge(const configuration& members, const node_set& linked, time_point now) const;
+
+  /// Drops all handles.
+  void clear();
+
+private:
+  struct acceptor_state {
+    caf::strong_actor_ptr handle;
+    time_point next{};                     // of the next probe
+    std::optional<time_point> confirmed{}; // when the latest answered probe was sent
+    bool can_vote = false;
+  };
+  struct replica_state {
+    caf::strong_actor_ptr handle;
+    uint64_t in_flight = 0; // number of the unanswered read, or 0
+    std::optional<time_point> asked{};
+    std::optional<time_point> silent_since{}; // when the first unanswered read was sent
+    std::optional<time_point> confirmed{};
+    message<schema::Performed> report{}; // may be null
+  };
+
+  static constexpr std::chrono::milliseconds default_election_time{500};
+
+  static bool is_recent(const std::optional<time_point>& sent, time_point now) { return sent && now - *sent < lifetime; }
+  static bool is_quarantined(const replica_state& replica) { return replica.report && replica.report->getQuarantined(); }
+  bool is_usable(const replica_state& replica, const configuration& members, time_point now) const;
+  bool needs_other_replicas() const;
+  const replica_state* serving_replica(const configuration& members, time_point now) const;
+  node_set voters(const configuration& members, time_point now) const;
+  std::string why_no_reads(const configuration& members, time_point now) const;
+  std::string why_no_writes(const configuration& members, time_point now) const;
+  size_t failures_tolerated(const configuration& members, const node_set& linked, time_point now) const;
+  node_set unusable_replicas(time_point now) const;
+
+  node_description self_;
+  std::chrono::milliseconds read_lifetime_;
+  std::map<node_id, acceptor_state> acceptors_;
+  std::map<node_id, replica_state> replicas_;
+  std::set<node_id> stopping_;
+  uint64_t reads_ = 0;
+};
+
+} // namespace synod

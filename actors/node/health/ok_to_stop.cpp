@@ -1,0 +1,87 @@
+#include "synod/actors/node/health/ok_to_stop.hpp"
+
+#include "synod/messages/configuration.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+
+namespace synod {
+
+namespace {
+
+using node_status = message<schema::NodeStatus>;
+
+bool runs_role(const node_status& status, const char* role) {
+  for (auto running : status->getRoles())
+    if (running.getRole() == role)
+      return true;
+  return false;
+}
+
+node_set voters_of(const node_status& status) {
+  node_set voters;
+  for (auto node : status->getHealth().getVoters())
+    voters.insert(node);
+  return voters;
+}
+
+/// Returns why a member that answers, or null for one that does not, cannot be relied on. Returns `nullopt` if it can.
+std::optional<std::string> weakness_of(const node_status* status) {
+  if (!status)
+    return "does not answer";
+  if (!(*status)->hasHealth())
+    return "runs a release that does not report its health";
+  if (auto reason = (*status)->getHealth().getNoReads(); reason.size() > 0)
+    return fmt::format("is not ready ({})", reason.cStr());
+  if (runs_role(*status, "acceptor") && !voters_of(*status).contains((*status)->getId()))
+    return "has a full or stalled disk";
+  return std::nullopt;
+}
+
+} // namespace
+
+std::optional<std::string> why_not_stop(const std::string& name, const std::vector<node_status>& reached) {
+  configuration members;
+  for (auto& status : reached)
+    if (status->hasMembers() && (members.nodes().empty() || status->getMembers().getNumber() > members.number()))
+      members = configuration_of(status->getMembers());
+  if (members.nodes().empty())
+    return "no node answers, or their release does not report its health";
+  std::vector<node_status> remaining;
+  std::string causes;
+  for (auto& node : members.nodes()) {
+    if (node.name == name)
+      continue;
+    auto found = std::find_if(reached.begin(), reached.end(), [&](auto& status) { return status->getId() == node.id; });
+    if (auto weakness = weakness_of(found == reached.end() ? nullptr : &*found))
+      causes += fmt::format("; node {} {}", node.name, *weakness);
+    else
+      remaining.push_back(*found);
+  }
+  auto quorum = members.quorum(phase::accept);
+  auto voters_seen_by = [&](const node_status& viewer) {
+    node_set seen;
+    for (auto& status : remaining)
+      if (members.acceptors().contains(status->getId()) && voters_of(viewer ? viewer : status).contains(status->getId()))
+        seen.insert(status->getId());
+    return seen;
+  };
+  if (auto voters = voters_seen_by({}); !quorum.satisfied_by(voters))
+    return fmt::format("{} of {} acceptors would be left, and a majority is {}{}", voters.size(), members.acceptors().size(),
+                       quorum.needed(), causes);
+  for (auto* role : {"leader", "replica"})
+    if (std::none_of(remaining.begin(), remaining.end(),
+                     [&](auto& status) { return runs_role(status, role) && quorum.satisfied_by(voters_seen_by(status)); }))
+      return fmt::format("no other ready {} reaches a majority of the remaining acceptors{}", role, causes);
+  auto* stopping = members.find(name);
+  auto takes_clients = [&](auto& status) {
+    return status->getNode() != name.c_str() && runs_role(status, "gateway") && status->hasHealth()
+           && status->getHealth().getNoReads().size() == 0;
+  };
+  if (stopping && stopping->has("gateway") && std::none_of(reached.begin(), reached.end(), takes_clients))
+    return "no other gateway is ready for clients" + causes;
+  return std::nullopt;
+}
+
+} // namespace synod

@@ -1,0 +1,21 @@
+// Whether a cluster can spare a node.
+#pragma once
+
+#include "synod/messages/message.hpp"
+#include "synod/messages/node.capnp.h"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// Returns why the node `name` must not stop now, or `nullopt` if it may. `reached` has the status of every node that has just
+/// answered, and may include that node.
+///
+/// A node may stop if a ready replica and a ready leader remain, and both reach a quorum of the remaining acceptors. An acceptor
+/// counts if its node is ready and not about to stop, and its disk can take a vote. A node with a gateway also needs another
+/// ready gateway. The answer describes one moment, so two callers may both get a yes.
+std::optional<std::string> why_not_stop(const std::string& name, const std::vector<message<schema::NodeStatus>>& reached);
+
+} // namespace synod

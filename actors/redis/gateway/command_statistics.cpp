@@ -1,0 +1,88 @@
+#include "synod/actors/redis/gateway/command_statistics.hpp"
+
+#include <algorithm>
+#include <cstring>
+
+namespace synod {
+
+// A packed command is its number of arguments, and then for each kept argument its whole size and its kept bytes.
+
+uint32_t argument_queue::push(arguments command) {
+  auto kept = command.first(command.size() <= max_arguments ? command.size() : max_arguments - 1);
+  auto bytes = sizeof(uint32_t);
+  for (auto argument : kept)
+    bytes += sizeof(uint32_t) + std::min(argument.size(), max_argument_bytes);
+  if (used_ + bytes > buffer_.size()) {
+    buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<ptrdiff_t>(released_));
+    dropped_ += released_;
+    used_ -= std::exchange(released_, 0);
+    buffer_.resize(2 * (used_ + bytes));
+  }
+  auto* to = buffer_.data() + std::exchange(used_, used_ + bytes);
+  auto put_size = [&to](size_t size) {
+    auto number = static_cast<uint32_t>(size);
+    std::memcpy(std::exchange(to, to + sizeof number), &number, sizeof number);
+  };
+  put_size(command.size());
+  for (auto argument : kept) {
+    put_size(argument.size());
+    to += argument.copy(to, max_argument_bytes);
+  }
+  return static_cast<uint32_t>(bytes);
+}
+
+void argument_queue::release_before(uint64_t position) {
+  released_ = position - dropped_;
+  if (released_ < used_)
+    return;
+  dropped_ = position;
+  released_ = used_ = 0;
+  if (buffer_.size() > kept_bytes)
+    resp::clear_and_free(buffer_);
+}
+
+std::vector<std::string> argument_queue::unpack(std::string_view packed) {
+  auto take_size = [&packed] {
+    uint32_t number = 0;
+    std::memcpy(&number, packed.data(), sizeof number);
+    packed.remove_prefix(sizeof number);
+    return size_t{number};
+  };
+  std::vector<std::string> all;
+  auto count = take_size();
+  while (!packed.empty()) {
+    auto size = take_size(), kept = std::min(size, max_argument_bytes);
+    all.emplace_back(packed.substr(0, kept));
+    packed.remove_prefix(kept);
+    if (kept < size)
+      all.back() += "... (" + std::to_string(size - kept) + " more bytes)";
+  }
+  if (all.size() < count)
+    all.push_back("... (" + std::to_string(count - all.size()) + " more arguments)");
+  return all;
+}
+
+/// Reuses the memory of the oldest entry, because all commands are slow while a node is overloaded.
+void slow_log::add(std::string_view packed_arguments, std::chrono::nanoseconds took, int64_t wall_clock_us,
+                   const client_state& client) {
+  if (max_entries_ == 0)
+    return;
+  auto& added = entries_.emplace_front();
+  if (entries_.size() > max_entries_) {
+    added = std::move(entries_.back());
+    entries_.pop_back();
+  }
+  added.id = next_id_++;
+  added.wall_clock_us = wall_clock_us;
+  added.took = std::chrono::duration_cast<std::chrono::microseconds>(took);
+  added.packed_arguments = packed_arguments;
+  added.client_address = client.remote_address;
+  added.client_name = client.name;
+}
+
+void slow_log::set_max_entries(size_t count) {
+  max_entries_ = count;
+  entries_.resize(std::min(entries_.size(), count));
+}
+
+} // namespace synod

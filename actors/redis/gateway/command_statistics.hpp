@@ -1,0 +1,97 @@
+// How often the commands of a gateway's clients are used, and how long they take.
+#pragma once
+
+#include "synod/actors/redis/gateway/client_state.hpp"
+#include "synod/actors/redis/gateway/gateway_commands.hpp"
+#include "synod/messages/status.hpp"
+
+#include <absl/container/flat_hash_map.h>
+
+#include <chrono>
+#include <deque>
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// Keeps the arguments of a connection's commands in flight, because a command is known to be slow only after its reply.
+///
+/// Bound: as in Redis, `max_arguments` arguments of a command, and `max_argument_bytes` of each.
+class argument_queue {
+public:
+  static constexpr size_t max_arguments = 32;
+  static constexpr size_t max_argument_bytes = 128;
+
+  /// Returns the position that the next command gets.
+  uint64_t end() const { return dropped_ + used_; }
+  /// Returns the number of bytes that the command takes.
+  uint32_t push(arguments command);
+  /// Returns a command in packed form. The view is valid until the queue changes.
+  std::string_view at(uint64_t position, uint32_t bytes) const { return {buffer_.data() + (position - dropped_), bytes}; }
+  /// Releases the commands before `position`.
+  void release_before(uint64_t position);
+
+  /// Returns the arguments of a packed command, with Redis's notes about what was omitted.
+  static std::vector<std::string> unpack(std::string_view packed);
+
+private:
+  static constexpr size_t kept_bytes = 16u << 10; // A larger buffer is freed when the queue is empty.
+
+  std::vector<char> buffer_;
+  uint64_t dropped_ = 0; // the position of the buffer's first byte
+  size_t released_ = 0;  // leading bytes of the buffer
+  size_t used_ = 0;
+};
+
+/// The latest commands that took at least `threshold`, for SLOWLOG. Commands that the gateway answers by itself never get here,
+/// so the log contains no passwords.
+///
+/// Bound: `max_entries`, which is at most `entries_limit`. The oldest entry is dropped.
+class slow_log {
+public:
+  static constexpr size_t entries_limit = 1024;
+
+  struct entry {
+    uint64_t id;
+    int64_t wall_clock_us;
+    std::chrono::microseconds took;
+    std::string packed_arguments; ///< see `argument_queue::unpack`
+    std::string client_address;
+    std::string client_name;
+  };
+
+  std::chrono::microseconds threshold{10'000}; ///< negative: no command is slow
+
+  bool is_slow(std::chrono::nanoseconds took) const {
+    return threshold.count() >= 0 && std::chrono::duration_cast<std::chrono::microseconds>(took) >= threshold;
+  }
+  void add(std::string_view packed_arguments, std::chrono::nanoseconds took, int64_t wall_clock_us, const client_state& client);
+  /// Returns the entries, the newest first.
+  const std::deque<entry>& entries() const { return entries_; }
+  void clear() { entries_.clear(); }
+  size_t max_entries() const { return max_entries_; }
+  void set_max_entries(size_t count);
+
+private:
+  std::deque<entry> entries_;
+  size_t max_entries_ = 128;
+  uint64_t next_id_ = 0;
+};
+
+/// A duration counts from the moment when the connection starts a command to the arrival of its reply or error.
+///
+/// Bound: one entry for each command that the gateway knows.
+struct command_statistics {
+  struct usage {
+    uint64_t calls = 0;
+    std::chrono::nanoseconds time{0};
+  };
+
+  absl::flat_hash_map<const gateway_command*, usage> by_command;
+  latency_histogram reads;
+  latency_histogram writes;   ///< including transactions
+  uint64_t error_replies = 0; ///< without the errors of local commands, and those inside the reply to EXEC
+  slow_log slow;
+};
+
+} // namespace synod

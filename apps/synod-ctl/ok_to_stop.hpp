@@ -1,0 +1,14 @@
+// synod-ctl ok-to-stop.
+#pragma once
+
+#include "synod/actors/role/cluster.hpp"
+
+#include <chrono>
+
+namespace synod::ctl {
+
+/// Prints whether the cluster can spare the node `name`. Asks again for up to `patience` while it cannot. Returns the exit
+/// status: 0 for yes, 1 for no, and 2 for an unknown node.
+int ok_to_stop(const cluster& file, const std::string& name, std::chrono::seconds patience, bool json);
+
+} // namespace synod::ctl

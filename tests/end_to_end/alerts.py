@@ -1,0 +1,154 @@
+#!/usr/bin/python3
+"""Prometheus scrapes three real nodes with the files of config/monitoring. Every query of the dashboard returns data, and alerts
+fire for real faults. Only addresses, intervals and the waiting times of the alerts are changed. The Redis exporter works too."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import urllib.parse
+
+from cluster import ctl, check, free_ports, make_certificate, wait_until
+from monitoring import EXAMPLES, example, get, program, series_of, server
+from secure_cluster import PASSWORD, SecureCluster
+
+EXTRA = '[replica]\nsnapshot-after = "256KiB"\nsnapshot-rate = "64KiB"\nsnapshot-chunk = "16KiB"\n'
+PATIENCE = 90
+
+
+def promtool(*arguments, text=None):
+    done = subprocess.run([program("promtool"), *map(str, arguments)], input=text, capture_output=True, text=True, timeout=300)
+    check(done.returncode == 0, "promtool %s: %s%s" % (arguments, done.stdout, done.stderr))
+
+
+def rules_are_tested():
+    tests = os.path.join(os.path.dirname(__file__), "alerts_test.yml")
+    promtool("check", "config", EXAMPLES / "prometheus.yml")
+    promtool("test", "rules", tests)
+    rules = (EXAMPLES / "alerts.yml").read_text()
+    names = re.findall(r"alert: (\w+)", rules)
+    check(names == re.findall(r"- name: (\w+)", open(tests).read()), "each alert has a test")
+    check(rules.count("  action: ") == len(names), "each alert says what to do")
+
+
+class Prometheus:
+    def __init__(self, cluster):
+        self.port = free_ports(1)[0]
+        targets = {"127.0.0.1:%d" % (7401 + i): "127.0.0.1:%d" % cluster.http[name] for i, name in enumerate("abc")}
+        with open(cluster.path("prometheus.yml"), "w") as f:
+            f.write(example("prometheus.yml", {**targets, ": 5s": ": 1s"}))
+        with open(cluster.path("alerts.yml"), "w") as f:
+            f.write(re.sub(r"for: \w+", "for: 1s", example("alerts.yml", {})))
+        self.command = [program("prometheus"), "--config.file=" + cluster.path("prometheus.yml"),
+                        "--storage.tsdb.path=" + cluster.path("tsdb"), "--web.listen-address=127.0.0.1:%d" % self.port]
+
+    def query(self, expression):
+        status, body = get(self.port, "/api/v1/query?" + urllib.parse.urlencode({"query": expression}))
+        check(status != 400, "%s: %s" % (expression, body))
+        return json.loads(body)["data"]["result"] if status == 200 else []
+
+    def fires(self, alert, node=None):
+        return bool(self.query('ALERTS{alertstate="firing",alertname="%s"%s}' % (alert, ',node="%s"' % node if node else "")))
+
+    def expect(self, alert, node=None, fires=True):
+        wait_until(lambda: self.fires(alert, node) == fires, "%s %s" % (alert, "fires" if fires else "ends"), PATIENCE)
+
+
+def metrics_are_valid(cluster):
+    used = set(re.findall(r"synod_\w+", re.sub(r"action: .*", "", (EXAMPLES / "alerts.yml").read_text())))
+    for node in "abc":
+        text = get(cluster.http[node], "/metrics")[1]
+        promtool("check", "metrics", text=text)
+        series = series_of(text)
+        check(len(series) <= 400 and series['synod_omitted_entries{node="%s"}' % node] == 0, "%d series" % len(series))
+        check("private" not in text, "the metrics contain a key or a value")
+        missing = used - {name.split("{")[0] for name in series}
+        check(not missing, "the rules use unknown metrics: %s" % missing)
+
+
+def dashboard_has_data(cluster, prometheus):
+    client = cluster.client("a")
+
+    def has_data(expression):
+        client.pipeline([("SET", "private-key", "private-value")])  # Percentiles need recent samples.
+        client("GET", "private-key")
+        return any(each["value"][1] != "NaN" for each in prometheus.query(expression))
+
+    for panel in json.loads((EXAMPLES / "grafana-dashboard.json").read_text())["panels"]:
+        for target in panel.get("targets", []):
+            expression = target["expr"].replace("$job", "synod").replace("$__rate_interval", "1m")
+            wait_until(lambda: has_data(expression), "data for " + expression, PATIENCE)
+
+
+def exporter_works(cluster):
+    port = free_ports(1)[0]
+    cluster.set_users({"default": "read,write", "exporter": "read,admin"})
+    wait_until(lambda: cluster.connect(None).pipeline([("AUTH", "exporter", PASSWORD["password"])]) == ["OK"], "the new user")
+    with server(program("prometheus-redis-exporter"), "--redis.addr=rediss://127.0.0.1:%d" % cluster.port, "--redis.user=exporter",
+                "--redis.password=" + PASSWORD["password"], "--skip-tls-verification", "--web.listen-address=127.0.0.1:%d" % port):
+        wait_until(lambda: get(port, "/metrics")[0] == 200, "the exporter starts", PATIENCE)
+        series = series_of(get(port, "/metrics")[1])
+    for name in ["up", "connected_clients", "memory_used_bytes", "memory_max_bytes", "memory_used_rss_bytes", "config_maxmemory",
+                 "config_maxclients", "commands_processed_total", 'commands_total{cmd="set"}', 'db_keys{db="db0"}', "keyspace_hits_total",
+                 "net_input_bytes_total", "net_output_bytes_total", "connections_received_total", "cpu_user_seconds_total"]:
+        check(series.get("redis_" + name, 0) > 0, "the exporter lacks redis_" + name)
+    for name in ["slowlog_length", "expired_keys_total", "evicted_keys_total", "keyspace_misses_total", "uptime_in_seconds"]:
+        check("redis_" + name in series, "the exporter lacks redis_" + name)
+
+
+def certificate_and_backup(cluster, prometheus):
+    prometheus.expect("SynodBackupIsOld")
+    ctl("--config-file=" + cluster.config, "backup", cluster.path("backup"))
+    prometheus.expect("SynodBackupIsOld", fires=False)
+    check(not prometheus.fires("SynodCertificateExpires"), "an alert fires for a certificate of 30 days")
+    cluster.certificate += make_certificate(cluster.path("server"), days=5)
+    prometheus.expect("SynodCertificateExpires", "a")
+
+
+def full_disk(cluster, prometheus):
+    """The reserve is larger than any disk."""
+    with open(cluster.path("full.conf"), "w") as f:
+        f.write(open(cluster.config).read() + '[acceptor]\ndisk-reserve = "1000000GiB"\n')
+    cluster.kill("c")
+    prometheus.expect("SynodNodeDown")
+    prometheus.expect("SynodNoFailureLeft", "a")
+    cluster.launch("c", config=cluster.path("full.conf"))
+    prometheus.expect("SynodDiskFull", "c")
+    check(prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "a restart loses the time of the backup")
+    cluster.kill("c")
+
+
+def lagging_replica(cluster, prometheus):
+    client = cluster.client("a")
+    for i in range(200):  # Fetching the snapshot takes more than three minutes.
+        client.retry("SET", "large:%d" % i, bytes(64 << 10), limit=PATIENCE)
+    wait_until(lambda: client("SET", "more", bytes(256 << 10)) and prometheus.query("min(synod_acceptor_first_kept_slot) > 150"),
+               "the logs are truncated", PATIENCE)
+    cluster.start("c")
+    prometheus.expect("SynodReplicaLags", "c")
+    check(get(cluster.http["c"], "/readyz")[1].startswith("lagging"), "a lagging node is ready")
+
+
+def lost_majority(cluster, prometheus):
+    for node in "bc":
+        cluster.signal(node, signal.SIGSTOP)
+    prometheus.expect("SynodNoMajority", "a")
+    cluster.signal("b", signal.SIGCONT)
+    prometheus.expect("SynodNoMajority", "a", fires=False)
+    for node in "ab":
+        cluster.signal(node, signal.SIGSTOP)
+    prometheus.expect("SynodClusterDown")
+
+
+rules_are_tested()
+with SecureCluster(EXTRA, nodes="abc", has_http=True) as running:
+    running.wait_for_service()
+    scraper = Prometheus(running)
+    with server(*scraper.command):
+        dashboard_has_data(running, scraper)
+        metrics_are_valid(running)
+        exporter_works(running)
+        for test in certificate_and_backup, full_disk, lagging_replica, lost_majority:
+            test(running, scraper)
+print("alerts: Prometheus, the rules, the dashboard and the Redis exporter work with real nodes")

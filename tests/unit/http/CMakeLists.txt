@@ -1,0 +1,5 @@
+synod_sources(unit-tests
+  metrics_text_test.cpp
+  monitor_test.cpp
+  server_test.cpp
+)

@@ -1,0 +1,66 @@
+#include "http/monitor_fixture.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::monitor_test {
+
+using fixture = test::monitor_fixture;
+
+namespace {
+
+constexpr const char* other_host = "10.0.0.9:1";
+const std::string as_scraper = "Authorization: Basic c2NyYXBlcjpzZWNyZXQ=\r\n";
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "a node that starts is alive and not ready") {
+  CHECK(response_to(send("/livez")) == "200 ok\n");
+  CHECK(response_to(send("/readyz")).starts_with("503 starting"));
+  CHECK(response_to(send("/metrics")).find("synod_node_ready{node=\"a\"} 0") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "/readyz gives the node's reason to any host, and refuses a misspelled parameter") {
+  start_node();
+  CHECK(response_to(send("/readyz?node=a", other_host)) == "200 ok\n");
+  CHECK(response_to(send("/readyz?write&stopping=404", other_host)) == "503 disks full\n");
+  CHECK(response_to(send("/readyz?writes")).starts_with("400 "));
+  CHECK(response_to(send("/readyz?node=b")).starts_with("404 "));
+  CHECK(*status_requests == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "another host needs the right monitor for the metrics") {
+  start_node();
+  CHECK(response_to(send("/metrics", other_host)).starts_with("401 "));
+  for (auto* wrong : {"Basic c2NyYXBlcjp3cm9uZw==", "Basic =", "Basic !!!!", "Bearer c2NyYXBlcjpzZWNyZXQ="}) {
+    CHECK(response_to(send("/metrics", other_host, std::string{"Authorization: "} + wrong + "\r\n")).starts_with("401 "));
+    CHECK(clients->closed.contains(last_client));
+  }
+  CHECK(response_to(send("/metrics", other_host, "Authorization: Basic YXBwOnNlY3JldA==\r\n")).starts_with("403 "));
+  CHECK(*status_requests == 0);
+  CHECK(response_to(send("/metrics", other_host, as_scraper)).find("synod_http_failed_logins_total{node=\"a\"} 5")
+        != std::string::npos);
+  CHECK_FALSE(clients->strangers[last_client]);
+  CHECK(response_to(send("/metrics", "[::ffff:127.0.0.1]:1")).starts_with("200 "));
+}
+
+TEST_CASE("a port without encryption accepts no password") {
+  fixture port{false};
+  CHECK(port.response_to(port.send("/metrics", other_host, as_scraper)).starts_with("403 passwords are not encrypted"));
+}
+
+TEST_CASE_FIXTURE(fixture, "scrapes share one status per interval, and too many get 429") {
+  start_node();
+  send("/metrics");
+  in.pass(std::chrono::milliseconds{5});
+  for (size_t i = 0; i <= http::monitor_actor::max_scrapes_of_host; ++i)
+    send("/metrics");
+  in.pass(http::monitor_actor::scrape_interval / 2);
+  CHECK(*status_requests == 1);
+  auto refused = last_client, of_other_host = send("/metrics", "127.0.0.2:1");
+  CHECK(response_to(refused).starts_with("429 "));
+  CHECK(response_to(of_other_host).starts_with("200 "));
+  CHECK(response_to(refused - 1).starts_with("200 "));
+  CHECK(*status_requests == 2);
+}
+
+} // namespace synod::monitor_test

@@ -1,0 +1,4 @@
+synod_sources(unit-tests
+  health_probes_test.cpp
+  ok_to_stop_test.cpp
+)

@@ -1,0 +1,106 @@
+#include "synod/actors/node/health/health_probes.hpp"
+
+#include "harness.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::health_probes_test {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Node 1 of five nodes with all roles.
+struct fixture {
+  fixture() {
+    for (node_id node = 1; node <= 5; ++node)
+      for (auto* role : {"acceptor", "replica"})
+        subject.on_peer({node, role, any_role.ptr()});
+  }
+
+  /// Sends the probes that are due. Returns the number of reads among them.
+  size_t probe() {
+    size_t reads = 0;
+    for (auto& [to, content] : subject.due(now))
+      if (content.match_elements<message<schema::Query>>()) {
+        read = content.get_as<message<schema::Query>>(0)->getNumber();
+        ++reads;
+      } else {
+        round = content.get_as<message<schema::AskHighest>>(0)->getRound();
+      }
+    return reads;
+  }
+  void answer(std::initializer_list<node_id> acceptors) {
+    for (auto node : acceptors) {
+      builder<schema::Highest> highest;
+      highest->setAcceptor(node);
+      highest->setRound(round);
+      subject.on_highest(*highest.finish(), now);
+    }
+  }
+  void answer_read(bool refuses = false) {
+    builder<schema::QueryReplies> replies;
+    replies->setNumber(read);
+    replies->setRefused(refuses);
+    subject.on_read(*replies.finish());
+  }
+  message<schema::Health> health() const { return subject.judge(members, {1, 2, 3, 4, 5}, now); }
+  std::string no_reads() const { return health()->getNoReads().cStr(); }
+
+  test::actor_world in;
+  test::probe any_role{in};
+  configuration members = test::nodes_of({1, 2, 3, 4, 5});
+  health_probes subject{{"node-1", 1, {}, {}, {"acceptor", "leader", "replica", "gateway"}}, 500ms};
+  health_probes::time_point now{1h};
+  uint64_t round = 0, read = 0;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "a node is ready only after a majority and its replica have answered") {
+  probe();
+  answer({1, 2});
+  CHECK(no_reads() == "no majority: 2 of 5 acceptors answer");
+  answer({3});
+  CHECK(no_reads().starts_with("no recent read"));
+  SUBCASE("an answer") {
+    answer_read();
+    CHECK(no_reads().empty());
+    CHECK(health()->getNoWrites().startsWith("no leader"));
+  }
+  SUBCASE("a refusal") {
+    answer_read(true);
+    CHECK(no_reads().starts_with("no recent read"));
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "an answer counts from the time of its probe, so a late one proves nothing") {
+  probe();
+  now += health_probes::lifetime - 1ms;
+  answer({1, 2, 3});
+  answer_read();
+  CHECK(no_reads().empty());
+  now += 1ms;
+  CHECK(no_reads().starts_with("no majority"));
+}
+
+TEST_CASE_FIXTURE(fixture, "reads do not pile up at a replica that cannot answer") {
+  size_t reads = 0;
+  for (auto end = now + 3 * health_probes::retry_pause; now < end; now += health_probes::interval)
+    reads += probe();
+  CHECK(reads == 3);
+}
+
+TEST_CASE_FIXTURE(fixture, "the tolerated failures count neither silent nor stopping nodes, and need a replica too") {
+  probe();
+  answer({1, 2, 3, 4});
+  CHECK(health()->getFailuresTolerated() == 1);
+  answer({5});
+  CHECK(health()->getFailuresTolerated() == 2);
+  subject.on_stopping(5);
+  CHECK(health()->getFailuresTolerated() == 1);
+  members = {{1}, {1, 2}, {1, 2, 3}};
+  CHECK(health()->getFailuresTolerated() == 0);
+}
+
+} // namespace synod::health_probes_test

@@ -1,0 +1,72 @@
+#include "synod/actors/node/health/ok_to_stop.hpp"
+
+#include "synod/messages/configuration.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::ok_to_stop_test {
+
+namespace {
+
+const std::vector<std::string> every_role{"acceptor", "gateway", "leader", "replica"};
+
+/// Healthy members a, b, c, ... with the ids 1, 2, 3, ...
+struct fixture {
+  explicit fixture(const std::vector<std::vector<std::string>>& roles) {
+    for (node_id id = 1; id <= roles.size(); ++id) {
+      nodes.push_back({id, std::string(1, static_cast<char>('a' + id - 1)), "127.0.0.1", 7301, roles[id - 1]});
+      voters[id] = {1, 2, 3, 4, 5};
+    }
+  }
+
+  std::string answer(const char* name) const {
+    std::vector<message<schema::NodeStatus>> reached;
+    for (auto& [id, seen] : voters) {
+      builder<schema::NodeStatus> status;
+      status->setId(id);
+      status->setNode(nodes[id - 1].name);
+      write(configuration{0, nodes}, status->initMembers());
+      status->initHealth().setVoters(kj::arrayPtr(seen.data(), seen.size()));
+      auto roles = status->initRoles(static_cast<unsigned>(nodes[id - 1].roles.size()));
+      for (unsigned i = 0; i < roles.size(); ++i)
+        roles[i].setRole(nodes[id - 1].roles[i]);
+      reached.push_back(status.finish());
+    }
+    return why_not_stop(name, reached).value_or("yes");
+  }
+
+  std::vector<member> nodes;
+  std::map<node_id, std::vector<uint32_t>> voters; // as each node that answers sees them
+};
+
+} // namespace
+
+TEST_CASE("five nodes can spare two, and a node that is already down may stop") {
+  fixture five{{every_role, every_role, every_role, every_role, every_role}};
+  five.voters.erase(5);
+  CHECK(five.answer("a") == "yes");
+  five.voters.erase(4);
+  CHECK(five.answer("a")
+        == "2 of 5 acceptors would be left, and a majority is 3; node d does not answer; node e does not answer");
+  CHECK(five.answer("d") == "yes");
+}
+
+TEST_CASE("a node may not stop if the others reach each other only through it") {
+  fixture three{{every_role, every_role, every_role}};
+  three.voters[2] = {1, 2};
+  three.voters[3] = {1, 3};
+  CHECK(three.answer("a").starts_with("no other ready leader reaches a majority"));
+  CHECK(three.answer("b") == "yes");
+}
+
+TEST_CASE("the only replica and the only gateway may not stop") {
+  CHECK(fixture{{every_role, {"acceptor", "leader"}, {"acceptor"}}}.answer("a").starts_with("no other ready replica"));
+  CHECK(fixture{{every_role, {"acceptor", "leader", "replica"}, {"acceptor"}}}.answer("a").starts_with("no other gateway"));
+  CHECK(fixture{{every_role, every_role, {"acceptor"}}}.answer("c") == "yes");
+}
+
+TEST_CASE("no node may stop if none answers") {
+  CHECK(why_not_stop("a", {}));
+}
+
+} // namespace synod::ok_to_stop_test
