@@ -7,7 +7,7 @@ namespace synod {
 // -- setup --------------------------------------------------------------------
 
 acceptor::acceptor(caf::actor_config& config, memory recovered, options opts, environment_ptr environment)
-  : acceptor_actor::base{config},
+  : observed{config},
     ballot_{recovered.promised},
     accepted_{std::move(recovered.accepted)},
     log_{std::move(recovered.log)},

@@ -11,6 +11,7 @@
 #include "synod/actors/acceptor/pending_replies.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/step_observer.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"
 
@@ -38,7 +39,7 @@ namespace synod {
 /// released or expires.
 ///
 /// Bounds: see `accepted_pvalues`, `pending_replies`, `learn_flow_control` and `write_ahead_log`.
-class acceptor : public acceptor_actor::base {
+class acceptor : public observed<acceptor_actor::base> {
 public:
   // -- setup
 
@@ -65,7 +66,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "acceptor"; }
 
-  // For the simulator's invariant checks.
+  // For records and the simulator's invariant checks.
   ballot promised() const { return ballot_; }
   ballot promised_durably() const { return replies_.durable_ballot(); }
   const accepted_pvalues& accepted() const { return accepted_; }

@@ -52,7 +52,7 @@ bool is_allowed(schema::Operations::Reader operations) {
 } // namespace
 
 client::client(caf::actor_config& config, environment_ptr environment, options opts)
-  : session_actor::base{config},
+  : observed{config},
     environment_{std::move(environment)},
     options_{opts},
     session_{{.keep_results = true,

@@ -5,6 +5,7 @@
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/replica_selector.hpp"
+#include "synod/actors/role/step_observer.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <map>
@@ -38,7 +39,7 @@ enum class client_fault : uint8_t {
 /// `not_performed`.
 ///
 /// The client exits when a linked actor exits, even normally.
-class client : public session_actor::base, private recipient {
+class client : public observed<session_actor::base>, private recipient {
 public:
   struct session_options {
     /// How long to wait for a replica before trying the next one. Doubles after each timeout, up to 5 s.

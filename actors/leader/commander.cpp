@@ -8,7 +8,7 @@ namespace synod {
 
 commander::commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr view,
                      message<schema::Pvalue> pvalue)
-  : commander_actor::base{config},
+  : observed{config},
     events_{*environment, "commander"},
     leader_{std::move(leader)},
     peers_{std::move(view)},

@@ -3,6 +3,7 @@
 
 #include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/step_observer.hpp"
 
 namespace synod {
 
@@ -14,7 +15,7 @@ namespace synod {
 ///
 /// If flow control blocks a p2a, the commander notifies its leader and waits for `credit`. A blocked decision is dropped, and
 /// the replica learns the value from the acceptors.
-class commander : public commander_actor::base {
+class commander : public observed<commander_actor::base> {
 public:
   commander(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr view,
             message<schema::Pvalue> pvalue);
@@ -23,6 +24,11 @@ public:
   void on_exit() override;
   const char* name() const override { return "commander"; }
 
+  // For records.
+  const message<schema::Pvalue>& pvalue() const { return pvalue_; }
+  const node_set& answered() const { return answered_; }
+  const configuration& members() const { return peers_->members.for_slot(pvalue_->getSlot()); }
+
 private:
   // -- the paper's handlers (figure 6a) ---------------------------------------
 
@@ -30,7 +36,6 @@ private:
   void send_p2a(const peers<acceptor_actor>::entry& to);
   void on_p2b(const vote& p2b);
   void send_decision();
-  const configuration& members() const { return peers_->members.for_slot(pvalue_->getSlot()); }
 
   // -- flow control -----------------------------------------------------------
 

@@ -23,7 +23,7 @@ peer_view_ptr empty_peer_view(const leader::options& settings) {
 // -- setup --------------------------------------------------------------------
 
 leader::leader(caf::actor_config& config, environment_ptr environment, options settings)
-  : leader_actor::base{config},
+  : observed{config},
     environment_{std::move(environment)},
     events_{*environment_, "leader"},
     options_{std::move(settings)},

@@ -14,6 +14,7 @@
 #include "synod/actors/leader/thrifty_quorum.hpp"
 #include "synod/actors/leader/waiting_for_credit.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/step_observer.hpp"
 
 #include <variant>
 
@@ -39,7 +40,7 @@ namespace synod {
 /// Bounds: `max_proposals()` in flight, each at most `pvalue_limit_bytes`, and less than `window` slots after the first undecided
 /// slot (R5). Other proposals are dropped; replicas retransmit. Each peer may have `peer_limit_bytes` unacknowledged. Above that,
 /// p2a's wait, and decisions and forwarded proposals are dropped.
-class leader : public leader_actor::base {
+class leader : public observed<leader_actor::base> {
 public:
   struct options {
     node_id node;
@@ -67,9 +68,10 @@ public:
   void on_exit() override;
   const char* name() const override { return "leader"; }
 
-  // For the simulator's invariant checks.
+  // For records and the simulator's invariant checks.
   ballot own_ballot() const { return ballot_; }
   bool leads() const { return std::holds_alternative<active>(state_); }
+  bool is_candidate() const { return std::holds_alternative<candidate>(state_); }
   size_t proposals() const { return leads() ? std::get<active>(state_).proposals.size() : 0; }
   const options& limits() const { return options_; }
   uint64_t max_unacknowledged_bytes() const;

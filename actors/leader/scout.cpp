@@ -9,7 +9,7 @@ namespace synod {
 // -- setup --------------------------------------------------------------------
 
 scout::scout(caf::actor_config& config, environment_ptr environment, leader_actor leader, peer_view_ptr view, task work)
-  : scout_actor::base{config}, events_{*environment, "scout"}, leader_{std::move(leader)}, peers_{std::move(view)}, task_{work} {
+  : observed{config}, events_{*environment, "scout"}, leader_{std::move(leader)}, peers_{std::move(view)}, task_{work} {
   install_child_error_handlers(*this, std::move(environment));
   result_.scout = task_.number;
   result_.promised = task_.candidate;

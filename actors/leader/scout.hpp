@@ -3,6 +3,7 @@
 
 #include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/step_observer.hpp"
 
 #include <map>
 
@@ -15,7 +16,7 @@ namespace synod {
 /// slots. Its leader passes on the p1b's and triggers retransmissions.
 ///
 /// Bound: an acceptor's answer comes in chunks, and the scout requests one chunk at a time from each acceptor.
-class scout : public scout_actor::base {
+class scout : public observed<scout_actor::base> {
 public:
   struct task {
     uint64_t number = 0; ///< identifies the scout in p1a and p1b
@@ -30,6 +31,12 @@ public:
   void on_exit() override;
   const char* name() const override { return "scout"; }
 
+  // For records.
+  const task& work() const { return task_; }
+  const pvalue_map& pvalues() const { return result_.pvalues; }
+  /// Returns the acceptors that have sent their whole answer.
+  node_set complete() const;
+
 private:
   // -- the paper's handlers (figure 6b) ---------------------------------------
 
@@ -37,7 +44,6 @@ private:
   void gather(const message<schema::P1b>& p1b);
   void send_p1a();
   void send_p1a(const peers<acceptor_actor>::entry& to);
-  node_set complete() const;
   slot_number end() const { return task_.end_slot != 0 ? task_.end_slot : configurations::no_end; }
 
   event_reporter events_; // points to the environment, which this actor's error handlers keep alive

@@ -13,7 +13,7 @@ namespace synod {
 // -- setup --------------------------------------------------------------------
 
 replica::replica(caf::actor_config& config, environment_ptr environment, recovered before, options opts)
-  : replica_actor::base{config},
+  : observed{config},
     execution_{std::move(before.performed)},
     requests_{*execution_, opts.waiting_limit_bytes},
     proposer_{opts, requests_},

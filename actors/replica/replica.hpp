@@ -22,6 +22,7 @@
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/peers.hpp"
+#include "synod/actors/role/step_observer.hpp"
 
 #include <spdlog/logger.h>
 
@@ -73,7 +74,7 @@ namespace synod {
 ///     replica_role.cpp       options, and recovery at the start
 ///
 /// Bounds: those of the parts, and `peer_limit_bytes` in flight to each remote replica or leader. Further messages wait here.
-class replica : public replica_actor::base {
+class replica : public observed<replica_actor::base> {
 public:
   struct options : proposer::limits {
     node_id node;
@@ -105,7 +106,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "replica"; }
 
-  // For invariant checks.
+  // For records and the simulator's invariant checks.
   slot_number slot_out() const { return execution_->slot_out(); }
   uint64_t leased_rounds() const { return reads_.leased_rounds(); }
   const execution& performed() const { return *execution_; }

@@ -35,6 +35,7 @@ synod_headers(synod
   replica_selector.hpp
   sockets.hpp
   state_machine.hpp
+  step_observer.hpp
   user_table.hpp
 )
 add_subdirectory(internal)

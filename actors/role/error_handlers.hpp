@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/step_observer.hpp"
 
 #include <caf/all.hpp>
 
@@ -40,16 +41,16 @@ protected:
 
 /// A user's actor on a node. In synod-dev it reports unregistered message types, which would be lost between real hosts.
 template <class Actor>
-class hosted_actor : public Actor, public actor_host {
+class hosted_actor : public observed<Actor>, public actor_host {
 public:
   template <class... Ts>
   hosted_actor(caf::actor_config& config, environment_ptr environment, Ts&&... args)
-    : Actor{config, std::forward<Ts>(args)...}, actor_host{*this, std::move(environment)} {}
+    : observed<Actor>{config, std::forward<Ts>(args)...}, actor_host{*this, std::move(environment)} {}
 
-  using Actor::enqueue;
+  using observed<Actor>::enqueue;
   void enqueue(caf::mailbox_element_ptr incoming, caf::execution_unit* unit) override {
     actor_host::check_types(*incoming);
-    Actor::enqueue(std::move(incoming), unit);
+    observed<Actor>::enqueue(std::move(incoming), unit);
   }
 };
 

@@ -41,7 +41,7 @@ std::string error_of(session_failure failure, std::string_view why) {
 } // namespace
 
 gateway::gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts)
-  : gateway_actor::base{config},
+  : observed{config},
     environment_{std::move(environment)},
     sockets_{std::move(clients)},
     options_{std::move(opts)},

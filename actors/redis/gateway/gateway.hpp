@@ -8,6 +8,7 @@
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/replica_selector.hpp"
+#include "synod/actors/role/step_observer.hpp"
 #include "synod/messages/status.hpp"
 
 #include <array>
@@ -45,7 +46,7 @@ namespace synod {
 /// - INFO waits for a status of the node, which the gateway requests at most once per `min_status_interval`.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 ///   Only clients with a login count against `max_clients`, so that strangers cannot lock others out. The sockets limit them.
-class gateway : public gateway_actor::base, private gateway_services, private socket_events, private recipient {
+class gateway : public observed<gateway_actor::base>, private gateway_services, private socket_events, private recipient {
 public:
   /// gateway_role.cpp describes the limits and timeouts, and has their defaults.
   struct options {
