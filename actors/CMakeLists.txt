@@ -1,4 +1,5 @@
 find_package(Boost CONFIG REQUIRED)
+find_package(nlohmann_json REQUIRED)
 
 add_library(synod STATIC)
 add_library(synod::synod ALIAS synod)
@@ -13,3 +14,4 @@ synod_folders(redis redis)
 synod_folders(leader leader)
 synod_folders(http COLD http)
 add_subdirectory(simulation)
+synod_folders(records COLD records)

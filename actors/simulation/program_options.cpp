@@ -15,7 +15,7 @@
 namespace synod::simulation {
 
 caf::error parse_options(program_options& parsed, int argc, char** argv) {
-  auto& [options, runs, jobs, trace_file, stories] = parsed;
+  auto& [options, runs, jobs, trace_file, stories, export_file] = parsed;
   std::string faults = "all", story_name;
   unsigned nodes = 0, clients = 0, seconds = 60;
   jobs = std::max(1u, std::thread::hardware_concurrency());
@@ -41,6 +41,8 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     app.add_option("--scenario", story_name, "Run this scenario, or 'all', instead of random clients and faults")
       ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds");
   app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
+  app.add_option("--export", export_file, "Write one run to this HTML file, which shows it step by step in a browser")
+    ->excludes("--trace");
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
   app.set_version_flag("--version", release_version);
   std::string footer = "Faults:\n";
@@ -63,8 +65,8 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
       stories.push_back(options.story = &story);
   if (!story_name.empty() && stories.empty())
     return invalid_input("there is no scenario '" + story_name + "'\nSee " + options.program + " --help.");
-  if (!trace_file.empty() && (runs > 1 || stories.size() > 1))
-    return invalid_input("--trace requires --runs=1 and at most one scenario");
+  if ((!trace_file.empty() || !export_file.empty()) && (runs > 1 || stories.size() > 1))
+    return invalid_input("--trace and --export require --runs=1 and at most one scenario");
   if (options.seed + (runs - 1) < options.seed)
     return invalid_input(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
   options.virtual_time = std::chrono::seconds{seconds};

@@ -17,6 +17,7 @@ struct program_options {
   unsigned jobs = 1;                         ///< number of parallel runs
   std::string trace_file = {};               ///< empty: no trace
   std::vector<const scenario*> stories = {}; ///< empty: random runs
+  std::string export_file = {};              ///< empty: no page is written
 };
 
 /// Reads the command line into `parsed`. Returns errors as `parse_command_line` does.

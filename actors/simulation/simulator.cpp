@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/simulator.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/records/page.hpp"
 #include "synod/actors/simulation/processes.hpp"
 #include "synod/actors/simulation/program_options.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
@@ -10,6 +11,7 @@
 
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <iostream>
 
 namespace synod::simulation {
@@ -68,6 +70,17 @@ int report(const run_options& options, const failure& failed, const registry& kn
   print_to(stdout, "\n");
   run_in_child(small, known, true);
   print_to(stdout, "\nTo repeat it:     {}\nAs it was found:  {}\n", command_line(small), command_line(failing));
+  if (failed.what.what != outcome::kind::crashed)
+    print_to(stdout, "To see it step by step, add --export=failure.html\n");
+  return exit_status::failed;
+}
+
+int report_one(const run_options& options, const run_result& result) {
+  if (!result.broken) {
+    std::cerr << "seed " << options.seed << ": no invariant is broken" << std::endl;
+    return exit_status::clean;
+  }
+  std::cerr << "seed " << options.seed << " breaks " << result.broken->invariant << ": " << result.broken->text << std::endl;
   return exit_status::failed;
 }
 
@@ -84,12 +97,25 @@ int trace_one(const run_options& options, const registry& known, const std::stri
     std::perror(("error: cannot write " + path).c_str());
     return exit_status::failed;
   }
-  if (!result.broken) {
-    std::cerr << "seed " << options.seed << ": no invariant is broken" << std::endl;
-    return exit_status::clean;
+  return report_one(options, result);
+}
+
+int export_one(const run_options& options, const registry& known, const std::string& path) {
+  std::ofstream file{path};
+  if (!file) {
+    std::perror(("error: cannot write " + path).c_str());
+    return exit_status::bad_arguments;
   }
-  std::cerr << "seed " << options.seed << " breaks " << result.broken->invariant << ": " << result.broken->text << std::endl;
-  return exit_status::failed;
+  records::recorder recorder;
+  auto result = run(options, known, {.recorder = &recorder});
+  file << records::self_contained_page(recorder.to_json(command_line(options)));
+  file.close();
+  if (!file) {
+    std::perror(("error: cannot write " + path).c_str());
+    return exit_status::failed;
+  }
+  std::cerr << "open " << path << " in a browser" << std::endl;
+  return report_one(options, result);
 }
 
 /// Runs each scenario with all seeds, also after one has failed.
@@ -116,6 +142,8 @@ int simulate(const registry& known, const run_options& defaults, int argc, char*
     return report_error(problem);
   if (!given.trace_file.empty())
     return trace_one(given.first_run, known, given.trace_file);
+  if (!given.export_file.empty())
+    return export_one(given.first_run, known, given.export_file);
   if (!given.stories.empty())
     return run_scenarios(given, known);
   run_statistics numbers;

@@ -4,7 +4,7 @@ add_executable(unit-tests main.cpp)
 synod_folders(node node simulation)
 synod_folders(replica replica redis)
 synod_folders(leader leader acceptor client)
-synod_folders(role role messages bench ctl http)
+synod_folders(role role messages bench ctl http records)
 set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG_DIRECTORY="${PROJECT_SOURCE_DIR}/config"
   SKIP_PRECOMPILE_HEADERS ON)
 target_include_directories(unit-tests PRIVATE . .. ${PROJECT_SOURCE_DIR}/apps)

@@ -114,6 +114,8 @@ void invariants::fail(std::string invariant, std::string what) {
   if (broken_ || (is_suspended_ && invariant != "scenario"))
     return;
   trace_.record(timeline_.now(), "BROKEN: {}: {}", invariant, what);
+  if (trace_.recorder)
+    trace_.recorder->fail(invariant + ": " + what);
   trace_.stop(); // Later events are only consequences of the violation.
   broken_ = violation{std::move(invariant), std::move(what)};
 }

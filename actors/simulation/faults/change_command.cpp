@@ -41,7 +41,7 @@ change_command::change_command(run_context& context, message<schema::Change> req
 
 std::shared_ptr<change_command> change_command::run(run_context& context, const std::string& words, simulated_host* first,
                                                     std::function<void()> on_done) {
-  context.tracer.record(context.time.now(), "THE OPERATOR RUNS synod-ctl {}", words);
+  context.tracer.note("operator", context.time.now(), "THE OPERATOR RUNS synod-ctl {}", words);
   return run(context, change_of(words), first, std::move(on_done));
 }
 
@@ -94,11 +94,11 @@ void change_command::on_state(schema::ChangeState::Reader state) {
   configuration_ = std::max(configuration_, state.getConfiguration());
   outcome_ = state.getOutcome();
   if (std::string text = state.getText().cStr(); std::exchange(text_, text) != text)
-    context_.tracer.record(context_.time.now(), "synod-ctl {}: {}",
-                           is_waiting() ? "waits"
-                           : is_done()  ? "is done"
-                                        : "fails",
-                           text);
+    context_.tracer.note("operator", context_.time.now(), "synod-ctl {}: {}",
+                         is_waiting() ? "waits"
+                         : is_done()  ? "is done"
+                                      : "fails",
+                         text);
   if (is_done() && on_done_) // Not within the node's step, because the callback may stop that node.
     context_.time.after(duration{0}, on_done_);
 }

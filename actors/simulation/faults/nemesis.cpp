@@ -42,7 +42,7 @@ void nemesis::start() {
 
 void nemesis::stop() {
   stopped_ = true;
-  context_.tracer.record(context_.time.now(), "FAULTS STOP");
+  context_.tracer.note("fault", context_.time.now(), "FAULTS STOP");
   end_rollback();
   stop_clones();
   if (upgrades_)
@@ -142,8 +142,8 @@ void nemesis::start_message_faults() {
     if (random.below(2) == 0)
       std::swap(from, to);
     auto extra = random.around(random.template of<milliseconds>({milliseconds{5}, milliseconds{50}, milliseconds{400}}));
-    context_.tracer.record(context_.time.now(), "{} -> {} IS SLOW by {} ms", hosts_[from]->name(), hosts_[to]->name(),
-                           extra.count() / 1'000'000);
+    context_.tracer.note("fault", context_.time.now(), "{} -> {} IS SLOW by {} ms", hosts_[from]->name(), hosts_[to]->name(),
+                         extra.count() / 1'000'000);
     context_.net->between(from, to).extra = extra;
     later(random.around(seconds{2}), [this, from, to] { context_.net->between(from, to).extra = duration{0}; });
   });
@@ -347,7 +347,8 @@ void nemesis::start_upgrades() {
     if (host.runs())
       later(stream(fault::releases).around(milliseconds{200}), [this, node] { start_node(node); });
     host.stop(simulated_host::stop_mode::kill);
-    context_.tracer.record(context_.time.now(), "{} GETS THE {} RELEASE", host.name(), release.is_later ? "LATER" : "EARLIER");
+    context_.tracer.note("fault", context_.time.now(), "{} GETS THE {} RELEASE", host.name(),
+                         release.is_later ? "LATER" : "EARLIER");
     host.installed = release;
   });
   every(fault::releases, stream(fault::releases).of<milliseconds>({milliseconds{400}, milliseconds{1500}}),
@@ -374,7 +375,8 @@ void nemesis::start_disk_faults() {
     auto node = random_victim(random);
     auto stall = random.around(
       random.template of<milliseconds>({milliseconds{20}, milliseconds{200}, milliseconds{1500}, milliseconds{5000}}));
-    context_.tracer.record(context_.time.now(), "{}'s DISK IS SLOW: {} ms", hosts_[node]->name(), stall.count() / 1'000'000);
+    context_.tracer.note("fault", context_.time.now(), "{}'s DISK IS SLOW: {} ms", hosts_[node]->name(),
+                         stall.count() / 1'000'000);
     hosts_[node]->stall = stall;
     later(random.around(seconds{2}), [this, node] { hosts_[node]->stall = duration{0}; });
   });
@@ -388,10 +390,10 @@ void nemesis::fill_disks(random_stream& random) {
     if (hosts_[node]->disk().is_filled())
       continue;
     auto left_bytes = random.of<uint64_t>({0, 0, 1000, 20'000, 100'000, 300'000});
-    context_.tracer.record(context_.time.now(), "{}'s DISK IS FULL: {} bytes are left", hosts_[node]->name(), left_bytes);
+    context_.tracer.note("fault", context_.time.now(), "{}'s DISK IS FULL: {} bytes are left", hosts_[node]->name(), left_bytes);
     hosts_[node]->disk().fill(left_bytes);
     later(length, [this, node] {
-      context_.tracer.record(context_.time.now(), "{}'s disk has free space again", hosts_[node]->name());
+      context_.tracer.note("fault", context_.time.now(), "{}'s disk has free space again", hosts_[node]->name());
       hosts_[node]->disk().fill(std::nullopt);
     });
   }
@@ -431,7 +433,7 @@ void nemesis::start_host_faults() {
     later(seconds{turn == 1 ? 0 : 16}, [this, node, jump, offset_us, drift, turn] {
       if (turn != clock_turns_)
         return;
-      context_.tracer.record(context_.time.now(), "{}'s CLOCK JUMPS by up to {} ms", hosts_[node]->name(), jump);
+      context_.tracer.note("fault", context_.time.now(), "{}'s CLOCK JUMPS by up to {} ms", hosts_[node]->name(), jump);
       hosts_[node]->set_clock(offset_us, drift);
     });
   });
@@ -443,7 +445,7 @@ void nemesis::start_host_faults() {
     auto node = random_victim(random);
     auto cost = random.template of<std::chrono::microseconds>(
       {std::chrono::microseconds{100}, std::chrono::microseconds{1000}, std::chrono::microseconds{5000}});
-    context_.tracer.record(context_.time.now(), "{} IS SLOW", hosts_[node]->name());
+    context_.tracer.note("fault", context_.time.now(), "{} IS SLOW", hosts_[node]->name());
     hosts_[node]->slow_down(cost);
     later(random.around(seconds{3}), [this, node] { hosts_[node]->slow_down(duration{0}); });
   });

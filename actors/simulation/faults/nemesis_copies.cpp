@@ -29,7 +29,7 @@ void nemesis::roll_back(random_stream& random, uint32_t node, const simulated_di
   if (!std::all_of(hosts_.begin(), hosts_.end(), would_notice))
     return;
   host.stop(simulated_host::stop_mode::kill);
-  context_.tracer.record(context_.time.now(), "{} IS ROLLED BACK to an older copy", host.name());
+  context_.tracer.note("fault", context_.time.now(), "{} IS ROLLED BACK to an older copy", host.name());
   latest_directory_ = {node, host.disk().copy()};
   host.disk().put_back(copy);
   host.runs_copy = true;
@@ -43,7 +43,7 @@ void nemesis::end_rollback() {
     return;
   auto& host = *hosts_[latest->first];
   host.stop(simulated_host::stop_mode::kill);
-  context_.tracer.record(context_.time.now(), "{} gets its latest directory back", host.name());
+  context_.tracer.note("fault", context_.time.now(), "{} gets its latest directory back", host.name());
   host.disk().put_back(latest->second);
   host.runs_copy = false;
   if (!stopped_)
@@ -67,7 +67,7 @@ void nemesis::start_clones(random_stream& random) {
       if (stored.read(*copy.plug(), simulated_host::directory) || !stored.is_member(original.id()))
         continue;
     }
-    context_.tracer.record(context_.time.now(), "{} IS A CLONE of {}", (*clone)->name(), original.name());
+    context_.tracer.note("fault", context_.time.now(), "{} IS A CLONE of {}", (*clone)->name(), original.name());
     start_clone(**clone++, original, kind);
     if (kind == clone_file::moved)
       break;

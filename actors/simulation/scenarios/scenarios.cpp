@@ -10,6 +10,35 @@ using namespace std::chrono_literals;
 
 // -- the paper ------------------------------------------------------------------
 
+void first_write(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.expect(follower, "SET greeting hello", "OK", 10ms);
+  cluster.wait(50ms);
+  cluster.check(cluster.host(other).slot_out() == cluster.host(follower).slot_out(), "every replica has performed the write");
+  cluster.expect(other, "GET greeting", "hello", 10ms);
+}
+
+void majority_freezes(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.freeze(follower);
+  cluster.freeze(other);
+  auto performed = cluster.host(leader).slot_out();
+  auto write = cluster.send(leader, "SET greeting hello");
+  cluster.wait(1s);
+  cluster.check(cluster.host(leader).slot_out() == performed, "one vote decides nothing");
+  cluster.host(follower).pause(false);
+  cluster.check(cluster.reply_to(write, 2s) == "OK", "the write is performed when a majority is back");
+}
+
+void replica_catches_up(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.kill(other);
+  for (int i = 1; i <= 3; ++i)
+    cluster.expect(leader, "INCR n", std::to_string(i), 50ms);
+  cluster.start(other);
+  cluster.expect(other, "GET n", "3", 400ms);
+}
+
 // Section 2.4: the scout of the next leader finds the pvalue, and pmax makes that leader propose it again.
 void value_survives_its_leader(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
@@ -120,6 +149,9 @@ void key_expires_on_time(scripted_cluster& cluster) {
 }
 
 constexpr scenario all_scenarios[] = {
+  {"first-write", "a write takes less than 10 ms, and reaches every replica", first_write},
+  {"majority-freezes", "a write waits while two of three nodes are frozen, and is performed when one resumes", majority_freezes},
+  {"replica-catches-up", "a restarted replica learns the slots that it has missed within 400 ms", replica_catches_up},
   {"value-survives-its-leader", "a value that a majority has accepted is decided by the next leader", value_survives_its_leader},
   {"duelling-leaders", "two leaders without a link between them cause only one election", duelling_leaders},
   {"minority-decides-nothing", "an isolated leader answers no read, and the majority continues within a second",

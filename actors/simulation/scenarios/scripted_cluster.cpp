@@ -41,7 +41,7 @@ void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
   wait(random_stream{world_.drawn.options.seed, "script"}.between(std::chrono::seconds{3}, std::chrono::seconds{4}));
   earlier_elections_ = ballots_.size();
   longest_wait_ = {};
-  world_.tracer.record(now(), "THE SCRIPT STARTS");
+  world_.tracer.note("script", now(), "THE SCRIPT STARTS");
   script(*this);
   on_message = {};              // The callback may refer to variables of the script.
 } catch (const script_ended&) { // The violation is recorded.
@@ -91,7 +91,7 @@ void scripted_cluster::wait_until_sent(node from, const std::string& kind) {
 }
 
 scripted_cluster::request scripted_cluster::send(node to, const std::string& command) {
-  world_.tracer.record(now(), "client -> {}: {:.80}", host(to).name(), command);
+  world_.tracer.note("client", now(), "client -> {}: {:.80}", host(to).name(), command);
   auto connection = world_.connections->connect(static_cast<uint32_t>(world_.hosts.size()), to, *this);
   requests_.emplace(connection, pending_request{command, now()});
   return connection;
@@ -104,7 +104,7 @@ std::string scripted_cluster::await_reply(request sent, duration limit) {
              [&] { return pending.is_closed || text_of_reply(pending.received); });
   longest_wait_ = std::max(longest_wait_, now() - pending.sent_at);
   auto reply = text_of_reply(pending.received).value_or("(connection closed)");
-  world_.tracer.record(now(), "client: {:.80} returns {:.200}", pending.command, reply);
+  world_.tracer.note("client", now(), "client: {:.80} returns {:.200}", pending.command, reply);
   return reply;
 }
 

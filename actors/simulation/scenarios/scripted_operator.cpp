@@ -84,7 +84,7 @@ std::string scripted_cluster::problems(node at) {
 
 scripted_cluster::node scripted_cluster::clone(node original, clone_file kind) {
   auto& copy = idle_host(world_.clones);
-  world_.tracer.record(now(), "{} IS A CLONE of {}", copy.name(), host(original).name());
+  world_.tracer.note("fault", now(), "{} IS A CLONE of {}", copy.name(), host(original).name());
   start_clone(copy, host(original), kind);
   return copy.index();
 }
@@ -98,7 +98,7 @@ scripted_cluster::node scripted_cluster::start(const simulated_restore& restored
 
 void scripted_cluster::roll_back(node victim, const simulated_disk::image& copy) {
   kill(victim);
-  world_.tracer.record(now(), "{} IS ROLLED BACK to an older copy", host(victim).name());
+  world_.tracer.note("fault", now(), "{} IS ROLLED BACK to an older copy", host(victim).name());
   host(victim).disk().put_back(copy);
   host(victim).runs_copy = true;
 }

@@ -224,6 +224,7 @@ void network::establish(connection& conn) {
   trace_.record(timeline_.now(), "{} and {} are connected", all_[conn.ends[0]]->name(), all_[conn.ends[1]]->name());
   for (auto side : {0, 1}) {
     conn.up[side] = true;
+    record_link(&records::recorder::set_connected, conn.ends[side], conn.ends[1 - side], true);
     conn.last_arrival[side] = timeline_.now();
   }
   if (!serves_client(conn))
@@ -303,6 +304,7 @@ void network::disconnect(connection& conn, int side) {
     return;
   auto& self = *all_[conn.ends[side]];
   auto& other = *all_[conn.ends[1 - side]];
+  record_link(&records::recorder::set_connected, conn.ends[side], conn.ends[1 - side], false);
   if (self.alive())
     trace_.record(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
   for (auto& proxy : std::exchange(conn.proxies[side], {}))
@@ -324,6 +326,7 @@ void network::cut(uint32_t from, uint32_t to, bool holds) {
   auto& link = between(from, to);
   if (link.cuts++ > 0)
     return;
+  record_link(&records::recorder::set_cut, from, to, true);
   link.holds = holds;
   auto cut_number = ++link.cut_number;
   // The receiver closes a silent connection. The sender notices if the opposite direction works.
@@ -343,8 +346,25 @@ void network::repair(uint32_t from, uint32_t to) {
   auto& link = between(from, to);
   if (link.cuts == 0 || --link.cuts > 0)
     return;
+  record_link(&records::recorder::set_cut, from, to, false);
   for (auto& send : std::exchange(link.held, {}))
     send();
+}
+
+/// Records only the links between different nodes.
+void network::record_link(void (records::recorder::*set)(const std::string&, const std::string&, bool), uint32_t from,
+                          uint32_t to, bool value) {
+  if (trace_.recorder && from != to && from < nodes_ && to < nodes_)
+    (trace_.recorder->*set)(all_[from]->name(), all_[to]->name(), value);
+}
+
+/// A stopped process has no roles, so the message then goes to "node".
+void network::record_loss(const packet& lost) {
+  auto to = lost.via->ends[1 - lost.from];
+  if (!trace_.recorder || to >= nodes_)
+    return;
+  auto* role = role_of(*all_[to], lost.receiver);
+  trace_.recorder->on_lost(lost.origin, (role ? role->name : "node") + (" " + all_[to]->name()), lost.content);
 }
 
 // -- messages -----------------------------------------------------------------
@@ -356,6 +376,8 @@ void network::carry(packet packet) {
   ++messages_;
   if (!packet.via->up[packet.from] || !all_[from]->alive())
     return;
+  if (trace_.recorder)
+    packet.origin = trace_.recorder->on_send();
   on_send(from, packet.content);
   if (from == to)
     return arrive(packet);
@@ -371,6 +393,7 @@ void network::carry(packet packet) {
   packet.in_order = !is_protocol || !packet.id.is_async() || needs_order(packet.content);
   if (!packet.in_order && (direction.cuts > 0 ? !direction.holds : random_.chance(direction.drop_per_million))) {
     ++lost_;
+    record_loss(packet);
     if (trace_.on())
       trace_.record(timeline_.now(), "{} -> {} {}: {} IS LOST", all_[from]->name(), all_[to]->name(),
                     role_name(*all_[to], packet.receiver), describe(packet.content));
@@ -439,7 +462,7 @@ void network::carry_bytes(uint32_t from, uint32_t to, std::function<void()> arri
 void network::arrive(const packet& packet) {
   auto from = packet.via->ends[packet.from], to = packet.via->ends[1 - packet.from];
   if (from != to && (packet.via->number != packet.number || !packet.via->up[1 - packet.from] || !all_[to]->alive()))
-    return;
+    return record_loss(packet);
   packet.via->last_arrival[1 - packet.from] = timeline_.now();
   auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };
   auto content = packet.bytes ? packet.bytes->read(timeline_.system(), translate) : packet.content;
@@ -453,7 +476,8 @@ void network::arrive(const packet& packet) {
   auto sender = translate(packet.sender);
   if (packet.id.is_response() && simulated_proxy::is_proxy(sender))
     simulated_proxy::of(sender).forget_request(packet.receiver->id(), packet.id);
-  packet.receiver->enqueue(std::move(sender), packet.id, std::move(content), nullptr);
+  auto deliver = [&] { packet.receiver->enqueue(std::move(sender), packet.id, std::move(content), nullptr); };
+  trace_.recorder ? trace_.recorder->on_arrival(packet.origin, deliver) : deliver();
 }
 
 } // namespace synod::simulation

@@ -147,6 +147,7 @@ private:
     caf::message content;
     bool in_order = false;
     std::shared_ptr<const wire_copy> bytes{}; // null: `content` is delivered as it is
+    records::origin_ptr origin{};
   };
 
   connection& of(uint32_t a, uint32_t b);
@@ -162,6 +163,9 @@ private:
   handle as_seen_by(uint32_t viewer, uint32_t holder, handle actor);
   void report_exit(connection& conn, int side, const handle& actor, const handle& substitute);
   void on_strand_of(uint32_t index, const std::function<void()>& action);
+  void record_link(void (records::recorder::*set)(const std::string&, const std::string&, bool), uint32_t from, uint32_t to,
+                   bool value);
+  void record_loss(const packet& lost);
   void carry(packet packet);
   bool serialize(packet& packet, bool is_protocol);
   void send(packet packet);

@@ -19,6 +19,8 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
   : drawn{std::move(given)}, time{drawn.options.seed, known}, context{time, tracer, drawn, known} {
   if (traced.on)
     tracer.start(traced.file);
+  if ((tracer.recorder = traced.recorder))
+    tracer.recorder->start({[this] { return time.now(); }, [this] { return running_place(); }, drawn.config});
   auto& config = *drawn.config;
   auto& replicas = config.options_of("replica");
   auto machine = known.machine(config.state_machine)->make(config.machine_options, 1);
@@ -42,7 +44,19 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
 }
 
 simulated_cluster::~simulated_cluster() {
+  if (tracer.recorder)
+    tracer.recorder->stop();
   set_violation_handler(std::move(previous_handler_));
+}
+
+std::optional<records::recorder::place> simulated_cluster::running_place() const {
+  if (!time.current())
+    return std::nullopt;
+  for (auto* host : context.hosts)
+    if (host->runs_on(*time.current()))
+      return host->alive() && host->recorder() ? std::optional{records::recorder::place{host->name(), host->spawning()}}
+                                               : std::nullopt;
+  return records::recorder::place{"client", ""};
 }
 
 void simulated_cluster::connect(const std::vector<participant*>& clients) {

@@ -42,6 +42,7 @@ public:
 
 private:
   bool step(duration end);
+  std::optional<records::recorder::place> running_place() const;
 
   violation_handler previous_handler_;
   uint64_t steps_at_once_ = 0; // since time last passed

@@ -123,7 +123,12 @@ public:
     return is_replica && !host_.runs_copy ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
   spdlog::logger& log() override { return *host_.log_; }
-  void report(const event& reported) override { log().debug(to_string(reported, host_.context_.drawn.config.get())); }
+  bool wants_events() override { return host_.recorder() || environment::wants_events(); }
+  void report(const event& reported) override {
+    if (auto* recorder = host_.recorder())
+      recorder->on_event(reported);
+    log().debug(to_string(reported, host_.context_.drawn.config.get()));
+  }
   void fatal(const std::string& why) override { host_.die(why); }
 
 private:
@@ -154,6 +159,8 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   alive_ = true;
   exit_reason_.clear();
   context_.tracer.record(time.now(), "{} STARTS (start {})", name(), ++starts_);
+  if (recorder())
+    recorder()->on_start(name(), description().roles);
   environment_ = std::make_shared<simulated_environment>(*this);
   if (operations)
     disk_.unplug_after(*operations);
@@ -305,7 +312,7 @@ void simulated_host::destroy() {
 }
 
 void simulated_host::lose_disk() {
-  context_.tracer.record(context_.time.now(), "{} LOSES ITS DISK", name());
+  context_.tracer.note("fault", context_.time.now(), "{} LOSES ITS DISK", name());
   lost_its_disk_ = true;
   has_started_ = false;
   disk_.erase();
@@ -406,6 +413,8 @@ void simulated_host::exit(const std::string& why) {
   if (!alive_)
     return;
   context_.tracer.record(context_.time.now(), "{} EXITS: {}", name(), why);
+  if (recorder())
+    recorder()->on_stop(name(), "exits: " + why);
   exit_reason_ = why;
   alive_ = false; // Discards everything that the process still sends or writes.
   interrupt_disk_jobs();
@@ -426,6 +435,10 @@ void simulated_host::stop(stop_mode how) {
                          how == stop_mode::power  ? "LOSES ITS POWER"
                          : how == stop_mode::kill ? "IS KILLED"
                                                   : "shuts down");
+  if (recorder() && how == stop_mode::quiet)
+    recorder()->stop();
+  else if (recorder())
+    recorder()->on_stop(name(), how == stop_mode::power ? "loses its power" : "is killed");
   alive_ = false;
   leased_rounds_ += leased_since_start();
   interrupt_disk_jobs();
@@ -446,7 +459,7 @@ void simulated_host::stop(stop_mode how) {
 }
 
 void simulated_host::announce_stop() {
-  context_.tracer.record(context_.time.now(), "{} RECEIVES SIGTERM", name());
+  context_.tracer.note("fault", context_.time.now(), "{} RECEIVES SIGTERM", name());
   if (alive_ && node_)
     context_.time.as(main_, [&] { caf::anon_send(roles_.back().handle, stopping_atom_v, start_->self().id); });
 }
@@ -474,6 +487,8 @@ std::shared_ptr<const bool> simulated_host::retire() {
 }
 
 void simulated_host::pause(bool on) {
+  if (recorder())
+    recorder()->set_frozen(name(), on);
   if (on)
     main_.held = true;
   else

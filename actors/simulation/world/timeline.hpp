@@ -78,6 +78,8 @@ public:
   /// Settles the strands of a dead process so that its actors terminate, then forgets those actors.
   void drain(const std::vector<strand*>& dead);
 
+  /// Returns the strand whose code runs, or null.
+  const strand* current() const { return current_; }
   uint64_t steps() const { return steps_; }
 
 private:

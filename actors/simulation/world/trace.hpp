@@ -1,6 +1,7 @@
 // The event trace of a run, in the paper's terms.
 #pragma once
 
+#include "synod/actors/records/recorder.hpp"
 #include "synod/actors/simulation/random.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
@@ -15,7 +16,8 @@ namespace synod::simulation {
 
 struct tracing {
   bool on = false;
-  std::FILE* file = nullptr; ///< may be null: only the last lines are kept
+  std::FILE* file = nullptr;             ///< may be null: only the last lines are kept
+  records::recorder* recorder = nullptr; ///< may be null; must outlive the run
 };
 
 /// Writes one line per event to a file and keeps the last `kept_lines` in memory. Formats nothing while tracing is off.
@@ -36,6 +38,19 @@ public:
     if (on_)
       write(now, fmt::format(text, std::forward<Ts>(values)...));
   }
+
+  /// Like `record`, for what a viewer of the records should see too. `kind` is "fault", "operator", "client" or "script".
+  template <class... Ts>
+  void note(const char* kind, duration now, fmt::format_string<Ts...> text, Ts&&... values) {
+    if (!on_ && !recorder)
+      return;
+    auto line = fmt::format(text, std::forward<Ts>(values)...);
+    if (recorder)
+      recorder->note(kind, line);
+    record(now, "{}", line);
+  }
+
+  records::recorder* recorder = nullptr; ///< null if the run is not recorded
 
   const std::deque<std::string>& last() const { return last_; }
 

@@ -1,0 +1,148 @@
+// How the recorder reads the paper's variables from the roles after a step.
+#include "synod/actors/records/recorder_state.hpp"
+
+#include "synod/actors/acceptor/acceptor.hpp"
+#include "synod/actors/leader/commander.hpp"
+#include "synod/actors/leader/leader.hpp"
+#include "synod/actors/leader/scout.hpp"
+#include "synod/actors/replica/replica.hpp"
+
+namespace synod::records {
+
+/// Returns the role and the node, such as "leader a". Scouts and commanders have their actor id instead of the node.
+const std::string& recorder::implementation::name_of(caf::scheduled_actor& actor) {
+  auto& known = actors.at(actor.id());
+  if (!known.name.empty())
+    return known.name;
+  if (dynamic_cast<scout*>(&actor) || dynamic_cast<commander*>(&actor))
+    return known.name = fmt::format("{} {}", actor.name(), actor.id());
+  return known.name = (known.where.role.empty() ? actor.name() : known.where.role) + (" " + known.where.node);
+}
+
+void recorder::implementation::read_state(caf::scheduled_actor& actor) {
+  if (!actors.contains(actor.id()))
+    return;
+  auto& name = name_of(actor);
+  auto& known = actors.at(actor.id());
+  auto& record = step->record;
+  if (auto* role = dynamic_cast<acceptor*>(&actor)) {
+    read_acceptor(*role, known);
+  } else if (auto* performer = dynamic_cast<replica*>(&actor)) {
+    read_replica(*performer, known);
+  } else if (auto* proposer = dynamic_cast<leader*>(&actor)) {
+    auto mode = proposer->leads() ? "active" : proposer->is_candidate() ? "candidate" : "passive";
+    set(record, name, "mode", mode);
+    if (proposer->leads() || proposer->is_candidate())
+      set(record, name, "ballot_num", name_of(proposer->own_ballot()));
+  } else if (auto* of_slot = dynamic_cast<commander*>(&actor)) {
+    read_commander(*of_slot, known);
+  } else if (auto* of_ballot = dynamic_cast<scout*>(&actor)) {
+    auto found = json::array();
+    for (auto& [slot, pvalue] : of_ballot->pvalues())
+      if (found.size() < message_facts::max_slots)
+        found.push_back(
+          {{"slot", slot}, {"ballot", name_of(ballot_of(pvalue->getBallot()))}, {"value", value_text(pvalue->getValue())}});
+    set(record, "children", name,
+        {{"node", known.where.node},
+         {"ballot", name_of(of_ballot->work().candidate)},
+         {"answered", names_of(of_ballot->complete())},
+         {"pvalues", found}});
+  }
+  if (actor.getf(caf::abstract_actor::is_shutting_down_flag))
+    set(record, "children", name, nullptr);
+}
+
+void recorder::implementation::read_commander(const commander& child, const known_actor& known) {
+  auto slot = child.pvalue()->getSlot();
+  auto under = ballot_of(child.pvalue()->getBallot());
+  auto& members = child.members();
+  auto value = value_text(child.pvalue()->getValue());
+  auto needed = members.quorum(phase::accept).needed();
+  proposals.try_emplace({slot, under}, proposal{value, members.acceptors(), needed});
+  set(step->record, "children", known.name,
+      {{"node", known.where.node},
+       {"ballot", name_of(under)},
+       {"slot", slot},
+       {"value", value},
+       {"acceptors", names_of(members.acceptors())},
+       {"needed", needed},
+       {"answered", names_of(child.answered())}});
+}
+
+/// Reads only the slots that the step can have changed, because an acceptor keeps thousands.
+void recorder::implementation::read_acceptor(const acceptor& role, known_actor& known) {
+  auto& record = step->record;
+  set(record, known.name, "ballot_num", role.promised() == ballot{} ? json{} : json(name_of(role.promised())));
+  set(record, known.name, "first_kept", role.accepted().first_kept());
+  auto slots = known.not_durable;
+  auto has_accepted = std::exchange(known.accepts, role.accepts()) != role.accepts();
+  auto has_truncated = std::exchange(known.first_kept, role.accepted().first_kept()) != role.accepted().first_kept();
+  if (has_accepted && record["kind"] == "p2a") {
+    slots.insert(record["slots"][0].get<slot_number>());
+  } else if (has_accepted || has_truncated || step->is_first) {
+    for (auto& entry : role.accepted().entries())
+      slots.insert(entry.first);
+    for (auto& entry : state[known.name + " accepted"])
+      slots.insert(std::stoull(entry.first));
+  }
+  for (auto slot : slots)
+    read_vote(role, known, slot);
+}
+
+void recorder::implementation::read_vote(const acceptor& role, known_actor& known, slot_number slot) {
+  auto table = known.name + " accepted";
+  auto* vote = role.accepted().find(slot);
+  known.not_durable.erase(slot);
+  if (!vote)
+    return set(step->record, table, std::to_string(slot), nullptr);
+  auto proposed = proposals.find({slot, vote->under});
+  auto value = vote->pvalue ? value_text(vote->pvalue->getValue()) : proposed != proposals.end() ? proposed->second.value : "";
+  set(step->record, table, std::to_string(slot),
+      {{"ballot", name_of(vote->under)}, {"value", value}, {"durable", role.is_durable(*vote)}});
+  if (!role.is_durable(*vote))
+    known.not_durable.insert(slot);
+  else if (proposed != proposals.end() && !proposed->second.voters.contains(role.limits().node)) {
+    proposed->second.voters.insert(role.limits().node);
+    record_if_chosen(slot, vote->under);
+  }
+}
+
+/// No actor knows the moment when a value is chosen, so this is the one fact that the recorder derives.
+void recorder::implementation::record_if_chosen(slot_number slot, ballot under) {
+  auto& proposed = proposals.at({slot, under});
+  auto key = std::to_string(slot);
+  auto earlier = state["chosen"].find(key);
+  auto is_known = earlier != state["chosen"].end() && earlier->second["value"] == proposed.value;
+  if (is_known || !quorum{proposed.acceptors, proposed.needed}.satisfied_by(proposed.voters))
+    return;
+  auto record = new_record("chosen");
+  record.update({{"cause", step->record["n"]},
+                 {"slots", json::array({slot})},
+                 {"ballot", name_of(under)},
+                 {"text", proposed.value},
+                 {"voters", names_of(proposed.voters)}});
+  set(record, "chosen", key, {{"ballot", name_of(under)}, {"value", proposed.value}});
+  while (proposals.begin()->first.first + remembered_slots < slot)
+    set(record, "chosen", std::to_string(proposals.extract(proposals.begin()).key().first), nullptr);
+  add(std::move(record));
+}
+
+void recorder::implementation::read_replica(const replica& role, const known_actor& known) {
+  auto& record = step->record;
+  set(record, known.name, "slot_in", role.proposals().slot_in());
+  set(record, known.name, "slot_out", role.slot_out());
+  if (auto& known_members = role.performed().members();
+      !known_members.empty() && known_members.latest().number() >= latest_configuration) {
+    latest_configuration = known_members.latest().number();
+    set(record, "cluster", "acceptors", names_of(known_members.latest().acceptors()));
+  }
+  auto table = known.name + " decisions";
+  auto& waiting = role.stored_decisions().all();
+  clear(record, table, [&](auto& decision) { return !waiting.contains(decision["slot"].template get<slot_number>()); });
+  for (auto& [slot, pvalue] : waiting)
+    if (auto key = std::to_string(slot); !state[table].contains(key))
+      set(record, table, key,
+          {{"slot", slot}, {"ballot", name_of(ballot_of(pvalue->getBallot()))}, {"value", value_text(pvalue->getValue())}});
+}
+
+} // namespace synod::records

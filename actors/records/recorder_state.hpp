@@ -1,0 +1,103 @@
+// The private part of the recorder. It is apart so that only two sources compile the JSON library.
+#pragma once
+
+#include "synod/actors/records/message_facts.hpp"
+#include "synod/actors/records/recorder.hpp"
+#include "synod/actors/role/step_observer.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <deque>
+#include <map>
+#include <set>
+#include <unordered_map>
+
+namespace synod {
+class acceptor;
+class commander;
+class replica;
+} // namespace synod
+
+namespace synod::records {
+
+class recorder::implementation final : public step_observer {
+public:
+  using json = nlohmann::json;
+  using tables = std::map<std::string, std::map<std::string, json>>;
+
+  static constexpr size_t max_text_characters = 400;
+  /// Chosen slots and proposals are forgotten when they are this far behind.
+  static constexpr slot_number remembered_slots = 4096;
+
+  struct known_actor {
+    place where;
+    std::string name{};                  // set after its constructor
+    std::set<slot_number> not_durable{}; // of an acceptor
+    uint64_t accepts = 0;                // of an acceptor
+    slot_number first_kept = 1;          // of an acceptor
+  };
+  /// The value of a commander, and the acceptors that have it on disk.
+  struct proposal {
+    std::string value;
+    node_set acceptors;
+    size_t needed;
+    node_set voters{};
+  };
+  struct running_step {
+    caf::actor_id actor;
+    json record;
+    bool is_first;
+    bool has_effect;
+    std::vector<caf::strong_actor_ptr> spawned{};
+    unsigned depth = 1; // A user's role may derive from an observed class.
+  };
+
+  explicit implementation(size_t limit) : capacity{limit} {}
+
+  // recorder.cpp
+  void on_spawn(caf::scheduled_actor& spawned) override;
+  void on_enqueue(const caf::scheduled_actor& to, const caf::mailbox_element& element) override;
+  void begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) override;
+  void end_step(caf::scheduled_actor& self) override;
+  origin_ptr present_origin();
+  json new_record(const std::string& kind);
+  json message_record(const caf::message& content, const origin_ptr& from, const std::string& to);
+  void set(json& record, const std::string& table, const std::string& key, json value);
+  void clear(json& record, const std::string& table, const std::function<bool(const json&)>& selects = {});
+  void add(json record);
+  std::string name_of(ballot number);
+  std::string text_of(std::integral auto number) const { return std::to_string(number); }
+  std::string text_of(std::string_view text) const { return printable(text, max_text_characters); }
+  std::string text_of(ballot number) { return name_of(number); }
+  std::string text_of(node_ref node) const { return name_or_id(node.id, around.names.get()); }
+  json names_of(const node_set& nodes) const;
+
+  // recorder_roles.cpp
+  const std::string& name_of(caf::scheduled_actor& actor);
+  void read_state(caf::scheduled_actor& actor);
+  void read_acceptor(const acceptor& role, known_actor& known);
+  void read_vote(const acceptor& role, known_actor& known, slot_number slot);
+  void read_commander(const commander& child, const known_actor& known);
+  void read_replica(const replica& role, const known_actor& known);
+  void record_if_chosen(slot_number slot, ballot under);
+
+  size_t capacity;
+  surroundings around;
+  bool is_on = false;
+  uint64_t numbers = 0;
+  uint64_t omitted = 0;
+  uint64_t latest_configuration = 0;
+  std::deque<std::string> ring; // of JSON texts
+  tables before_ring;
+  tables state;
+
+  std::unordered_map<caf::actor_id, known_actor> actors;
+  std::unordered_map<const caf::mailbox_element*, origin_ptr> origins; // of the messages in mailboxes
+  const origin_ptr* arriving = nullptr;
+  std::optional<running_step> step;
+  std::vector<json> after_step; // records that were made during the step
+  std::map<std::string, ballot> ballots;
+  std::map<std::pair<slot_number, ballot>, proposal> proposals;
+};
+
+} // namespace synod::records
