@@ -49,8 +49,11 @@ def copy_between_starts(cluster):
     cluster.terminate("c")
     copy = os.path.join(cluster.dir, "copy")
     shutil.copytree(cluster.data("c"), copy)
+    connections = cluster.logged("a", "connected with node c")
     cluster.start("c")
     cluster.wait_for_service(["c"])
+    # Only node a runs later, so it must know of this start.
+    wait_until(lambda: cluster.logged("a", "connected with node c") > connections, "node a connects with node c", 60)
     return copy
 
 

@@ -195,6 +195,9 @@ void replacement_on_full_disks(scripted_cluster& cluster) {
   };
   auto successor = cluster.join_as(b, true);
   cluster.ctl("replace-node b");
+  // The waiting writes fill the disks up to three more times, and each time may last until the next check of the space.
+  for (auto end = cluster.now() + 6s; cluster.reply_to(cluster.send(a, "SET key value")) != "OK"; cluster.wait(100ms))
+    cluster.check(cluster.now() < end, "writes are accepted within 6 s after the replacement");
   cluster.wait(3s);
   for (int i = 0; i < 200; ++i) // These writes need three times the space of a disk.
     cluster.expect(i % 2 == 0 ? a : successor, large_set(24 << 10), "OK", 100ms);
