@@ -263,6 +263,15 @@ void node::await_decision(pending_change& pending) {
     pending.started_at = clock().now();
     pending.text = fmt::format("another change was decided as configuration {}", number);
   } else if (auto leaving = leaving_node(*pending.requested); !leaving.empty()) {
+    // A node that lagged may have taken the command for a repetition of an earlier one.
+    if (auto* namesake = members.latest().find(leaving); namesake && namesake->since > number) {
+      pending.outcome = schema::ChangeState::Outcome::REFUSED;
+      pending.text =
+        fmt::format("a node {0} has left in configuration {1}, but another node {0} is a member since configuration {2}: "
+                    "run the command again if that node must leave too",
+                    leaving, number, namesake->since);
+      return;
+    }
     auto why = missing_snapshots();
     pending.outcome = why ? schema::ChangeState::Outcome::WAITS : schema::ChangeState::Outcome::DONE;
     pending.text = why ? fmt::format("configuration {} is decided, but keep the old node {}: {}", number, leaving, *why)
