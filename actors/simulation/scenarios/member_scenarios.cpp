@@ -184,6 +184,7 @@ void node_misses_first_change(scripted_cluster& cluster) {
   cluster.expect(b, "GET started", "yes", 2s);
   cluster.wait(2s);
   cluster.kill(a);
+  cluster.expect(b, "GET started", "yes", 1s); // The gateway may still use the replica of a, and does not repeat a write.
   cluster.expect(b, "SET key value", "OK", 1s);
 }
 
