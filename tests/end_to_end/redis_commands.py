@@ -9,6 +9,7 @@ NUMBERS = [b"0", b"1", b"-1", b"2", b"-2", b"10", b"-100", b"100", b"92233720368
 EXPIRIES = [b"60000", b"70000", b"100000", b"300000", b"0", b"-1", b"4102444800", b"4102444800000", b"9223372036854775807",
             b"-9223372036854775808", b"9223372036854775", b"9223372036854776", b"-9223372036854775", b"-9223372036854776",
             b"9223372036854775808", b"", b"x", b"1.5", b"+100", b"0100", b" 100"]
+SHORT_TIMES = [b"1", b"2", b"10", b"100"]  # the other arguments that would elapse
 FLOATS = [b"0", b"1", b"-1", b"1.5", b"0.1", b"-0.1", b"3.0e3", b"1e256", b"1e300", b"-1e300", b"1e4931", b"1e4933", b"1e-20", b"1e-5000",
           b"inf", b"+inf", b"-inf", b"infinity", b"nan", b"0x1p3", b"0x1g", b"", b" 1", b"1 ", b"+5", b"5.", b".5", b"-.5", b"1e", b"-0", b"1,5",
           b"17179869184.25", b"9223372036854775807", b"1" * 300, b"\x001", b"1\x00"]
@@ -99,13 +100,15 @@ def command(rng):
         args = filled(rng, rng.choice(TRANSACTION if kind < 0.78 else CONNECTION if kind < 0.87 else SERVER).split())
     spared = args[0].lower() == b"config" or [x.lower() for x in args[:2]] == [b"client", b"kill"]  # might kill our connection
     if rng.random() < 0.08 and not spared:  # Corrupt the arguments.
-        change = rng.randrange(3)
+        change, wrong = rng.randrange(3), argument(rng, "A")
+        if wrong in SHORT_TIMES and "E" in MACHINE.get(args[0].decode().upper(), "").replace("|", " ").split():
+            wrong = EXPIRIES[0]
         if change == 0 and len(args) > 1:
             args.pop()
         elif change == 1:
-            args.append(argument(rng, "A"))
+            args.append(wrong)
         elif len(args) > 1:
-            args[rng.randrange(1, len(args))] = argument(rng, "A")
+            args[rng.randrange(1, len(args))] = wrong
     return args
 
 
