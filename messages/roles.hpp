@@ -126,6 +126,7 @@ CAF_ADD_ATOM(synod, synod, follow_atom, "follow")     // follower to replica
 CAF_ADD_ATOM(synod, synod, status_atom, "status")
 CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
 CAF_ADD_ATOM(synod, synod, health_atom, "health")
+CAF_ADD_ATOM(synod, synod, peers_atom, "peers")       // the page to its node
 CAF_ADD_ATOM(synod, synod, record_atom, "record")     // node to its acceptor
 CAF_ADD_ATOM(synod, synod, stopping_atom, "stopping") // process to its node; node to its peers
 CAF_ADD_ATOM(synod, synod, backup_atom, "backup")     // synod-ctl to a node
@@ -244,6 +245,7 @@ using node_actor =
                    caf::reacts_to<stopping_atom, uint32_t>,          // that node will stop soon
                    caf::replies_to<backup_atom>::with<caf::ok_atom>, // from synod-ctl: a backup is complete
                    caf::replies_to<health_atom>::with<message<schema::Health>>,                // from the HTTP port
+                   caf::replies_to<peers_atom>::with<std::vector<caf::strong_actor_ptr>>,      // the connected members
                    caf::replies_to<status_atom>::with<message<schema::NodeStatus>>,            // from synod-ctl
                    caf::replies_to<explain_atom, uint64_t>::with<message<schema::NodeStatus>>, // from synod-ctl, with a slot
                    caf::replies_to<caf::get_atom>::with<message<schema::Hello>>>; // from a node that joins, from synod-ctl

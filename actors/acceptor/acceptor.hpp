@@ -76,6 +76,7 @@ public:
   bool repaired_torn_write() const { return !log_->cut().empty(); }
   const options& limits() const { return options_; }
   bool full() const { return disk_space_.full(); }
+  message<schema::RoleStatus> status() const;
 
 private:
   static constexpr slot_number no_end = std::numeric_limits<slot_number>::max();
@@ -184,7 +185,6 @@ private:
 
   using explanation = caf::typed_response_promise<message<schema::RoleStatus>>;
   explanation on_explain(slot_number slot);
-  message<schema::RoleStatus> status() const;
 
   // state of figure 2
   ballot ballot_;

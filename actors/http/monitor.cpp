@@ -18,10 +18,6 @@ namespace {
 constexpr std::chrono::milliseconds monitor_tick_interval{500};
 constexpr std::chrono::seconds node_timeout{3}; // A node waits for its roles for two seconds.
 
-response plain_response(unsigned status, const std::string& line, std::string headers = {}) {
-  return {.status = status, .body = line + "\n", .headers = std::move(headers)};
-}
-
 /// Returns the user and the password of Basic authentication, or `nullopt` if the header has another form.
 std::optional<std::pair<std::string, std::string>> basic_credentials(std::string_view header) {
   constexpr std::string_view scheme = "basic ";
@@ -65,9 +61,12 @@ caf::behavior monitor_actor::make_behavior() {
     },
     [this](health_atom) { start_checks(); },
     [this](status_atom) { start_scrapes(); },
+    [this](wake_atom) { serve_page_requests(); },
     [this](tick_atom) {
       delayed_send(this, monitor_tick_interval, tick_atom_v);
       server_.on_tick();
+      if (options_.page)
+        options_.page->on_tick({*this, started_});
       warnings_.flush(clock().now());
     },
   };
@@ -90,8 +89,12 @@ void monitor_actor::on_exit() {
 void monitor_actor::on_request(uint64_t client, const http::request& received) {
   auto& path = received.path;
   auto is_probe = path == "/livez" || path == "/readyz";
-  if (!is_probe && path != "/metrics")
-    return server_.respond(client, plain_response(404, "not found; this port serves /livez, /readyz and /metrics"));
+  if (options_.page && (path.starts_with("/data/") || page_file(path)))
+    return on_page_request(client, received);
+  if (options_.nodes.empty() || (!is_probe && path != "/metrics"))
+    return server_.respond(client, plain_response(404, options_.nodes.empty()
+                                                         ? "not found; this port serves the page at /"
+                                                         : "not found; this port serves /, /livez, /readyz and /metrics"));
   // OPTIONS is the default method of HAProxy's checks.
   if (received.method != "GET" && received.method != "HEAD" && !(is_probe && received.method == "OPTIONS"))
     return server_.respond(client, plain_response(405, "expected GET or HEAD", "Allow: GET, HEAD\r\n"));
@@ -124,7 +127,7 @@ void monitor_actor::ask_nodes(const names& nodes, Request question,
   };
   for (auto& name : nodes) {
     auto found = started_.find(name);
-    if (found == started_.end())
+    if (found == started_.end() || !found->second)
       continue;
     ++all->missing;
     event_based_actor::request(found->second, node_timeout, question)
@@ -162,8 +165,9 @@ void monitor_actor::start_checks() {
       http::response verdict;
       for (auto& name : check.nodes) {
         auto found = healths.find(name);
-        std::string reason = started_.contains(name) ? "stopping: the node does not answer"
-                                                     : "starting: the node reads its data directory, or waits to join";
+        std::string reason = !started_.contains(name) ? "starting: the node reads its data directory, or waits to join"
+                             : started_.at(name)      ? "stopping: the node does not answer"
+                                                      : "stopped: start the node on the page";
         if (found != healths.end())
           reason = (check.for_writes ? found->second->getNoWrites() : found->second->getNoReads()).cStr();
         if (reason.empty())
@@ -178,14 +182,17 @@ void monitor_actor::start_checks() {
 
 // -- /metrics -------------------------------------------------------------------
 
-/// Returns the refusal, or `nullopt` if the client may read the metrics.
-std::optional<response> monitor_actor::check_login(uint64_t client, const http::request& received) {
+bool monitor_actor::is_local(const http::request& received) {
   auto from = parse_endpoint(received.remote);
-  if (options_.metrics_open || (from && is_loopback(from->host)))
-    return std::nullopt;
+  return from && is_loopback(from->host);
+}
+
+/// Returns the refusal, or `nullopt` if the client has the right monitor.
+std::optional<response> monitor_actor::check_login(uint64_t client, const http::request& received) {
   auto users = options_.users();
   if (!users)
-    return plain_response(403, "other hosts need a user with the right monitor in the users-file, or metrics-open = true");
+    return plain_response(
+      403, "other hosts need a user with the right monitor in the users-file; for /metrics, metrics-open = true suffices");
   if (!options_.accepts_passwords)
     return plain_response(
       403, "passwords are not encrypted: expected http-tls = true, or allow-plain-traffic = true on a trusted network");
@@ -200,14 +207,17 @@ std::optional<response> monitor_actor::check_login(uint64_t client, const http::
   }
   ++failed_logins_;
   auto cause = login ? "user=" + login->user + " lacks the right monitor" : "the user name or the password is wrong";
-  warnings_.log(cause, fmt::format("refused a request for the metrics: {}; address={}", cause, received.remote), clock().now());
+  warnings_.log(cause,
+                fmt::format("refused a request for the {}: {}; address={}", received.path == "/metrics" ? "metrics" : "page",
+                            cause, received.remote),
+                clock().now());
   auto refusal = login ? plain_response(403, "this user lacks the right monitor") : challenge;
   refusal.closes = true; // Each further guess then needs a connection, and the sockets limit those.
   return refusal;
 }
 
 void monitor_actor::on_metrics_request(uint64_t client, const http::request& received, names nodes) {
-  if (auto refusal = check_login(client, received))
+  if (auto refusal = options_.metrics_open || is_local(received) ? std::nullopt : check_login(client, received))
     return server_.respond(client, *refusal);
   auto host = received.remote.substr(0, received.remote.rfind(':'));
   auto of_host = std::count_if(waiting_.begin(), waiting_.end(), [&](auto& other) { return other.host == host; });
@@ -255,7 +265,7 @@ message<schema::RoleStatus> monitor_actor::status() const {
     .counter("bad requests", server_.bad_requests(), "Requests that were malformed, too large or too slow")
     .counter("scrapes", scrapes_, "Answered requests for the metrics")
     .counter("refused scrapes", refused_scrapes_, "Requests for the metrics that exceeded the limit")
-    .counter("failed logins", failed_logins_, "Requests for the metrics with a wrong password or without the right monitor");
+    .counter("failed logins", failed_logins_, "Requests with a wrong password or without the right monitor");
   return role_status("http", all);
 }
 

@@ -1,6 +1,7 @@
-// The actor behind an HTTP port: health checks and metrics.
+// The actor behind an HTTP port: health checks, metrics and the page.
 #pragma once
 
+#include "synod/actors/http/page.hpp"
 #include "synod/actors/http/server.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/user_table.hpp"
@@ -20,7 +21,7 @@ namespace synod::http {
 
 /// Answers the requests to one HTTP port, for one node or for all nodes of synod-dev. config/operations/monitoring.md describes
 /// the paths. The actor runs before its nodes do, so that /livez answers during a long start. It asks the node actors for their
-/// health and status, and never sends anything to other hosts.
+/// health and status. Only the page's source sends requests to other hosts.
 ///
 /// Bounds: those of `server`. The status is gathered at most once per `scrape_interval`, for up to `max_waiting_scrapes`
 /// requests, and `max_scrapes_of_host` of one host. Further requests get the status 429.
@@ -28,14 +29,15 @@ class monitor_actor : public caf::event_based_actor {
 public:
   struct options {
     std::string cluster;
-    std::vector<std::string> nodes; ///< announce each when it has started: `caf::add_atom`, its name, its node actor
+    std::vector<std::string> nodes; ///< announce each start and stop: `caf::add_atom`, the name, the node actor or null
     size_t max_logins = 64;         ///< connections that have logged in; further ones stay strangers
     size_t max_connections = 320;   ///< the limit that the sockets apply, for the metrics
-    bool metrics_open = false;      ///< other hosts need no login
+    bool metrics_open = false;      ///< other hosts need no login for the metrics
     bool accepts_passwords = false; ///< the port is encrypted, or the network is trusted
     std::function<std::shared_ptr<const user_table>()> users; ///< may return null
     std::shared_ptr<spdlog::logger> log;
     std::function<void(const std::string& why)> fatal; ///< exits the process
+    std::shared_ptr<page_source> page{};               ///< null: the port has no page
   };
 
   static constexpr std::chrono::milliseconds scrape_interval{100};
@@ -68,6 +70,7 @@ private:
   void on_request(uint64_t client, const http::request& received);
   void on_readiness_request(uint64_t client, const http::request& received, names nodes);
   void on_metrics_request(uint64_t client, const http::request& received, names nodes);
+  static bool is_local(const http::request& received);
   std::optional<http::response> check_login(uint64_t client, const http::request& received);
   void start_checks();
   void schedule_scrapes();
@@ -77,13 +80,22 @@ private:
   void ask_nodes(const names& nodes, Request question, std::function<void(const std::map<std::string, message<Schema>>&)> then);
   message<schema::RoleStatus> status() const;
 
+  // monitor_page.cpp
+  static std::string random_token();
+  void on_page_request(uint64_t client, const http::request& received);
+  std::optional<http::response> check_viewer(uint64_t client, const http::request& received);
+  void serve_page_requests();
+  void respond_to_viewer(uint64_t client, http::response reply);
+
   std::shared_ptr<sockets> sockets_;
   options options_;
   server server_;
-  std::map<std::string, node_actor> started_; // by name
+  std::map<std::string, node_actor> started_; // by name; null for a node that has stopped
   std::vector<readiness_check> checks_;       // that `start_checks` has not seen
   std::vector<scrape> waiting_;               // for the next gathering
   std::vector<scrape> gathering_;
+  std::vector<std::pair<uint64_t, http::request>> page_requests_; // at most one for each connection
+  std::string token_ = random_token();
   bool is_scrape_scheduled_ = false;
   server::time_point next_scrape_{};
   uint64_t scrapes_ = 0;

@@ -146,6 +146,9 @@ bool server::start_request(uint64_t id, connection& client) {
     auto& head = parser.get();
     received.method = standard_view(head.method_string());
     received.authorization = standard_view(head[beast::field::authorization]);
+    received.host = standard_view(head[beast::field::host]);
+    received.origin = standard_view(head[beast::field::origin]);
+    received.token = standard_view(head["Synod-Token"]);
     received.remote = client.remote;
     client.input.erase(0, used);
     client.omits_body = head.method() == beast::verb::head;

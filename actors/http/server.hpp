@@ -16,6 +16,9 @@ struct request {
   std::string path;
   std::map<std::string, std::string> parameters; ///< of the query, decoded
   std::string authorization;
+  std::string host;
+  std::string origin;
+  std::string token;  ///< the header Synod-Token
   std::string remote; ///< "HOST:PORT" of the client
 };
 
@@ -26,6 +29,10 @@ struct response {
   std::string headers{}; ///< further lines, each with its CRLF
   bool closes = false;   ///< ends the connection
 };
+
+inline response plain_response(unsigned status, const std::string& line, std::string headers = {}) {
+  return {.status = status, .body = line + "\n", .headers = std::move(headers)};
+}
 
 /// Parses requests with Boost.Beast, and passes them to a handler, one at a time for each connection. A bad request gets a 4xx
 /// status, and ends its connection. Requests have no body.

@@ -75,6 +75,7 @@ public:
   size_t proposals() const { return leads() ? std::get<active>(state_).proposals.size() : 0; }
   const options& limits() const { return options_; }
   uint64_t max_unacknowledged_bytes() const;
+  message<schema::RoleStatus> status() const;
 
 private:
   using time_point = caf::actor_clock::time_point;
@@ -243,7 +244,6 @@ private:
 
   // -- status (leader_status.cpp) ---------------------------------------------
 
-  message<schema::RoleStatus> status() const;
   message<schema::RoleStatus> explain(slot_number slot) const;
   /// Returns the name of a node for the log, or its id if the name is unknown.
   std::string node_name(node_id id) const;

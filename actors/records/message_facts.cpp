@@ -80,6 +80,18 @@ std::string request_text(schema::Request::Reader request) {
   return request.isCommands() ? commands_text(request.getCommands().getOperations()) : "the opening of a session";
 }
 
+std::string reply_text(schema::Reply::Reader reply) {
+  auto shown = [](auto bytes) {
+    return printable({reinterpret_cast<const char*>(bytes.begin()), bytes.size()}, max_command_characters);
+  };
+  return reply.isStatus()    ? shown(reply.getStatus())
+         : reply.isError()   ? shown(reply.getError())
+         : reply.isBulk()    ? shown(reply.getBulk())
+         : reply.isInteger() ? std::to_string(reply.getInteger())
+         : reply.isArray()   ? fmt::format("a list of {}", reply.getArray().size())
+                             : "(nil)";
+}
+
 /// Calls `use` if the first or the second element has the type T.
 template <class T>
 void with_element(const caf::message& content, auto use) {
@@ -143,6 +155,12 @@ message_facts facts_of(const caf::message& content) {
     facts.kind = query->getIsProbe() ? "probe" : "read";
     facts.text = commands_text(query->getOperations());
   });
+  auto add_replies = [&](auto& replies) {
+    if (replies->getReplyCount() > 0 && replies->getReplies().size() > 0)
+      facts.text = reply_text(replies->getReplies()[0]) + and_more(replies->getReplyCount());
+  };
+  with_element<message<schema::CommandReplies>>(content, add_replies);
+  with_element<message<schema::QueryReplies>>(content, add_replies);
   return facts;
 }
 

@@ -1,8 +1,10 @@
 // The description of a message in a record.
 #pragma once
 
+#include "synod/actors/role/cluster.hpp"
 #include "synod/messages/roles.hpp"
 
+#include <cstdio>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,7 +17,7 @@ struct message_facts {
   std::string kind;                 ///< the atom or the type of the first element, in lower-case words, such as "ask highest"
   std::optional<ballot> under{};    ///< the message's ballot
   std::vector<slot_number> slots{}; ///< the first `max_slots`
-  std::string text{};               ///< the value of a slot, or the commands of a request; short and printable
+  std::string text{};               ///< the value of a slot, the commands of a request, or the replies; short and printable
 };
 
 /// Works for any message. Only those of the paper's protocol have more than a kind.
@@ -23,6 +25,24 @@ message_facts facts_of(const caf::message& content);
 
 /// Returns a short hash and the first command, such as "#d58b SET greeting hello".
 std::string value_text(schema::Batch::Reader value);
+
+/// Returns `text` with each ballot in the form of records: "<1,3.2>" becomes "1c". `names` is a cluster or a configuration.
+template <class Names>
+std::string with_short_ballots(const std::string& text, const Names* names) {
+  std::string result;
+  for (size_t i = 0; i < text.size(); ++i) {
+    unsigned long long round = 0;
+    unsigned leader = 0;
+    int length = 0;
+    if (text[i] != '<' || std::sscanf(&text[i], "<%llu,%u.%*u>%n", &round, &leader, &length) != 2 || length == 0) {
+      result += text[i];
+      continue;
+    }
+    result += leader == 0 ? "none" : std::to_string(round) + name_or_id(leader, names);
+    i += static_cast<size_t>(length) - 1;
+  }
+  return result;
+}
 
 /// Returns at most `limit` characters and an ellipsis. Escapes every byte that is not printable ASCII.
 std::string printable(std::string_view bytes, size_t limit);

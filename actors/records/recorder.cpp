@@ -29,6 +29,8 @@ nlohmann::json recorder::implementation::message_record(const caf::message& cont
   record["to"] = to;
   if (from && from->step != 0)
     record.update({{"cause", from->step}, {"sender", from->actor}});
+  if (from && from->packet != 0)
+    record["packet"] = from->packet;
   if (facts.under)
     record["ballot"] = name_of(*facts.under);
   if (!facts.slots.empty())
@@ -60,9 +62,15 @@ void recorder::implementation::clear(json& record, const std::string& table, con
 void recorder::implementation::add(json record) {
   if (step)
     return after_step.push_back(std::move(record));
-  ring.push_back(json_text(record));
-  if (ring.size() <= capacity)
+  if (bounds.records == 0)
     return;
+  ring_bytes += ring.emplace_back(json_text(record)).size();
+  while (ring.size() > bounds.records || ring_bytes > max_ring_bytes)
+    drop_oldest();
+}
+
+void recorder::implementation::drop_oldest() {
+  ring_bytes -= ring.front().size();
   auto oldest = json::parse(ring.front());
   for (auto& change : oldest["changes"])
     if (auto& entries = before_ring[change[0].get<std::string>()]; change[2].is_null())
@@ -71,6 +79,13 @@ void recorder::implementation::add(json record) {
       entries[change[1].get<std::string>()] = change[2];
   ring.pop_front();
   ++omitted;
+}
+
+void recorder::implementation::print_changes(const json& record) const {
+  if (auto changes = record.find("changes"); around.print && changes != record.end())
+    for (auto& change : *changes)
+      around.print(
+        fmt::format("  {}: {} = {}", change[0].get<std::string>(), change[1].get<std::string>(), json_text(change[2])));
 }
 
 /// Returns the round and the node, such as "1a". Adds the incarnation only if another ballot has that name.
@@ -89,21 +104,35 @@ nlohmann::json recorder::implementation::names_of(const node_set& nodes) const {
 // -- steps ------------------------------------------------------------------------
 
 void recorder::implementation::on_spawn(caf::scheduled_actor& spawned) {
-  auto where = around.where();
+  auto where = around.where ? around.where() : step ? std::optional{place{actors.at(step->actor).where.node, ""}} : std::nullopt;
   if (where && actors.try_emplace(spawned.id(), known_actor{*where}).second && step)
     step->spawned.emplace_back(spawned.ctrl());
+}
+
+/// Prints the step at its first effect, so that the line precedes the step's own log lines and survives a crash.
+void recorder::implementation::note_effect() {
+  if (std::exchange(step->has_effect, true) || !around.print)
+    return;
+  auto& record = step->record;
+  auto sender =
+    record.contains("cause") ? fmt::format("{} (#{}) -> ", record.value("sender", ""), record.value("cause", 0ull)) : "";
+  around.print(fmt::format("#{} {}{}: {}", record.value("n", 0ull), sender, record.value("to", ""), step->description));
 }
 
 origin_ptr recorder::implementation::present_origin() {
   if (!step)
     return nullptr;
-  step->has_effect = true;
-  return std::make_shared<const origin>(origin{step->record["n"].get<uint64_t>(), actors.at(step->actor).name});
+  note_effect();
+  if (!step->of_messages)
+    step->of_messages =
+      std::make_shared<origin>(origin{step->record["n"].get<uint64_t>(), actors.at(step->actor).name, step->is_routine});
+  return step->of_messages;
 }
 
 /// A mailbox may drop its elements. The entry of such an element is replaced when its address is used again.
-void recorder::implementation::on_enqueue(const caf::scheduled_actor&, const caf::mailbox_element& element) {
-  origins[&element] = arriving ? *arriving : present_origin();
+void recorder::implementation::on_enqueue(const caf::scheduled_actor& to, const caf::mailbox_element& element) {
+  if (auto from = arriving ? *arriving : present_origin(); actors.contains(to.id()))
+    origins[&element] = std::move(from);
 }
 
 void recorder::implementation::begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) {
@@ -112,54 +141,77 @@ void recorder::implementation::begin_step(caf::scheduled_actor& self, caf::mailb
     return;
   }
   auto from = origins.extract(element);
-  if (!actors.contains(self.id()) || !around.where())
+  if (!actors.contains(self.id()) || !is_recordable())
     return;
-  if (!element) {
-    step = {self.id(), new_record("begin"), true, false};
-    step->record["to"] = name_of(self);
-    return;
-  }
-  auto content = element->copy_content_to_message();
-  auto sender = from ? from.mapped() : nullptr;
-  step = {self.id(), message_record(content, sender, name_of(self)), false, sender != nullptr};
-  if (is_hosted(self) && !step->record.contains("text") && content.size() > 1)
-    step->record["text"] = printable(caf::to_string(content), max_text_characters / 4);
+  auto content = element ? element->copy_content_to_message() : caf::message{};
+  start_step(self, element ? &content : nullptr, from ? from.mapped() : nullptr);
+}
+
+/// `content` is null for the first step.
+void recorder::implementation::start_step(caf::scheduled_actor& self, const caf::message* content, const origin_ptr& from) {
+  step = {self.id(), content ? message_record(*content, from, name_of(self)) : new_record("begin"), !content};
+  auto& record = step->record;
+  if (!content)
+    record["to"] = name_of(self);
+  else if (is_hosted(self) && !record.contains("text") && content->size() > 1)
+    record["text"] = printable(caf::to_string(*content), max_text_characters / 4);
+  step->is_routine = has_windows() && (from ? from->is_routine : true) && !starts_work(record, self);
+  if (around.print)
+    step->description = content && around.describe ? around.describe(*content) : record.value("kind", "");
+  if (from || (has_windows() && !step->is_routine && content))
+    note_effect();
 }
 
 void recorder::implementation::end_step(caf::scheduled_actor& self) {
   if (!step || --step->depth > 0)
     return;
-  if (around.where()) { // The node may have stopped during the step.
+  if (is_recordable()) { // The node may have stopped during the step.
     read_state(self);
     for (auto& child : step->spawned)
       read_state(static_cast<caf::scheduled_actor&>(*child->get()));
   }
+  if (step->record.contains("changes")) {
+    note_effect();
+    if (step->of_messages)
+      step->of_messages->is_routine = false;
+  }
+  print_changes(step->record);
   if (self.getf(caf::abstract_actor::is_shutting_down_flag))
     actors.erase(self.id());
   auto ended = *std::exchange(step, std::nullopt);
-  if (ended.has_effect || ended.record.contains("changes"))
+  auto is_kept = keeps(ended);
+  if (is_kept)
     add(std::move(ended.record));
   for (auto& record : std::exchange(after_step, {}))
     add(std::move(record));
+  if (is_kept && has_windows())
+    count_step();
 }
 
 // -- the interface ----------------------------------------------------------------
 
-recorder::recorder(size_t capacity) : self_{std::make_unique<implementation>(capacity)} {}
+recorder::recorder(limits bounds) : self_{std::make_unique<implementation>(bounds)} {}
 
 recorder::~recorder() {
   stop();
 }
 
-void recorder::start(surroundings given) {
+void recorder::start(surroundings given, bool observes_steps) {
   self_->around = std::move(given);
   self_->is_on = true;
-  step_observer::current = self_.get();
+  if (observes_steps)
+    step_observer::current = self_.get();
+  open_window();
 }
 
 void recorder::stop() {
-  if (std::exchange(self_->is_on, false))
+  self_->is_on = false;
+  if (step_observer::current == self_.get())
     step_observer::current = nullptr;
+}
+
+bool recorder::follows(caf::actor_id actor) const {
+  return self_->actors.contains(actor);
 }
 
 origin_ptr recorder::on_send() {
@@ -201,6 +253,7 @@ void recorder::set_cut(const std::string& from, const std::string& to, bool is_c
 void recorder::on_start(const std::string& node, const std::vector<std::string>& roles) {
   if (!self_->is_on)
     return;
+  self_->show_routine();
   auto record = self_->new_record("node starts");
   record["node"] = node;
   self_->set(record, "roles", node, roles);
@@ -213,6 +266,7 @@ void recorder::on_stop(const std::string& node, const std::string& how) {
   auto& nodes = self_->state["nodes"];
   if (!self_->is_on || !nodes.contains(node) || nodes.at(node) == "down")
     return;
+  self_->show_routine();
   auto record = self_->new_record("node stops");
   record.update({{"node", node}, {"text", self_->text_of(how)}});
   self_->set(record, "nodes", node, "down");
@@ -235,11 +289,28 @@ void recorder::set_frozen(const std::string& node, bool is_frozen) {
   self_->add(std::move(record));
 }
 
+void recorder::set_slow_disk(const std::string& node, bool is_slow) {
+  if (!self_->is_on)
+    return;
+  auto record = self_->new_record(is_slow ? "disk slows" : "disk recovers");
+  record["node"] = node;
+  self_->set(record, "slow disks", node, is_slow ? nlohmann::json(true) : nullptr);
+  self_->add(std::move(record));
+}
+
+void recorder::set_health(const std::string& sample) {
+  if (!self_->is_on)
+    return;
+  auto record = self_->new_record("health sample");
+  self_->set(record, "health", "sample", nlohmann::json::parse(sample));
+  self_->add(std::move(record));
+}
+
 void recorder::on_event(const event& reported) {
   if (!self_->is_on || !self_->step || self_->step->record["events"].size() >= max_events_of_step)
     return;
   constexpr const char* kinds[] = {"ignored", "refused", "delayed", "changed"};
-  self_->step->has_effect = true;
+  self_->note_effect();
   auto fields = nlohmann::json::object();
   for (auto& field : reported.fields)
     fields[field.name] = std::visit([this](auto value) { return self_->text_of(value); }, field.value);
@@ -259,13 +330,24 @@ void recorder::note(const char* kind, const std::string& text) {
 
 void recorder::fail(const std::string& text) {
   self_->is_on = true;
-  note("broken", text);
+  note("broken", with_short_ballots(text, self_->around.names.get()));
   stop();
 }
 
-std::string recorder::to_json(const std::string& title) const {
-  return fmt::format(R"({{"title":{},"omitted":{},"before":{},"records":[{}]}})", json_text(title), self_->omitted,
-                     json_text(self_->before_ring), fmt::join(self_->ring, ",\n"));
+uint64_t recorder::latest_number() const {
+  return self_->numbers;
+}
+
+std::string recorder::to_json(const std::string& title, std::optional<uint64_t> from, size_t max_bytes) const {
+  auto& ring = self_->ring;
+  auto end = self_->omitted + ring.size();
+  auto continues = from && *from >= self_->omitted && *from <= end;
+  auto next = continues ? *from : self_->omitted;
+  auto text = fmt::format(R"({{"title":{},"omitted":{},"before":{},"records":[)", json_text(title), self_->omitted,
+                          continues ? "null" : json_text(self_->before_ring));
+  for (auto* separator = ""; next < end && (*separator == 0 || text.size() < max_bytes); separator = ",\n")
+    text.append(separator).append(ring[next++ - self_->omitted]);
+  return text += fmt::format(R"(],"next":{},"end":{}}})", next, end);
 }
 
 } // namespace synod::records

@@ -4,6 +4,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/events.hpp"
 
+#include <caf/actor.hpp>
 #include <caf/message.hpp>
 
 #include <chrono>
@@ -17,38 +18,56 @@ namespace synod::records {
 
 /// Where a message comes from. A transport carries it next to the message.
 struct origin {
-  uint64_t step = 0; ///< the number of the record; 0: outside of any step, such as in a socket's callback
-  std::string actor; ///< such as "leader a"; empty with step 0
+  uint64_t step = 0;       ///< the number of the record; 0: outside of any step, such as in a socket's callback
+  std::string actor;       ///< such as "leader a"; empty with step 0
+  bool is_routine = false; ///< see `limits::steps_per_second`
+  uint64_t packet = 0;     ///< set by a transport that can drop this message
 };
 using origin_ptr = std::shared_ptr<const origin>;
+
+struct limits {
+  size_t records = 100'000; ///< the changes of older records become the state at the start
+  size_t slots = 4096;      ///< older votes and chosen values leave the tables
+  /// 0: every step is recorded. Otherwise the recorder keeps windows of consecutive steps, and costs nothing between them. It
+  /// also omits routine steps, such as heartbeats, except in the second after a change of leaders or nodes.
+  size_t steps_per_second = 0;
+};
 
 /// Makes one record for each step of an `observed` actor that has an effect. A record names the message, the step that sent it,
 /// and what has changed. The recorder reads these changes from the roles, so a viewer needs no rule of the protocol.
 ///
-/// Bound: the latest `capacity` records are kept. The changes of older records become the state at the start.
-///
 /// All functions must be called in the thread of the actors. Most do nothing before `start` and after `stop`.
 class recorder {
 public:
-  static constexpr size_t default_capacity = 100'000;
-
   struct place {
     std::string node;
     std::string role; ///< the role that the node is spawning; may be empty
   };
   struct surroundings {
     std::function<std::chrono::nanoseconds()> now;
-    std::function<std::optional<place>()> where; ///< of the running code; `nullopt` if that must not be recorded
-    std::shared_ptr<const cluster> names;
+    /// Returns the place of the running code, or `nullopt` if that must not be recorded. Without this function, the recorder
+    /// follows only the actors that `adopt` names, and those that they spawn.
+    std::function<std::optional<place>()> where{};
+    std::shared_ptr<const cluster> names{};
+    std::function<void(const std::string& line)> print{};       ///< if set, gets each step and its changes as text
+    std::function<std::string(const caf::message&)> describe{}; ///< for `print`; may be empty
   };
 
-  explicit recorder(size_t capacity = default_capacity);
+  explicit recorder(limits bounds = {});
   ~recorder();
 
-  /// Makes the recorder the `step_observer` of this thread.
-  void start(surroundings given);
+  /// Starts the recording. With `observes_steps`, the recorder becomes the `step_observer` of this thread.
+  void start(surroundings given, bool observes_steps = true);
   /// Ends the recording, after the present step.
   void stop();
+
+  /// Follows a role that another thread has spawned.
+  void adopt(const caf::actor& role, place where);
+  bool follows(caf::actor_id actor) const;
+  /// Starts the next window if it is due. Call it about twice per second.
+  void on_tick();
+  /// Starts the next window now, or extends the present one, because something is about to happen that a viewer waits for.
+  void open_window();
 
   // -- from the transport ---------------------------------------------------------
 
@@ -66,6 +85,9 @@ public:
   /// `how` continues the sentence "Node a ...", such as "is killed".
   void on_stop(const std::string& node, const std::string& how);
   void set_frozen(const std::string& node, bool is_frozen);
+  void set_slow_disk(const std::string& node, bool is_slow);
+  /// Records the health of all nodes. `sample` is a JSON object.
+  void set_health(const std::string& sample);
   /// Adds an event to the present step.
   void on_event(const event& reported);
   /// Records something that has only a text, such as a fault.
@@ -73,8 +95,13 @@ public:
   /// Records a broken invariant, also after `stop`, and ends the recording. Later steps would only be its consequences.
   void fail(const std::string& text);
 
-  /// Returns the recording as JSON. `title` says where it comes from.
-  std::string to_json(const std::string& title) const;
+  // -- for views ------------------------------------------------------------------
+
+  /// Returns the highest number that a record has got.
+  uint64_t latest_number() const;
+  /// Returns the recording as JSON. `title` says where it comes from. `from` may be the field `next` of an earlier result; the
+  /// result then continues that one if it can. It ends with the first record that exceeds `max_bytes`.
+  std::string to_json(const std::string& title, std::optional<uint64_t> from = {}, size_t max_bytes = SIZE_MAX) const;
 
 private:
   class implementation;

@@ -80,21 +80,27 @@ void recorder::implementation::read_acceptor(const acceptor& role, known_actor& 
   if (has_accepted && record["kind"] == "p2a") {
     slots.insert(record["slots"][0].get<slot_number>());
   } else if (has_accepted || has_truncated || step->is_first) {
-    for (auto& entry : role.accepted().entries())
-      slots.insert(entry.first);
-    for (auto& entry : state[known.name + " accepted"])
-      slots.insert(std::stoull(entry.first));
+    slots.insert(votes[known.name].begin(), votes[known.name].end());
+    auto& all = role.accepted().entries();
+    auto count = has_accepted || step->is_first ? std::min(all.size(), bounds.slots) : 0;
+    for (auto entry = all.rbegin(); count-- > 0; ++entry)
+      slots.insert(entry->first);
   }
   for (auto slot : slots)
     read_vote(role, known, slot);
+  for (auto& kept = votes[known.name]; kept.size() > bounds.slots; kept.erase(kept.begin()))
+    set(record, known.name + " accepted", std::to_string(*kept.begin()), nullptr);
 }
 
 void recorder::implementation::read_vote(const acceptor& role, known_actor& known, slot_number slot) {
   auto table = known.name + " accepted";
   auto* vote = role.accepted().find(slot);
   known.not_durable.erase(slot);
-  if (!vote)
+  if (!vote) {
+    votes[known.name].erase(slot);
     return set(step->record, table, std::to_string(slot), nullptr);
+  }
+  votes[known.name].insert(slot);
   auto proposed = proposals.find({slot, vote->under});
   auto value = vote->pvalue ? value_text(vote->pvalue->getValue()) : proposed != proposals.end() ? proposed->second.value : "";
   set(step->record, table, std::to_string(slot),
@@ -122,7 +128,7 @@ void recorder::implementation::record_if_chosen(slot_number slot, ballot under) 
                  {"text", proposed.value},
                  {"voters", names_of(proposed.voters)}});
   set(record, "chosen", key, {{"ballot", name_of(under)}, {"value", proposed.value}});
-  while (proposals.begin()->first.first + remembered_slots < slot)
+  while (proposals.size() > bounds.slots)
     set(record, "chosen", std::to_string(proposals.extract(proposals.begin()).key().first), nullptr);
   add(std::move(record));
 }

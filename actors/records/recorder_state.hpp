@@ -1,4 +1,4 @@
-// The private part of the recorder. It is apart so that only two sources compile the JSON library.
+// The private part of the recorder. It is apart so that its users do not compile the JSON library.
 #pragma once
 
 #include "synod/actors/records/message_facts.hpp"
@@ -26,12 +26,12 @@ public:
   using tables = std::map<std::string, std::map<std::string, json>>;
 
   static constexpr size_t max_text_characters = 400;
-  /// Chosen slots and proposals are forgotten when they are this far behind.
-  static constexpr slot_number remembered_slots = 4096;
+  static constexpr size_t max_ring_bytes = 64u << 20;
 
   struct known_actor {
     place where;
     std::string name{};                  // set after its constructor
+    caf::weak_actor_ptr adopted{};       // null for other actors
     std::set<slot_number> not_durable{}; // of an acceptor
     uint64_t accepts = 0;                // of an acceptor
     slot_number first_kept = 1;          // of an acceptor
@@ -47,24 +47,32 @@ public:
     caf::actor_id actor;
     json record;
     bool is_first;
-    bool has_effect;
+    bool is_routine = false;
+    bool has_effect = false;
+    std::shared_ptr<origin> of_messages{}; // null until the step sends one
+    std::string description{};             // of the message, for `print`
     std::vector<caf::strong_actor_ptr> spawned{};
     unsigned depth = 1; // A user's role may derive from an observed class.
   };
 
-  explicit implementation(size_t limit) : capacity{limit} {}
+  explicit implementation(limits given) : bounds{given} {}
 
   // recorder.cpp
   void on_spawn(caf::scheduled_actor& spawned) override;
   void on_enqueue(const caf::scheduled_actor& to, const caf::mailbox_element& element) override;
   void begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) override;
   void end_step(caf::scheduled_actor& self) override;
+  void start_step(caf::scheduled_actor& self, const caf::message* content, const origin_ptr& from);
+  void note_effect();
+  bool is_recordable() const { return !around.where || around.where(); }
   origin_ptr present_origin();
   json new_record(const std::string& kind);
   json message_record(const caf::message& content, const origin_ptr& from, const std::string& to);
   void set(json& record, const std::string& table, const std::string& key, json value);
   void clear(json& record, const std::string& table, const std::function<bool(const json&)>& selects = {});
   void add(json record);
+  void drop_oldest();
+  void print_changes(const json& record) const;
   std::string name_of(ballot number);
   std::string text_of(std::integral auto number) const { return std::to_string(number); }
   std::string text_of(std::string_view text) const { return printable(text, max_text_characters); }
@@ -81,13 +89,22 @@ public:
   void read_replica(const replica& role, const known_actor& known);
   void record_if_chosen(slot_number slot, ballot under);
 
-  size_t capacity;
+  // recorder_windows.cpp
+  bool has_windows() const { return bounds.steps_per_second > 0; }
+  static bool starts_work(const json& record, const caf::scheduled_actor& self);
+  bool keeps(const running_step& ended);
+  void count_step();
+  void resume();
+  void show_routine();
+
+  limits bounds;
   surroundings around;
   bool is_on = false;
   uint64_t numbers = 0;
   uint64_t omitted = 0;
   uint64_t latest_configuration = 0;
   std::deque<std::string> ring; // of JSON texts
+  size_t ring_bytes = 0;
   tables before_ring;
   tables state;
 
@@ -98,6 +115,12 @@ public:
   std::vector<json> after_step; // records that were made during the step
   std::map<std::string, ballot> ballots;
   std::map<std::pair<slot_number, ballot>, proposal> proposals;
+  std::map<std::string, std::set<slot_number>> votes; // the keys of each acceptor's table
+
+  double allowance = 0; // steps that the present or the next window may have
+  std::chrono::nanoseconds refilled_at{0};
+  std::chrono::nanoseconds routine_until{0};
+  std::optional<std::chrono::nanoseconds> paused_at; // set between two windows
 };
 
 } // namespace synod::records

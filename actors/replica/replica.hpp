@@ -122,6 +122,7 @@ public:
   bool is_quarantined() const { return comparison_.is_quarantined(); }
   state_comparison::verdict verdict() const;
   const options& limits() const { return options_; }
+  message<schema::RoleStatus> status() const;
 
 private:
   using request = message<schema::Request>;
@@ -287,7 +288,6 @@ private:
 
   // -- status
 
-  message<schema::RoleStatus> status() const;
   void describe_slots(status_entries& to) const;
   void describe_clients(status_entries& to) const;
   void describe_snapshots(status_entries& to) const;

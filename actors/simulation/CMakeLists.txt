@@ -21,4 +21,5 @@ synod_headers(synod_simulation
 add_subdirectory(faults)
 add_subdirectory(scenarios)
 add_subdirectory(workloads)
+synod_folders(view COLD view)
 synod_folders(world world checks)

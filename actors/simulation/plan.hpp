@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/simulation/random.hpp"
+#include "synod/actors/simulation/scenarios/intervention.hpp"
 #include "synod/actors/simulation/workloads/orders.hpp"
 
 #include <algorithm>
@@ -87,6 +88,7 @@ struct run_options {
   unsigned drift_beyond = 0;
   std::function<void(caf::message&)> tamper;                ///< for tests only: changes the messages between node actors
   void (*tamper_with_restore)(survivor_options&) = nullptr; ///< for tests only
+  std::vector<intervention> interventions{};                ///< for a recorded scenario, in order; the first one ends its script
   std::chrono::seconds virtual_time{60};                    ///< length of the phase with faults and load
 };
 

@@ -3,6 +3,7 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>
@@ -15,7 +16,7 @@
 namespace synod::simulation {
 
 caf::error parse_options(program_options& parsed, int argc, char** argv) {
-  auto& [options, runs, jobs, trace_file, stories, export_file] = parsed;
+  auto& [options, runs, jobs, trace_file, stories, export_file, views, http_port] = parsed;
   std::string faults = "all", story_name;
   unsigned nodes = 0, clients = 0, seconds = 60;
   jobs = std::max(1u, std::thread::hardware_concurrency());
@@ -43,6 +44,12 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
   app.add_option("--export", export_file, "Write one run to this HTML file, which shows it step by step in a browser")
     ->excludes("--trace");
+  app
+    .add_flag(
+      "--view", views,
+      "Serve a page on which you send commands, inject faults and choose scenarios. With --seed, it shows that run instead")
+    ->excludes("--trace", "--export", "--runs");
+  app.add_option("--http-port", http_port, "Port of the page")->needs("--view")->capture_default_str();
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
   app.set_version_flag("--version", release_version);
   std::string footer = "Faults:\n";
@@ -67,6 +74,11 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     return invalid_input("there is no scenario '" + story_name + "'\nSee " + options.program + " --help.");
   if ((!trace_file.empty() || !export_file.empty()) && (runs > 1 || stories.size() > 1))
     return invalid_input("--trace and --export require --runs=1 and at most one scenario");
+  if (views && stories.size() > 1)
+    return invalid_input("--view takes at most one scenario; the page has a menu of all");
+  if (views && stories.empty() && !options.user_workload
+      && seed->count() + app.count("--clients") + app.count("--faults") + app.count("--virtual-seconds") == 0)
+    options.story = &sandbox(nodes > 0 ? nodes : 3);
   if (options.seed + (runs - 1) < options.seed)
     return invalid_input(fmt::format("--runs={} with --seed={} exceeds the largest seed", runs, options.seed));
   options.virtual_time = std::chrono::seconds{seconds};
@@ -75,7 +87,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   if (clients > 0)
     options.clients = clients;
   if (seed->count() == 0)
-    options.seed = std::random_device{}();
+    options.seed = views && options.story ? 1 : std::random_device{}();
   return caf::none;
 }
 

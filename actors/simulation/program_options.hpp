@@ -18,6 +18,8 @@ struct program_options {
   std::string trace_file = {};               ///< empty: no trace
   std::vector<const scenario*> stories = {}; ///< empty: random runs
   std::string export_file = {};              ///< empty: no page is written
+  bool views = false;                        ///< serve the page
+  uint16_t http_port = 7110;
 };
 
 /// Reads the command line into `parsed`. Returns errors as `parse_command_line` does.

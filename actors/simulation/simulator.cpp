@@ -1,11 +1,12 @@
 #include "synod/actors/simulation/simulator.hpp"
 
+#include "synod/actors/http/page.hpp"
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/records/page.hpp"
 #include "synod/actors/simulation/processes.hpp"
 #include "synod/actors/simulation/program_options.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/shrink.hpp"
+#include "synod/actors/simulation/view/view.hpp"
 
 #include <sys/resource.h>
 
@@ -71,7 +72,7 @@ int report(const run_options& options, const failure& failed, const registry& kn
   run_in_child(small, known, true);
   print_to(stdout, "\nTo repeat it:     {}\nAs it was found:  {}\n", command_line(small), command_line(failing));
   if (failed.what.what != outcome::kind::crashed)
-    print_to(stdout, "To see it step by step, add --export=failure.html\n");
+    print_to(stdout, "To see it step by step, add --view or --export=failure.html\n");
   return exit_status::failed;
 }
 
@@ -108,7 +109,7 @@ int export_one(const run_options& options, const registry& known, const std::str
   }
   records::recorder recorder;
   auto result = run(options, known, {.recorder = &recorder});
-  file << records::self_contained_page(recorder.to_json(command_line(options)));
+  file << http::self_contained_page(recorder.to_json(command_line(options)));
   file.close();
   if (!file) {
     std::perror(("error: cannot write " + path).c_str());
@@ -140,6 +141,8 @@ int simulate(const registry& known, const run_options& defaults, int argc, char*
   program_options given{defaults};
   if (auto problem = parse_options(given, argc, argv))
     return report_error(problem);
+  if (given.views)
+    return serve_view(given.first_run, known, given.http_port);
   if (!given.trace_file.empty())
     return trace_one(given.first_run, known, given.trace_file);
   if (!given.export_file.empty())

@@ -99,7 +99,7 @@ caf::error own_cluster::start() {
 }
 
 endpoint own_cluster::gateway_at() const {
-  return *running_->clients_at(config_->nodes.front());
+  return *running_->clients_at(config_->nodes.front().name);
 }
 
 void own_cluster::end() {

@@ -42,7 +42,7 @@ int show_status(const synod::cluster& config, const std::string& only, bool json
     std::cout << synod::ctl::status_json(reports, window, only.empty()).dump(2) << std::endl;
   else
     std::cout << synod::ctl::status_text(reports, window, only.empty()) << std::flush;
-  return synod::ctl::problems_of(reports, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
+  return synod::problems_of(reports, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
 /// Prints the history of a slot. Returns exit status 1 if a node is unreachable.
@@ -54,7 +54,7 @@ int show_slot(const synod::cluster& config, const std::string& only, uint64_t sl
     std::cout << synod::ctl::explain_json(slot, reports).dump(2) << std::endl;
   else
     std::cout << synod::ctl::explain_text(slot, reports) << std::flush;
-  return all_reached(reports) ? synod::exit_status::clean : synod::exit_status::failed;
+  return synod::ctl::all_reached(reports) ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
 /// Verifies a data directory and prints the findings. Returns exit status 1 if there is a problem.

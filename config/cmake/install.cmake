@@ -26,7 +26,8 @@ if(SYNOD_APPS)
   set(synod-sim_is "simulate Synod clusters under faults")
   install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   # The pages keep their folders, so that the links between them work.
-  foreach(page README.md actors/README.md actors/records/README.md actors/redis/README.md apps/compare/README.md apps/compare/compare.svg
+  foreach(page README.md actors/README.md actors/http/README.md actors/http/page.png actors/records/README.md actors/redis/README.md
+      apps/compare/README.md apps/compare/compare.svg
       apps/example/README.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
       config/gateway-only.conf config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
     cmake_path(GET page PARENT_PATH folder)

@@ -16,7 +16,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/example/README.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
-PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "actors/records/README.md", "apps/compare/README.md", "tests/README.md",
+PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "actors/http/README.md",
+         "actors/records/README.md", "apps/compare/README.md", "tests/README.md",
          *(str(page.relative_to(ROOT)) for page in ROOT.glob("config/operations/*.md"))]
 
 # The sections whose commands are tested. blocks() adds those that run here; other tests run the ones listed below.
@@ -139,7 +140,10 @@ def secured_cluster(_):
 def simulation(folder):
     output = run(folder, *blocks("tests/README.md", "The simulator", "Scenarios"))
     check("50 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output)
-    run(folder, *blocks("actors/records/README.md", "Exporting a run"))
+    view = blocks("actors/http/README.md", "A simulated cluster")[0].strip()
+    output = run(folder, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES)
+    check("<title>Synod" in output, "the simulator's page: %s" % output)
+    run(folder, *blocks("actors/http/README.md", "Exporting a run"))
     check("SET value kept" in open(folder + "/survives.html", encoding="utf-8").read(), "the exported page lacks the command")
 
 

@@ -67,7 +67,7 @@ def long_run_keeps_its_latest_records():
 
 def failure_ends_the_records():
     found = run("--run", "forgets-ballot", "--seed=1", "--runs=50", program="find-mutants").stdout
-    check("add --export=" in found, "the report does not mention the page: %s" % found)
+    check("add --view or --export=" in found, "the report does not mention the page: %s" % found)
     options = re.search(r"To repeat it: +synod-sim (.*)", found)[1].split()
     last = export("--run", "forgets-ballot", *options, program="find-mutants", status=1)["records"][-1]
     check(last["kind"] == "broken" and last["text"].startswith("A1: "), "the last record: %s" % last)

@@ -26,8 +26,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   auto has = [](std::string_view text, const char* part) { return text.find(part) != text.npos; };
   if (!port.clients->closed.contains(id) || (bytes.find_first_not_of("\r\n") != bytes.npos && !output.starts_with("HTTP/1.1 ")))
     std::abort(); // Everything but empty lines gets a response, and then the connection ends.
-  if (!is_local && has(output, "synod_build_info") && !has(bytes, "c2NyYXBlcjpzZWNyZX"))
-    std::abort(); // The metrics need the password.
+  if (!is_local && (has(output, "synod_build_info") || has(output, "\"token\"")) && !has(bytes, "c2NyYXBlcjpzZWNyZX"))
+    std::abort(); // The metrics and the page need the password.
   port.clients->sent.clear();
   port.clients->closed.clear();
   port.clients->reading.clear();

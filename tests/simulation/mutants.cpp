@@ -1,5 +1,7 @@
 #include "simulation/mutants.hpp"
 
+#include "synod/actors/simulation/faults/mutants.hpp"
+
 #include "synod/actors/node/process/built_in.hpp"
 
 namespace synod::test {
@@ -7,6 +9,8 @@ namespace synod::test {
 const std::vector<mutant>& mutants() {
   static const std::vector<mutant> all = [] {
     std::vector<mutant> found;
+    for (auto& shown : simulation::mutant_roles())
+      found.push_back({shown.name, shown.bug, shown.role});
     for (auto part : {wrong_acceptors(), wrong_leaders(), wrong_replicas(), wrong_gateways(), wrong_nodes(), wrong_restores()})
       found.insert(found.end(), part.begin(), part.end());
     return found;

@@ -1,4 +1,7 @@
 synod_sources(synod
+  cluster_status.cpp
   health_probes.cpp
+  node_report.cpp
   ok_to_stop.cpp
+  slot_history.cpp
 )

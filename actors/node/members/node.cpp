@@ -80,6 +80,7 @@ node::behavior_type node::make_behavior() {
       return caf::ok_atom_v;
     },
     [this](health_atom) { return health(); },
+    [this](peers_atom) { return connected_members(); },
   };
 }
 

@@ -103,6 +103,10 @@ public:
 
   /// Returns the reply to `get_atom`.
   message<schema::Hello> opening() const { return hello_.opening(); }
+  /// Returns the reply to `status_atom`, given those of the roles. The simulator uses it, because messages would change a run.
+  message<schema::NodeStatus> status(std::vector<message<schema::RoleStatus>> roles) const {
+    return write_status({std::move(roles), {}});
+  }
 
 private:
   using handles = std::vector<caf::strong_actor_ptr>;
@@ -193,6 +197,7 @@ private:
   };
   status_promise ask_roles(std::optional<slot_number> explained);
   message<schema::NodeStatus> write_status(const role_replies& replies) const;
+  handles connected_members() const;
   void write_connections(schema::NodeStatus::Builder to) const;
   status_entries own_entries(schema::Health::Reader health) const;
   void add_problems(status_entries& to, const role_replies& replies) const;

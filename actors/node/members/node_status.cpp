@@ -90,6 +90,14 @@ message<schema::NodeStatus> node::write_status(const role_replies& replies) cons
   return built.finish();
 }
 
+node::handles node::connected_members() const {
+  handles all;
+  for (auto& [other, link] : links_)
+    if (link.other && options_.members.is_member(other))
+      all.push_back(link.other);
+  return all;
+}
+
 void node::write_connections(schema::NodeStatus::Builder to) const {
   std::vector<node_id> shown;
   for (auto& [other, link] : links_)

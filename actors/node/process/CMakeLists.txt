@@ -4,6 +4,7 @@ synod_sources(synod
   command_line.cpp
   config_files.cpp
   credentials.cpp
+  hosted_node.cpp
   http_port.cpp
   log_format.cpp
   logging.cpp

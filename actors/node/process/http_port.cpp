@@ -49,7 +49,8 @@ caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster
                                                                             .accepts_passwords = accepts_passwords,
                                                                             .users = [&secrets] { return secrets.users(); },
                                                                             .log = options.log,
-                                                                            .fatal = std::move(options.fatal)});
+                                                                            .fatal = std::move(options.fatal),
+                                                                            .page = std::move(options.page)});
   clients->start();
   return http_port{actor, clients->bound(), std::move(options.nodes)};
 }

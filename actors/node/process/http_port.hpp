@@ -1,6 +1,7 @@
 // Opens an HTTP port of a process.
 #pragma once
 
+#include "synod/actors/http/page.hpp"
 #include "synod/actors/node/process/credentials.hpp"
 
 #include <caf/all.hpp>
@@ -13,6 +14,7 @@ struct http_port_options {
   uint64_t open_files;            ///< the node's share of the limit on open files
   std::shared_ptr<spdlog::logger> log;
   std::function<void(const std::string& why)> fatal;
+  std::shared_ptr<http::page_source> page;
 };
 
 struct http_port {

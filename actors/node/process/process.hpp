@@ -1,19 +1,18 @@
 // Hosts one node (synod-node) or several nodes (synod-dev) in an operating system process.
 #pragma once
 
-#include "synod/actors/node/members/node_start.hpp"
-#include "synod/actors/node/process/credentials.hpp"
+#include "synod/actors/node/page/dev_page.hpp"
+#include "synod/actors/node/process/hosted_node.hpp"
 #include "synod/actors/node/process/http_port.hpp"
-#include "synod/actors/node/transport/listener.hpp"
 #include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/registry.hpp"
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <random>
 #include <vector>
 
 namespace synod {
@@ -41,15 +40,22 @@ public:
   caf::error start(node_start prepared, bool connects);
 
   /// Serves health and metrics of these nodes, also before they have started. Returns the bound address. `start` opens a node's
-  /// own port, unless this function has done so.
-  caf::expected<endpoint> open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects);
+  /// own port, unless this function has done so. The default `page` is a `health_page`.
+  caf::expected<endpoint> open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects,
+                                    std::shared_ptr<http::page_source> page = nullptr);
+  /// Opens a port on loopback for all nodes, with a `dev_page`. Call it before `start`. The process must then never be destroyed,
+  /// because the page's threads use it.
+  caf::expected<endpoint> open_dev_http(uint16_t port);
 
   /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
   caf::error publish();
   /// Gives the nodes of this process each other's role handles. Fails if a data directory was wiped or is an older copy.
   caf::error introduce();
-  /// Returns the address of the node's gateway with the port actually bound, or `nullopt` if the node has no gateway.
-  std::optional<endpoint> clients_at(const node_description& node) const;
+  /// Returns the address of the node's gateway with the port actually bound, or `nullopt` if no gateway runs there.
+  std::optional<endpoint> clients_at(const std::string& node) const;
+  /// Stops a node as a crash would, or starts it again. Requires that all nodes are in this process. Safe from any thread but the
+  /// loop's.
+  caf::error set_running(const std::string& node, bool runs);
   /// Reloads the secret, the users and the certificates in the background. Requires a started node.
   void reload_credentials();
   /// Makes the nodes unready. They keep serving until `stop`, which the caller delays by `drain_time`. Safe from any thread after
@@ -59,37 +65,26 @@ public:
   void stop();
 
 private:
-  class local_environment;
-
-  struct hosted_node {
-    const node_description* self = nullptr;
-    std::shared_ptr<local_environment> environment;
-    std::vector<node::local_role> roles;
-    caf::actor actor;
-    uint64_t record = 0;                       // last durable record of the acceptor's log at the start
-    std::unique_ptr<listener> peer_listener{}; // null if the node has no peer port
-  };
-
   caf::error load_credentials(const std::string& node, bool connects);
   uint64_t open_files_of_node(bool connects) const;
-  void describe(schema::NodeStatus::Builder status, status_entries& entries);
   [[noreturn]] void exit_now(spdlog::logger& log, const std::string& why, int status) const;
-  caf::error start_role(hosted_node& of, const std::string& name, const identity& own_identity, const remote_actors& actors);
-  void hand_over(const hosted_node& stopping);
+  std::unique_ptr<hosted_node> make_node(node_start prepared, bool connects);
+  void announce_to_http(const hosted_node& changed);
+  caf::error introduce(const std::function<bool(const hosted_node&)>& is_new);
+  void stop_alone(hosted_node& stopping);
   void stop_gateways();
-  static caf::error check_identity(hosted_node& one, const hosted_node& other);
-  uint64_t random();
 
   const registry& known_;
   std::shared_ptr<const cluster> config_;
   options options_;
-  std::random_device device_;
-  std::mutex random_mutex_;
-  std::mt19937_64 random_;
   std::optional<credentials> credentials_; // loaded when the first node or HTTP port starts
+  std::shared_ptr<dev_page> dev_page_;     // may be null
   system_config system_config_{known_};
   caf::actor_system system_{system_config_};
-  std::vector<hosted_node> nodes_;
+  mutable std::timed_mutex mutex_; // for the members below
+  bool is_running_ = false;        // between the start and the stop of the whole process
+  std::vector<std::unique_ptr<hosted_node>> nodes_;
+  std::map<std::string, std::filesystem::path> directories_;  // by node
   std::vector<std::pair<std::string, http_port>> http_ports_; // with the address that was asked for
 };
 

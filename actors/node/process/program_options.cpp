@@ -11,9 +11,10 @@ namespace {
 
 void add_common(CLI::App& app, common_program_options& options) {
   app
-    .add_option("--log-level", options.log_level,
-                "Minimum level of the log on standard error. debug adds each message that a role ignores, refuses or "
-                "delays, with the reason, and each change of a role's state; trace prints the same")
+    .add_option(
+      "--log-level", options.log_level,
+      "Minimum level of the log on standard error. debug adds each message that a role ignores, refuses or "
+      "delays, with the reason, and each change of a role's state; in synod-dev, trace adds the steps that the page shows")
     ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
     ->capture_default_str();
   app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
@@ -51,7 +52,7 @@ caf::error parse_options(dev_program_options& options, int argc, char** argv) {
     ->capture_default_str();
   app
     .add_option("--http-port", options.http_port,
-                "Port for the health checks and metrics of all nodes (default: one below the first Redis port)")
+                "Port for the page, and for the health checks and metrics of all nodes (default: one below the first Redis port)")
     ->check(CLI::Range(0, 65535));
   app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
   add_common(app, options);

@@ -241,12 +241,13 @@ void print_dev_banner(const process& running, const cluster& config, const std::
   std::cout << "Synod " << release_version << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
   std::optional<endpoint> first;
   for (auto& node : config.nodes)
-    if (auto clients = running.clients_at(node)) {
+    if (auto clients = running.clients_at(node.name)) {
       std::cout << "  node " << node.name << ": Redis clients at " << to_string(*clients) << "\n";
       first = first ? first : clients;
     }
   if (auto address = http ? (config.http_tls ? "https://" : "http://") + to_string(*http) : ""; http)
-    std::cout << "  health and metrics: " << address << "/readyz, " << address << "/metrics\n";
+    std::cout << "  health and metrics: " << address << "/readyz, " << address << "/metrics\n"
+              << "Watch Paxos at work: " << address << "\n";
   if (first)
     std::cout << "Try: redis-cli -h " << first->host << " -p " << first->port
               << (config.state_machine == "key-value" ? " set greeting hello\n" : " command list\n");
@@ -255,16 +256,13 @@ void print_dev_banner(const process& running, const cluster& config, const std::
 
 /// Opens the port that serves all nodes of synod-dev. A busy default port is no error, because the user may not need it.
 std::optional<endpoint> open_dev_http(process& running, const cluster& config, std::optional<uint16_t> wanted) {
-  std::vector<std::string> names;
-  for (auto& node : config.nodes)
-    names.push_back(node.name);
   auto first =
     std::find_if(config.nodes.begin(), config.nodes.end(), [](auto& node) { return node.resp && node.resp->port > 0; });
   auto port = wanted.value_or(first == config.nodes.end() ? 0 : first->resp->port - 1);
   auto is_used = std::any_of(config.nodes.begin(), config.nodes.end(), [port](auto& node) {
     return node.node_port().port == port || (node.resp && node.client_port().port == port);
   });
-  auto bound = running.open_http({"127.0.0.1", is_used && !wanted ? uint16_t{0} : port}, names, false);
+  auto bound = running.open_dev_http(is_used && !wanted ? uint16_t{0} : port);
   if (!bound && (wanted || bound.error() == caf::sec::invalid_argument))
     flush_and_exit(report_error(bound.error()));
   if (!bound)
@@ -380,7 +378,7 @@ int run_node(const registry& known, int argc, char** argv) {
     flush_and_exit(report_error(problem)); // Skip the shutdown: a role that failed to start may have left actors that never stop.
   signal.mark_started(running, shared->drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0}));
   std::cout << "ready node=" << self.name;
-  if (auto clients = running.clients_at(self))
+  if (auto clients = running.clients_at(name))
     std::cout << " resp=" << to_string(*clients);
   std::cout << std::endl;
   notify_service_manager("READY=1");

@@ -66,7 +66,7 @@ gateway::behavior_type gateway::make_behavior() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
-    [this](status_atom) { return role_status("gateway", entries()); },
+    [this](status_atom) { return status(); },
     [this](const message<schema::Health>& health) { on_health(health); },
     [this](const message<schema::NodeStatus>& status) { on_node_status(status); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },

@@ -85,6 +85,7 @@ public:
   size_t outstanding_bytes() const { return session_.outstanding_bytes(); }
   size_t read_bytes() const { return session_.read_bytes(); }
   size_t unread_bytes() const { return unread_bytes_; }
+  message<schema::RoleStatus> status() const { return role_status("gateway", entries()); }
 
 private:
   using time_point = connection::time_point;

@@ -2,6 +2,7 @@ synod_sources(synod_simulation
   change_command.cpp
   clones.cpp
   disasters.cpp
+  mutants.cpp
   nemesis.cpp
   nemesis_copies.cpp
   nemesis_members.cpp

@@ -2,10 +2,12 @@ synod_sources(synod_simulation
   health_scenarios.cpp
   limit_scenarios.cpp
   member_scenarios.cpp
+  paper_scenarios.cpp
   restore_scenarios.cpp
   scenario.cpp
   scenarios.cpp
   scripted_cluster.cpp
+  scripted_interventions.cpp
   scripted_operator.cpp
   upgrade_scenarios.cpp
 )

@@ -11,9 +11,9 @@ namespace {
 plan plan_of_scenario(const run_options& options, const registry& known) {
   plan fixed;
   fixed.options = options;
-  fixed.idle_hosts = fixed.clones = 3;
+  fixed.idle_hosts = fixed.clones = scenario_cluster::idle_hosts;
   auto& shape = options.story->cluster;
-  auto members = shape.full_nodes + shape.witnesses + shape.gateways;
+  auto members = shape.members();
   auto parse = [&] {
     return std::make_shared<const cluster>(parse_cluster(fixed.cluster_file, options.story->name, known).value());
   };
@@ -27,11 +27,11 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
       fmt::format("[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\n", static_cast<char>('a' + i), i + 1, 7301 + i);
     auto is_full = i < shape.full_nodes || i >= members;
     if (!is_full && i < shape.full_nodes + shape.witnesses)
-      fixed.cluster_file += "roles = [\"acceptor\"]\n";
+      fixed.cluster_file += shape.full_nodes_lead ? "roles = [\"acceptor\"]\n" : "roles = [\"leader\", \"acceptor\"]\n";
     else
-      fixed.cluster_file +=
-        fmt::format("resp = \"{}\"\nroles = [{}{}\"gateway\"]\n", 7201 + i, is_full ? "\"replica\", \"leader\", " : "",
-                    is_full && shape.full_nodes_vote ? "\"acceptor\", " : "");
+      fixed.cluster_file += fmt::format("resp = \"{}\"\nroles = [{}{}{}\"gateway\"]\n", 7201 + i, is_full ? "\"replica\", " : "",
+                                        is_full && shape.full_nodes_lead ? "\"leader\", " : "",
+                                        is_full && shape.full_nodes_vote ? "\"acceptor\", " : "");
   }
   fixed.config = parse();
   fixed.first_release = shape.release;

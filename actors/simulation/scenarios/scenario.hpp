@@ -17,6 +17,10 @@ struct scenario_cluster {
   std::optional<orders_release> release{}; ///< if set, the state machine has the commands of orders.hpp
   unsigned gateways = 0;                   ///< with only a gateway; they follow the witnesses
   bool full_nodes_vote = true;             ///< false: only the witnesses have acceptors
+  bool full_nodes_lead = true;             ///< false: only the witnesses have leaders
+
+  static constexpr unsigned idle_hosts = 3;
+  unsigned members() const { return full_nodes + witnesses + gateways; }
 };
 
 /// A script of commands and faults with exact limits. The seed varies only the order of steps and the small delays, so the claim
@@ -34,6 +38,7 @@ std::span<const scenario> scenarios();
 std::span<const scenario> health_scenarios();
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
+std::span<const scenario> paper_scenarios();
 std::span<const scenario> restore_scenarios();
 std::span<const scenario> upgrade_scenarios();
 

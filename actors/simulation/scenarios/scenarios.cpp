@@ -8,49 +8,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// -- the paper ------------------------------------------------------------------
-
-void first_write(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.expect(follower, "SET greeting hello", "OK", 10ms);
-  cluster.wait(50ms);
-  cluster.check(cluster.host(other).slot_out() == cluster.host(follower).slot_out(), "every replica has performed the write");
-  cluster.expect(other, "GET greeting", "hello", 10ms);
-}
-
-void majority_freezes(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.freeze(follower);
-  cluster.freeze(other);
-  auto performed = cluster.host(leader).slot_out();
-  auto write = cluster.send(leader, "SET greeting hello");
-  cluster.wait(1s);
-  cluster.check(cluster.host(leader).slot_out() == performed, "one vote decides nothing");
-  cluster.host(follower).pause(false);
-  cluster.check(cluster.reply_to(write, 2s) == "OK", "the write is performed when a majority is back");
-}
-
-void replica_catches_up(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.kill(other);
-  for (int i = 1; i <= 3; ++i)
-    cluster.expect(leader, "INCR n", std::to_string(i), 50ms);
-  cluster.start(other);
-  cluster.expect(other, "GET n", "3", 400ms);
-}
-
-// Section 2.4: the scout of the next leader finds the pvalue, and pmax makes that leader propose it again.
-void value_survives_its_leader(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.cut(leader, other);
-  cluster.send(leader, "SET value kept");
-  cluster.wait_until_sent(follower, "p2b");
-  cluster.cut_power(leader); // The leader never learns that a majority has accepted the value.
-  cluster.expect(other, "GET value", "kept", 2s);
-}
+// -- partitions -----------------------------------------------------------------
 
 // Section 3: two leaders that cannot reach each other would preempt each other forever.
-void duelling_leaders(scripted_cluster& cluster) {
+void leaders_lose_their_link(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
   cluster.cut(leader, follower);
   for (int i = 1; i <= 100; ++i) {
@@ -149,11 +110,7 @@ void key_expires_on_time(scripted_cluster& cluster) {
 }
 
 constexpr scenario all_scenarios[] = {
-  {"first-write", "a write takes less than 10 ms, and reaches every replica", first_write},
-  {"majority-freezes", "a write waits while two of three nodes are frozen, and is performed when one resumes", majority_freezes},
-  {"replica-catches-up", "a restarted replica learns the slots that it has missed within 400 ms", replica_catches_up},
-  {"value-survives-its-leader", "a value that a majority has accepted is decided by the next leader", value_survives_its_leader},
-  {"duelling-leaders", "two leaders without a link between them cause only one election", duelling_leaders},
+  {"leaders-lose-their-link", "two leaders without a link between them cause only one election", leaders_lose_their_link},
   {"minority-decides-nothing", "an isolated leader answers no read, and the majority continues within a second",
    minority_decides_nothing},
   {"leader-is-killed", "a write whose p2a is in flight is performed once, and no write waits for more than 30 ms",
@@ -172,8 +129,8 @@ constexpr scenario all_scenarios[] = {
 std::span<const scenario> scenarios() {
   static const auto all = [] {
     std::vector<scenario> found;
-    for (auto part : {std::span<const scenario>{all_scenarios}, limit_scenarios(), member_scenarios(), restore_scenarios(),
-                      upgrade_scenarios(), health_scenarios()})
+    for (auto part : {paper_scenarios(), std::span<const scenario>{all_scenarios}, limit_scenarios(), member_scenarios(),
+                      restore_scenarios(), upgrade_scenarios(), health_scenarios()})
       found.insert(found.end(), part.begin(), part.end());
     return found;
   }();

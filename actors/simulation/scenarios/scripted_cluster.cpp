@@ -1,26 +1,10 @@
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
+#include "synod/actors/redis/protocol/resp.hpp"
+
 #include <algorithm>
 
 namespace synod::simulation {
-
-namespace {
-
-/// Returns a complete reply as text, or `nullopt` if bytes are missing.
-std::optional<std::string> text_of_reply(const std::string& bytes) {
-  auto line_end = bytes.find("\r\n");
-  if (line_end == bytes.npos)
-    return std::nullopt;
-  auto line = bytes.substr(1, line_end - 1);
-  if (bytes[0] != '$')
-    return line;
-  if (line == "-1")
-    return "(nil)";
-  auto size = std::stoul(line);
-  return bytes.size() < line_end + size + 4 ? std::nullopt : std::optional{bytes.substr(line_end + 2, size)};
-}
-
-} // namespace
 
 scripted_cluster::scripted_cluster(simulated_cluster& world) : world_{world} {
   world_.connect({this});
@@ -31,7 +15,22 @@ scripted_cluster::scripted_cluster(simulated_cluster& world) : world_{world} {
   set_latency(world_.drawn.latency);
 }
 
-void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
+void scripted_cluster::play(void (*script)(scripted_cluster&)) {
+  prepare_interventions();
+  run_script(script);
+  is_in_script_ = false;
+  follow_interventions();
+}
+
+bool scripted_cluster::run_until(duration end, const std::function<bool()>& done) {
+  is_in_script_ = false;
+  auto is_done = world_.run_until(end, [&] { return is_taken_over() || done(); });
+  is_in_script_ = true;
+  end_if_taken_over();
+  return is_done;
+}
+
+void scripted_cluster::run_script(void (*script)(scripted_cluster&)) try {
   for (auto& started : world_.hosts)
     started->start();
   for (node i = 0; i < world_.hosts.size(); ++i)
@@ -44,7 +43,7 @@ void scripted_cluster::play(void (*script)(scripted_cluster&)) try {
   world_.tracer.note("script", now(), "THE SCRIPT STARTS");
   script(*this);
   on_message = {};              // The callback may refer to variables of the script.
-} catch (const script_ended&) { // The violation is recorded.
+} catch (const script_ended&) { // The violation is recorded, or the viewer has taken over.
   on_message = {};
 }
 
@@ -78,11 +77,11 @@ void scripted_cluster::check(bool holds, const std::string& claim) {
 }
 
 void scripted_cluster::wait(duration length) {
-  check(!world_.run_until(now() + length, [] { return false; }), "time passes");
+  check(!run_until(now() + length, [] { return false; }), "time passes");
 }
 
 void scripted_cluster::wait_until(const std::string& what, duration limit, const std::function<bool()>& holds) {
-  check(world_.run_until(now() + limit, holds), what);
+  check(run_until(now() + limit, holds), what);
 }
 
 void scripted_cluster::wait_until_sent(node from, const std::string& kind) {
@@ -91,7 +90,8 @@ void scripted_cluster::wait_until_sent(node from, const std::string& kind) {
 }
 
 scripted_cluster::request scripted_cluster::send(node to, const std::string& command) {
-  world_.tracer.note("client", now(), "client -> {}: {:.80}", host(to).name(), command);
+  end_if_taken_over();
+  world_.tracer.note("client", now(), "client -> {}: {}", host(to).name(), command.substr(0, 80));
   auto connection = world_.connections->connect(static_cast<uint32_t>(world_.hosts.size()), to, *this);
   requests_.emplace(connection, pending_request{command, now()});
   return connection;
@@ -101,11 +101,28 @@ std::string scripted_cluster::await_reply(request sent, duration limit) {
   auto& pending = requests_.at(sent);
   wait_until(fmt::format("'{:.80}' is answered within {} ms", pending.command, limit / std::chrono::milliseconds{1}),
              std::max(duration{0}, pending.sent_at + limit - now()),
-             [&] { return pending.is_closed || text_of_reply(pending.received); });
+             [&] { return pending.is_closed || resp::first_reply_as_text(pending.received); });
   longest_wait_ = std::max(longest_wait_, now() - pending.sent_at);
-  auto reply = text_of_reply(pending.received).value_or("(connection closed)");
-  world_.tracer.note("client", now(), "client: {:.80} returns {:.200}", pending.command, reply);
-  return reply;
+  return resp::first_reply_as_text(pending.received).value_or("(connection closed)");
+}
+
+void scripted_cluster::on_bytes(uint64_t connection, std::string_view bytes) {
+  requests_.at(connection).received += bytes;
+  note_reply(requests_.at(connection));
+}
+
+void scripted_cluster::on_closed(uint64_t connection) {
+  requests_.at(connection).is_closed = true;
+  note_reply(requests_.at(connection));
+}
+
+void scripted_cluster::note_reply(pending_request& pending) {
+  if (!world_.tracer.recorder || pending.is_noted)
+    return;
+  auto reply = resp::first_reply_as_text(pending.received);
+  if ((pending.is_noted = reply || pending.is_closed))
+    world_.tracer.note("client", now(), "client: {} returns {}", pending.command.substr(0, 80),
+                       reply.value_or("(connection closed)").substr(0, 200));
 }
 
 std::string scripted_cluster::reply_to(request sent, duration limit) {
@@ -133,16 +150,28 @@ void scripted_cluster::expect(node at, const std::string& command, const std::st
 
 void scripted_cluster::terminate(node victim) {
   auto is_retired = host(victim).retire();
-  world_.run_until(now() + leader::max_handover_time, [&] { return *is_retired; });
+  run_until(now() + leader::max_handover_time, [&] { return *is_retired; });
   kill(victim);
 }
 
+void scripted_cluster::stop(node victim, simulated_host::stop_mode how) {
+  end_if_taken_over();
+  host(victim).stop(how);
+}
+
+void scripted_cluster::start(node stopped) {
+  end_if_taken_over();
+  host(stopped).start();
+}
+
 void scripted_cluster::freeze(node victim) {
+  end_if_taken_over();
   world_.tracer.record(now(), "{} IS PAUSED", host(victim).name());
   host(victim).pause(true);
 }
 
 void scripted_cluster::cut(node a, node b) {
+  end_if_taken_over();
   world_.tracer.record(now(), "the link between {} and {} IS CUT", host(a).name(), host(b).name());
   world_.net->cut(a, b, false);
   world_.net->cut(b, a, false);

@@ -26,7 +26,7 @@ public:
 
   explicit scripted_cluster(simulated_cluster& world);
 
-  /// Starts all nodes, waits until each has served a write, and runs the script.
+  /// Starts all nodes, waits until each has served a write, and runs the script. Then follows the interventions.
   void play(void (*script)(scripted_cluster&));
 
   // -- observing ----------------------------------------------------------------
@@ -60,7 +60,7 @@ public:
   void send_without_reading(node to, const std::string& commands) {
     world_.connections->slow_down(send(to, commands), std::chrono::hours{1});
   }
-  /// Waits for the reply, and returns it as redis-cli prints it. Supports no arrays. `limit` counts from the `send`.
+  /// Waits for the reply, and returns it as text. `limit` counts from the `send`.
   std::string reply_to(request sent, duration limit = patience);
   /// Waits for the reply like `reply_to`, and then sends another command on the same connection.
   void send_next(request sent, const std::string& command, duration limit = patience);
@@ -72,11 +72,11 @@ public:
   // -- faults -------------------------------------------------------------------
 
   simulated_host& host(node index);
-  void kill(node victim) { host(victim).stop(simulated_host::stop_mode::kill); }
-  void cut_power(node victim) { host(victim).stop(simulated_host::stop_mode::power); }
+  void kill(node victim) { stop(victim, simulated_host::stop_mode::kill); }
+  void cut_power(node victim) { stop(victim, simulated_host::stop_mode::power); }
   /// Stops a node as SIGTERM does.
   void terminate(node victim);
-  void start(node stopped) { host(stopped).start(); }
+  void start(node stopped);
   void freeze(node victim);
   /// These three functions affect both directions.
   void cut(node a, node b);
@@ -143,6 +143,7 @@ private:
     duration sent_at;
     std::string received{};
     bool is_closed = false;
+    bool is_noted = false; // the records have its reply
   };
 
   // participant
@@ -154,11 +155,23 @@ private:
   void on_connected(uint64_t connection) override {
     world_.connections->write(connection, requests_.at(connection).command + "\r\n");
   }
-  void on_bytes(uint64_t connection, std::string_view bytes) override { requests_.at(connection).received += bytes; }
-  void on_closed(uint64_t connection) override { requests_.at(connection).is_closed = true; }
+  void on_bytes(uint64_t connection, std::string_view bytes) override;
+  void on_closed(uint64_t connection) override;
 
+  void run_script(void (*script)(scripted_cluster&));
+  bool run_until(duration end, const std::function<bool()>& done);
+  void stop(node victim, simulated_host::stop_mode how);
+  void note_reply(pending_request& pending);
   std::string await_reply(request sent, duration limit);
   void on_send(node from, const caf::message& content);
+
+  // scripted_interventions.cpp
+  void prepare_interventions();
+  bool is_taken_over() const;
+  void end_if_taken_over() const;
+  void start_branch();
+  void follow_interventions();
+  void apply(const intervention& next);
 
   simulated_cluster& world_;
   std::string name_ = "client";
@@ -168,6 +181,10 @@ private:
   std::set<ballot> ballots_;
   size_t earlier_elections_ = 0;
   duration longest_wait_{0};
+  std::vector<intervention> interventions_; // not applied, and without the drops
+  size_t missing_drops_ = 0;
+  bool is_in_script_ = false;             // the script's own code runs, and no step of the cluster
+  std::optional<duration> intervened_at_; // the latest time
 };
 
 } // namespace synod::simulation

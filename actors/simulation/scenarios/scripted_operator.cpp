@@ -31,13 +31,13 @@ std::shared_ptr<change_command> scripted_cluster::start_ctl(const std::string& w
 
 void scripted_cluster::ctl(const std::string& words, duration limit) {
   auto command = start_ctl(words);
-  world_.run_until(now() + limit, [&] { return !command->is_waiting(); });
+  run_until(now() + limit, [&] { return !command->is_waiting(); });
   check(command->is_done(), fmt::format("'{}' succeeds in time (it has printed '{}')", words, command->text()));
 }
 
 void scripted_cluster::ctl_fails(const std::string& words, const std::string& reason) {
   auto command = start_ctl(words);
-  world_.run_until(now() + patience, [&] { return !command->is_waiting(); });
+  run_until(now() + patience, [&] { return !command->is_waiting(); });
   check(!command->is_waiting() && !command->is_done() && command->text().find(reason) != std::string::npos,
         fmt::format("'{}' fails with '{}' (it has printed '{}')", words, reason, command->text()));
 }

@@ -391,6 +391,11 @@ void network::carry(packet packet) {
   if (!serialize(packet, is_protocol))
     return;
   packet.in_order = !is_protocol || !packet.id.is_async() || needs_order(packet.content);
+  if (!packet.in_order && packet.origin) {
+    auto numbered = *packet.origin;
+    numbered.packet = messages_;
+    packet.origin = std::make_shared<const records::origin>(std::move(numbered));
+  }
   if (!packet.in_order && (direction.cuts > 0 ? !direction.holds : random_.chance(direction.drop_per_million))) {
     ++lost_;
     record_loss(packet);
@@ -463,13 +468,14 @@ void network::arrive(const packet& packet) {
   auto from = packet.via->ends[packet.from], to = packet.via->ends[1 - packet.from];
   if (from != to && (packet.via->number != packet.number || !packet.via->up[1 - packet.from] || !all_[to]->alive()))
     return record_loss(packet);
+  if (drops && packet.origin && packet.origin->packet != 0 && drops(packet.origin->packet))
+    return record_loss(packet);
   packet.via->last_arrival[1 - packet.from] = timeline_.now();
   auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };
   auto content = packet.bytes ? packet.bytes->read(timeline_.system(), translate) : packet.content;
-  if (trace_.on() && from == to)
-    trace_.record(timeline_.now(), "{} {} -> {}: {}", all_[to]->name(), role_name(*all_[to], packet.sender),
-                  role_name(*all_[to], packet.receiver), describe(content));
-  else if (trace_.on())
+  if (trace_.on()
+      && !(trace_.recorder
+           && trace_.recorder->follows(packet.receiver->id()))) // The other messages appear when they are handled.
     trace_.record(timeline_.now(), "{} -> {} {}: {}", all_[from]->name(), all_[to]->name(), role_name(*all_[to], packet.receiver),
                   describe(content));
   on_arrival(to, content);

@@ -1,11 +1,14 @@
 #include "synod/actors/simulation/world/simulated_cluster.hpp"
 
+#include "synod/actors/node/page/page_json.hpp"
+
 #include <stdexcept>
 
 namespace synod::simulation {
 
 namespace {
 
+constexpr std::chrono::milliseconds sample_interval{250};
 constexpr uint64_t max_steps_at_once = 2'000'000; // more steps without time passing count as a livelock
 
 /// Thrown to abort the handler of a role that has detected a broken invariant.
@@ -19,8 +22,11 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
   : drawn{std::move(given)}, time{drawn.options.seed, known}, context{time, tracer, drawn, known} {
   if (traced.on)
     tracer.start(traced.file);
-  if ((tracer.recorder = traced.recorder))
-    tracer.recorder->start({[this] { return time.now(); }, [this] { return running_place(); }, drawn.config});
+  if ((tracer.recorder = traced.recorder ? traced.recorder : traced.on ? &trace_recorder_ : nullptr)) {
+    std::function print = [this](const std::string& line) { tracer.record(time.now(), "{}", line); };
+    tracer.recorder->start({[this] { return time.now(); }, [this] { return running_place(); }, drawn.config,
+                            traced.on ? print : nullptr, [](auto& content) { return describe(content); }});
+  }
   auto& config = *drawn.config;
   auto& replicas = config.options_of("replica");
   auto machine = known.machine(config.state_machine)->make(config.machine_options, 1);
@@ -99,6 +105,17 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   });
 }
 
+void simulated_cluster::sample_health() {
+  next_sample_ = time.now() + sample_interval;
+  auto by_number = [](auto& a, auto& b) { return a->members().number() < b->members().number(); };
+  auto& latest = (*std::max_element(hosts.begin(), hosts.end(), by_number))->members();
+  std::vector<node_report> reports;
+  for (auto& host : hosts)
+    if (!host->is_idle() && (latest.number() == 0 ? !drawn.joins(host->index()) : latest.is_member(host->id())))
+      reports.push_back(host->report());
+  tracer.recorder->set_health(health_json(reports, *drawn.config));
+}
+
 bool simulated_cluster::step(duration end) {
   auto before = time.now();
   try {
@@ -106,6 +123,8 @@ bool simulated_cluster::step(duration end) {
       return false;
   } catch (const role_aborted&) { // Thrown outside an actor, for example while a starting process reads an invalid log.
   }
+  if (tracer.recorder && time.now() >= next_sample_ && !checks->broken())
+    sample_health();
   steps_at_once_ = time.now() == before ? steps_at_once_ + 1 : 0;
   if (steps_at_once_ > max_steps_at_once)
     checks->fail("liveness", "livelock: roles keep exchanging messages without time passing");

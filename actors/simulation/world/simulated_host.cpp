@@ -332,7 +332,7 @@ void simulated_host::submit(disk::lane where, lane::job job) {
   auto stalls = stall > duration{0} && to.free_at <= context_.time.now() && disk_times_.chance(200'000);
   to.jobs.push_back(std::move(job));
   auto begins = std::max(to.free_at, context_.time.now());
-  to.free_at = begins + disk_times_.around(stalls ? stall : usual);
+  to.free_at = begins + disk_delay_ + disk_times_.around(stalls ? stall : usual);
   if (on_next_write && where == disk::lane::durable)
     context_.time.at(disk_times_.between(begins, to.free_at - duration{1}), std::exchange(on_next_write, nullptr));
   context_.time.at(to.free_at, [this, &to, process = main_.process] {
@@ -371,6 +371,24 @@ const Role* simulated_host::find() const {
     if (auto* found = dynamic_cast<const Role*>(caf::actor_cast<caf::abstract_actor*>(role.handle)))
       return found;
   return nullptr;
+}
+
+node_report simulated_host::report() const {
+  node_report made{{name_, id(), description().address, {}, description().roles}, {}, "it does not answer"};
+  if (!alive_ || !node_ || is_paused())
+    return made;
+  std::vector<message<schema::RoleStatus>> replies;
+  made.node.roles.clear();
+  auto add = [&](const auto* found) {
+    if (found)
+      made.node.roles.emplace_back(replies.emplace_back(found->status())->getRole().cStr());
+  };
+  add(find<replica>());
+  add(find<leader>());
+  add(find<acceptor>());
+  add(find<gateway>());
+  made.status = node_->status(std::move(replies));
+  return made;
 }
 
 bool simulated_host::leads() const {
@@ -493,6 +511,12 @@ void simulated_host::pause(bool on) {
     main_.held = true;
   else
     context_.time.release(main_);
+}
+
+void simulated_host::slow_down_disk(duration delay) {
+  disk_delay_ = delay;
+  if (recorder())
+    recorder()->set_slow_disk(name(), has_slow_disk());
 }
 
 void simulated_host::slow_down(duration cost) {

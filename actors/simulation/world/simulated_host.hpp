@@ -1,6 +1,7 @@
 // A simulated host with its disk, its clocks and a restartable node process.
 #pragma once
 
+#include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/node/members/node_start.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/simulation/checks/invariants.hpp"
@@ -130,6 +131,9 @@ public:
   simulated_disk& disk() { return disk_; }
   /// The approximate duration of a stalled disk job; 0: no stalls.
   duration stall{0};
+  /// Makes each disk job take `delay` longer.
+  void slow_down_disk(duration delay);
+  bool has_slow_disk() const { return disk_delay_ > duration{0}; }
   /// Sets the offset and the drift of the wall clock from now on.
   void set_clock(int64_t ahead_us, int64_t drift_per_million);
   int64_t wall_clock_us() const;
@@ -158,6 +162,8 @@ public:
   }
   /// Returns the role that the process is spawning, or an empty string.
   const std::string& spawning() const { return spawning_; }
+  /// Returns the status of the built-in roles, without changing the run. A frozen process does not answer.
+  node_report report() const;
   /// Returns whether the local leader is active.
   bool leads() const;
   /// Returns the local replica's slot_out, or `nullopt` if no replica is running.
@@ -223,6 +229,7 @@ private:
   uint32_t cuts_ = 0;
   uint64_t leased_rounds_ = 0; // total of the earlier starts
   random_stream disk_times_;
+  duration disk_delay_{0};
   std::array<lane, disk::lane_count> lanes_;
   bool alive_ = false;
   strand main_; // runs all roles

@@ -1,5 +1,7 @@
 #include "synod/actors/simulation/world/trace.hpp"
 
+#include "synod/actors/records/message_facts.hpp"
+
 #include <functional>
 
 namespace synod::simulation {
@@ -205,8 +207,10 @@ std::string describe(const caf::message& content) {
   if (content.match_elements<peer>())
     return fmt::format("peer: {} of node {} is {}", content.get_as<peer>(0).role, content.get_as<peer>(0).node,
                        content.get_as<peer>(0).handle ? "connected" : "disconnected");
-  if (content.size() == 0 || !content.match_element<caf::atom_value>(0))
-    return caf::to_string(content);
+  if (content.size() == 0 || !content.match_element<caf::atom_value>(0)) {
+    text = caf::to_string(content);
+    return text.find("<unprintable>") == text.npos ? text : records::facts_of(content).kind;
+  }
   auto named = caf::to_string(content.get_as<caf::atom_value>(0));
   auto name = named.size() > 2 && named.front() == '\'' ? named.substr(1, named.size() - 2) : named;
   if (with<Pvalue>(

@@ -20,7 +20,8 @@ struct tracing {
   records::recorder* recorder = nullptr; ///< may be null; must outlive the run
 };
 
-/// Writes one line per event to a file and keeps the last `kept_lines` in memory. Formats nothing while tracing is off.
+/// Writes the recorded steps, the log lines and the facts of the checks to a file, one in each line. Keeps the last `kept_lines`
+/// in memory. Formats nothing while tracing is off.
 class trace {
 public:
   static constexpr size_t kept_lines = 60;
@@ -39,7 +40,8 @@ public:
       write(now, fmt::format(text, std::forward<Ts>(values)...));
   }
 
-  /// Like `record`, for what a viewer of the records should see too. `kind` is "fault", "operator", "client" or "script".
+  /// Like `record`, for what a viewer of the records should see too. `kind` is "fault", "operator", "client", "script", "branch"
+  /// or "end".
   template <class... Ts>
   void note(const char* kind, duration now, fmt::format_string<Ts...> text, Ts&&... values) {
     if (!on_ && !recorder)

@@ -1,13 +1,16 @@
 // Mutants of the acceptor.
 #include "simulation/mutants.hpp"
-#include "simulation/mutants/without_a_ballot.hpp"
-#include "simulation/rewriting.hpp"
+
+#include "synod/actors/simulation/faults/rewriting.hpp"
 
 #include "synod/actors/acceptor/acceptor_role.hpp"
 
 #include <array>
 
 namespace synod::test {
+
+using simulation::part;
+using simulation::rewriting;
 
 namespace {
 
@@ -327,7 +330,6 @@ role_definition acceptor_that() {
 
 std::vector<mutant> wrong_acceptors() {
   return {
-    {"forgets-ballot", "an acceptor forgets its ballot on restart", acceptor_that<without_a_ballot>},
     {"replies-before-sync", "an acceptor replies before the sync", acceptor_that<with_a_hasty_disk>},
     {"tail-not-repaired", "an acceptor does not repair the end of its log after a crash", acceptor_that<with_an_unrepaired_tail>},
     {"accepts-below-ballot", "an acceptor accepts below its ballot", acceptor_that<rewritten<below_its_ballot>>},

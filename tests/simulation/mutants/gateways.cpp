@@ -1,13 +1,16 @@
 // Mutants of the gateway.
 #include "simulation/mutants.hpp"
-#include "simulation/rewriting.hpp"
 
 #include "synod/actors/redis/gateway/gateway.hpp"
 #include "synod/actors/redis/gateway/gateway_role.hpp"
+#include "synod/actors/simulation/faults/rewriting.hpp"
 
 #include <map>
 
 namespace synod::test {
+
+using simulation::part;
+using simulation::rewriting;
 
 namespace {
 

@@ -1,15 +1,18 @@
 // Mutants of the leader, scout and commander.
 #include "simulation/mutants.hpp"
-#include "simulation/rewriting.hpp"
 
 #include "synod/actors/leader/leader_role.hpp"
 #include "synod/actors/leader/pvalues.hpp"
+#include "synod/actors/simulation/faults/rewriting.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <limits>
 #include <map>
 
 namespace synod::test {
+
+using simulation::part;
+using simulation::rewriting;
 
 namespace {
 
@@ -72,10 +75,6 @@ struct of_p1b {
     auto* reply = part<message<schema::P1b>>(content);
     return reply ? altered(*reply, [&](auto& item) { Change{}(self, item); }) : content;
   }
-};
-
-struct without_pvalues {
-  void operator()(leader&, schema::P1b::Builder p1b) { p1b.initPvalues(0); }
 };
 
 /// Inverts the order of ballots, so that pmax finds the lowest.
@@ -225,10 +224,8 @@ struct blocks_changes_on_full_disks {
 
 std::vector<mutant> wrong_leaders() {
   return {
-    {"commander-minority", "a commander decides with one vote too few", with_options([](auto& item) { need_fewer(item, 0, 1); })},
     {"scout-minority", "a scout reports adoption with one promise too few",
      with_options([](auto& item) { need_fewer(item, 1, 0); })},
-    {"ignores-adopted", "a leader ignores the pvalues it adopted", with_filter<of_p1b<without_pvalues>>},
     {"lowest-pvalue", "a scout takes the lowest ballot's pvalue", with_filter<of_p1b<with_inverted_ballots>>},
     {"time-stands-still", "a leader gives every batch the time of its first one", with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence",

@@ -1,14 +1,17 @@
 // Mutants of the replica.
 #include "simulation/mutants.hpp"
-#include "simulation/rewriting.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/replica/replica_role.hpp"
 #include "synod/actors/simulation/checks/reference.hpp"
+#include "synod/actors/simulation/faults/rewriting.hpp"
 
 #include <stdexcept>
 
 namespace synod::test {
+
+using simulation::part;
+using simulation::rewriting;
 
 namespace {
 

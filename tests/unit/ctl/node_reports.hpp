@@ -12,10 +12,10 @@ namespace synod::test {
 
 using role_report = std::pair<std::string, std::vector<status_entry>>;
 
-inline ctl::node_report reached(const std::string& name, node_id id, const std::vector<role_report>& roles,
-                                const std::vector<std::pair<std::string, std::string>>& connections = {},
-                                const std::vector<std::pair<const char*, const char*>>& problems = {}) {
-  ctl::node_report x;
+inline node_report reached(const std::string& name, node_id id, const std::vector<role_report>& roles,
+                           const std::vector<std::pair<std::string, std::string>>& connections = {},
+                           const std::vector<std::pair<const char*, const char*>>& problems = {}) {
+  node_report x;
   x.node = {name, id, {"127.0.0.1", 7301}, {}, {}};
   builder<schema::NodeStatus> built;
   built->setNode(name);
@@ -44,7 +44,7 @@ inline ctl::node_report reached(const std::string& name, node_id id, const std::
   return x;
 }
 
-inline ctl::node_report not_reached(const std::string& name, node_id id, const std::string& why) {
+inline node_report not_reached(const std::string& name, node_id id, const std::string& why) {
   return {{name, id, {"127.0.0.1", 7303}, {}, {"replica"}}, {}, why};
 }
 

@@ -85,7 +85,7 @@ TEST_CASE("a node that has just started may still be connecting") {
     status.setRoot(*a.status);
     status.getRoot<schema::NodeStatus>().setUptimeMs(uptime_ms);
     a.status = status.finish();
-    return ctl::problems_of({a}, 256).size();
+    return problems_of({a}, 256).size();
   };
   CHECK(problem_count(4999) == 0);
   CHECK(problem_count(5000) == 1);
@@ -109,18 +109,18 @@ TEST_CASE("status states each problem and what to do") {
 TEST_CASE("status adds the problems that a node knows, unless the reports of all nodes show them better") {
   auto b = reached("b", 2, {replica(1)}, {},
                    {{"disk-full", "full"}, {"replica-behind", "lags"}, {"no-leader", "none"}, {"not-connected", "cut"}});
-  auto found = ctl::problems_of({reached("a", 1, {leader("active", 1000), replica(1000)}), b}, 256);
+  auto found = problems_of({reached("a", 1, {leader("active", 1000), replica(1000)}), b}, 256);
   REQUIRE(found.size() == 2);
   CHECK(found[0].text.starts_with("the replica of node b lags by 999 slots"));
   CHECK(found[1].code + " " + found[1].node + " " + found[1].text == "disk-full b full");
-  CHECK(ctl::problems_of({b}, 256, false).size() == 3);
+  CHECK(problems_of({b}, 256, false).size() == 3);
 }
 
 TEST_CASE("status reports unperformed decisions") {
-  auto found = ctl::problems_of({reached("a", 1, {leader("active", 356), replica(100)})}, 256);
+  auto found = problems_of({reached("a", 1, {leader("active", 356), replica(100)})}, 256);
   REQUIRE(found.size() == 1);
   CHECK(found[0].text == "slots below 356 are decided, but no replica has performed slot 100; check the logs of the replicas");
-  CHECK(ctl::problems_of({reached("a", 1, {leader("active", 355), replica(100)})}, 256).empty());
+  CHECK(problems_of({reached("a", 1, {leader("active", 355), replica(100)})}, 256).empty());
 }
 
 TEST_CASE("status lists all entries of a user-defined role") {

@@ -13,17 +13,27 @@
 
 namespace synod::test {
 
+/// Answers every request for data with its path.
+struct echoing_source : http::page_source {
+  std::string about() const override { return "{}"; }
+  void serve(const context&, const http::request& received, const responder& respond) override {
+    respond(http::json_response("data of " + received.path));
+  }
+};
+
 struct monitor_fixture {
-  explicit monitor_fixture(bool accepts_passwords = true) {
+  explicit monitor_fixture(bool accepts_passwords = true, bool metrics_open = false) {
     auto hash = user_table::hash("secret");
     auto users =
       std::make_shared<const user_table>(*user_table::parse("scraper monitor " + hash + "\napp read,admin " + hash, "users"));
     subject = in.spawn<http::monitor_actor>(clients, http::monitor_actor::options{.cluster = "test",
                                                                                   .nodes = {"a"},
+                                                                                  .metrics_open = metrics_open,
                                                                                   .accepts_passwords = accepts_passwords,
                                                                                   .users = [users] { return users; },
                                                                                   .log = std::make_shared<spdlog::logger>("a"),
-                                                                                  .fatal = [](auto&) { std::abort(); }});
+                                                                                  .fatal = [](auto&) { std::abort(); },
+                                                                                  .page = std::make_shared<echoing_source>()});
     in.run();
   }
   ~monitor_fixture() { caf::anon_send_exit(node, caf::exit_reason::user_shutdown); }

@@ -1,6 +1,7 @@
 #include "http/monitor_fixture.hpp"
 
 #include <doctest/doctest.h>
+#include <spdlog/fmt/fmt.h>
 
 namespace synod::monitor_test {
 
@@ -41,6 +42,37 @@ TEST_CASE_FIXTURE(fixture, "another host needs the right monitor for the metrics
         != std::string::npos);
   CHECK_FALSE(clients->strangers[last_client]);
   CHECK(response_to(send("/metrics", "[::ffff:127.0.0.1]:1")).starts_with("200 "));
+}
+
+TEST_CASE_FIXTURE(fixture, "on loopback, the page refuses foreign names and foreign origins") {
+  auto status_of = [&](const std::string& headers) {
+    return response_to(send("/data/about", "127.0.0.1:1", headers)).substr(0, 3);
+  };
+  for (auto* host : {"127.0.0.1:7100", "localhost", "[::1]:80", "[::1]"})
+    CHECK(status_of(fmt::format("Host: {0}\r\nOrigin: http://{0}\r\n", host)) == "200");
+  for (auto* host : {"example.com:7100", "127.0.0.1.example.com", "localhost:1@example.com", ""})
+    CHECK(status_of(fmt::format("Host: {}\r\n", host)) == "403");
+  for (auto* origin : {"http://example.com", "null", "http://localhost:7101"})
+    CHECK(status_of(fmt::format("Host: localhost:7100\r\nOrigin: {}\r\n", origin)) == "403");
+}
+
+TEST_CASE_FIXTURE(fixture, "the page has a content security policy, and its data needs the token") {
+  const std::string host = "Host: localhost\r\n";
+  auto client = send("/", "127.0.0.1:1", host);
+  CHECK(clients->take(client).find("Content-Security-Policy: default-src 'none'; script-src 'self';") != std::string::npos);
+  auto about = response_to(send("/data/about", "127.0.0.1:1", host));
+  auto token = about.substr(about.find(":\"") + 2, 32);
+  CHECK(response_to(send("/data/act", "127.0.0.1:1", host + "Synod-Token: " + token + "\r\n")) == "200 data of /data/act");
+  for (auto& wrong : {std::string{}, token.substr(1), std::string(32, '0')})
+    CHECK(response_to(send("/data/act", "127.0.0.1:1", host + "Synod-Token: " + wrong + "\r\n")).starts_with("403 "));
+}
+
+TEST_CASE("another host needs the right monitor for the page, also if the metrics are open") {
+  fixture port{true, true};
+  CHECK(port.response_to(port.send("/metrics", other_host)).starts_with("200 "));
+  for (auto* path : {"/", "/main.js", "/data/about", "/data/records"})
+    CHECK(port.response_to(port.send(path, other_host, "Host: localhost\r\n")).starts_with("401 "));
+  CHECK(port.response_to(port.send("/", other_host, "Host: node1\r\n" + as_scraper)).starts_with("200 "));
 }
 
 TEST_CASE("a port without encryption accepts no password") {

@@ -1,3 +1,3 @@
 synod_sources(unit-tests
-  page_test.cpp
+  recorder_test.cpp
 )

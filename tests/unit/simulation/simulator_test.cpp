@@ -1,7 +1,8 @@
-#include "simulation/mutants/without_a_ballot.hpp"
-
+#include "synod/actors/acceptor/acceptor_role.hpp"
 #include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/simulation/faults/mutants.hpp"
 #include "synod/actors/simulation/shrink.hpp"
+#include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/actors/simulation/workloads/workload.hpp"
 
 #include <doctest/doctest.h>
@@ -85,6 +86,45 @@ TEST_CASE("tracing does not change a run") {
   CHECK(loud.last.size() == trace::kept_lines);
 }
 
+TEST_CASE("an address with a wrong run is refused") {
+  auto is_valid = [](const char* name, const char* value) {
+    return parse_run({{name, value}, {"scenario", "sandbox"}}, {}).engaged();
+  };
+  for (auto* action : {"5:send:a:SET a:b c", "5:cut:a:b", "0:drop::7", "5:wait", "5:kill:f"})
+    CHECK(is_valid("do1", action));
+  for (auto* action :
+       {"", "x:kill:a", "5:melt:a", "5:kill", "5:kill:g", "5:kill:A", "5:cut:a", "5:drop::x", "5:send:a: ", "5:send:a:a\nb"})
+    CHECK_FALSE(is_valid("do1", action));
+  for (auto [name, value] : {std::pair{"scenario", "none"}, {"nodes", "0"}, {"nodes", "8"}, {"seed", "-1"}, {"mutant", "none"}})
+    CHECK_FALSE(is_valid(name, value));
+}
+
+TEST_CASE("a branch has the records of its origin up to the viewer's action") {
+  auto records_of = [](const char* action) {
+    auto wanted = parse_run({{"scenario", "first-write"}, {*action ? "do1" : "unused", action}}, {});
+    return record_run(wanted.value(), built_in());
+  };
+  auto origin = records_of(""), branch = records_of("300:kill:b");
+  auto common = branch.rfind('\n', branch.find(R"("kind":"branch")"));
+  CHECK(branch.find(R"("kind":"branch","n":30)") != std::string::npos);
+  CHECK(origin.substr(0, common) == branch.substr(0, common));
+  CHECK(branch.find("SET greeting") == std::string::npos);
+}
+
+TEST_CASE("no actions of a viewer break an invariant") {
+  for (uint64_t number = 1; number <= 12; ++number) {
+    random_stream random{number, "actions"};
+    auto options = seed(number);
+    options.story = &paper_scenarios()[number % paper_scenarios().size()];
+    for (uint64_t after = random.below(2000); options.interventions.size() < 30; after += random.below(100))
+      options.interventions.push_back({after, static_cast<intervention::kind>(random.below(10)),
+                                       static_cast<uint32_t>(random.below(4)), random.below(4), "INCR n"});
+    records::recorder recorder{{.records = 0}};
+    auto result = run(options, built_in(), {.recorder = &recorder});
+    CHECK(result.broken.value_or(violation{}).text == "");
+  }
+}
+
 TEST_CASE("a run uses the given numbers of nodes and clients and the given faults") {
   auto options = seed(3);
   options.nodes = 7;
@@ -144,7 +184,7 @@ TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes l
 }
 
 TEST_CASE("a failing seed is reproducible and can be minimized") {
-  auto known = with_acceptor(test::without_a_ballot);
+  auto known = with_acceptor(mutant_roles().front().role().spawn);
   auto first = run(seed(1), known, {true, nullptr});
   REQUIRE(first.broken);
   auto again = run(seed(1), known, {true, nullptr});

@@ -1,0 +1,45 @@
+// The page that shows records and health. Its files are in page/, and README.md describes it.
+#pragma once
+
+#include "synod/actors/http/server.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace synod::http {
+
+/// Provides the data of a page. All functions run in a message handler of the port's actor.
+class page_source {
+public:
+  struct context {
+    caf::event_based_actor& self;
+    const std::map<std::string, node_actor>& nodes; ///< of this process, by name; null for a stopped node
+  };
+  using responder = std::function<void(const response&)>;
+
+  virtual ~page_source() = default;
+
+  /// Returns a JSON object that tells the page what it shows.
+  virtual std::string about() const = 0;
+  /// Answers a request below /data/, from a viewer that may see the page. Calls `respond` once, now or in a later handler.
+  virtual void serve(const context& port, const request& received, const responder& respond) = 0;
+  /// Called twice per second.
+  virtual void on_tick(const context&) {}
+};
+
+inline response json_response(std::string body) {
+  return {.body = std::move(body), .content_type = "application/json"};
+}
+
+/// Returns the file for a path such as "/" or "/main.js", or `nullopt` if there is none.
+std::optional<response> page_file(std::string_view path);
+
+/// Returns one HTML file that contains the page and `recording`, which is a result of `recorder::to_json`. The file loads nothing
+/// from the network.
+std::string self_contained_page(std::string_view recording);
+
+} // namespace synod::http

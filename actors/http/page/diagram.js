@@ -1,0 +1,152 @@
+// The space-time diagram. Each step gets one column: a write takes a millisecond and an election timeout 500, so a linear
+// time axis would show nothing but vertical lines. Pauses are folded into bands that name their length.
+import { cross, duration, gutter, html, lowerBound } from "./markup.js";
+import { children, hue, moments, nodeOf, nodesWith, periods, present, records, roleOf, usersRoles } from "./recording.js";
+
+const column = 30, pauseWidth = 36, pauseUs = 5000, childRows = 2, childHeight = 17, laterArrows = 60;
+const lanesOf = (role) => nodesWith(role).map((node) => `${role} ${node}`);
+const groupsOf = () => [
+  { title: "Clients", lanes: ["clients"] },
+  ...usersRoles.map((role) => ({ title: role, lanes: lanesOf(role) })),
+  { title: "Replicas", hint: "run the commands", lanes: lanesOf("replica") },
+  { title: "Leaders", hint: "put them in order", lanes: lanesOf("leader") },
+  { title: "Scouts, commanders", hint: "live for one task", lanes: Array.from({ length: childRows }, (_, row) => `row${row}`) },
+  { title: "Acceptors", hint: "vote and remember", lanes: lanesOf("acceptor") },
+  { title: "Chosen slots", lanes: ["chosen"] },
+];
+const [topMargin, bottomMargin, groupGap] = [46, 34, 0.55];
+const weightOf = (lane) => lane.startsWith("row") ? 1.5 : 1; // Scouts and commanders are bars, not lines.
+const laneCount = () => groupsOf().reduce((sum, group) => sum + group.lanes.length + groupGap, 0) - groupGap;
+const labels = { "io completed": "sync", "command replies": "reply", "query replies": "reply" };
+
+export const minHeight = () => topMargin + bottomMargin + laneCount() * (laneCount() > 18 ? 9.5 : 14);
+
+let layout, scroll = 0;
+
+/** Gives each visible record a column, each hidden one a place between two columns, and each scout and commander a row. */
+function arrange(visible) {
+  const xs = new Float64Array(records.length), pauses = [], rows = new Map(), rowEnds = Array(childRows).fill(-Infinity);
+  let x = 0, next = 0;
+  for (const record of records) {
+    const previous = visible[next - 1];
+    if (previous && record.t - previous.t > pauseUs && pauses.at(-1)?.after !== previous) {
+      pauses.push({ x: x + column / 2, after: previous, waited: (visible[next] ?? record).t - previous.t });
+      x += pauseWidth;
+    }
+    if (record === visible[next]) [x, next] = [x + column, next + 1];
+    xs[record.index] = record === visible[next - 1] ? x : x + column / 2;
+  }
+  for (const child of children.values()) {
+    const free = rowEnds.findIndex((end) => end + 26 < xs[child.start]);
+    const row = free >= 0 ? free : rowEnds.indexOf(Math.min(...rowEnds));
+    rowEnds[row] = xs[child.end] ?? x;
+    rows.set(child.name, row);
+  }
+  return { visible, xs, pauses, rows, end: x + column };
+}
+
+function lanePositions(height) {
+  const spacing = (height - topMargin - bottomMargin) / laneCount(), ys = new Map();
+  let y = topMargin;
+  for (const group of groupsOf()) {
+    for (const lane of group.lanes) [y] = [y + spacing * weightOf(lane), ys.set(lane, Math.round(y) + 0.5)];
+    y += groupGap * spacing;
+  }
+  return ys;
+}
+
+function arrow(record, from, to, label, style) {
+  const reach = record.lost ? 0.62 : 1, angle = Math.atan2(to.y - from.y, to.x - from.x), isDown = to.y > from.y;
+  const x = from.x + (to.x - from.x) * reach, y = from.y + (to.y - from.y) * reach;
+  const labelY = to.isChild ? y + (to.isTop ? -childHeight - 8 : 12) : y + (isDown ? 9 : -9);
+  return html`<g class="message ${style}" data-step="${record.index}">
+    <line x1="${from.x}" y1="${from.y}" x2="${x - 5 * Math.cos(angle)}" y2="${y - 5 * Math.sin(angle)}"/>
+    ${record.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${angle * 180 / Math.PI})"/>`}
+    ${!children.has(record.sender) && html`<circle cx="${from.x}" cy="${from.y}" r="1.8"/>`}
+    ${label && html`<text class="end halo" x="${x + 2}" y="${labelY}">${label}</text>`}</g>`;
+}
+
+export function diagram(visible, selected, width, height) {
+  if (layout?.visible !== visible) layout = arrange(visible);
+  const { xs, pauses, rows } = layout, ys = lanePositions(height), room = width - gutter, step = present().index, now = xs[step];
+  // The picture moves only when the present step nears an edge, so that the eye can follow a step.
+  if (now < scroll + 2 * column || now > scroll + room - 2 * column) scroll = Math.max(0, now - 0.6 * room);
+  const xOf = (record) => xs[record?.index] ?? layout.end;
+  const yOf = (actor) => ys.get(rows.has(actor) ? `row${rows.get(actor)}` : actor) ?? ys.get("clients");
+  const inView = (from, to = from) => to > scroll - 60 && from < scroll + room + 60;
+  const clipped = (x) => Math.min(Math.max(x, scroll - 20), scroll + room + 20);
+  const near = visible.slice(lowerBound(visible, (x) => xOf(x) >= scroll + column), lowerBound(visible, (x) => xOf(x) > scroll + room) + laterArrows);
+  const nearChildren = [...children.values()].filter(({ start, end }) => inView(xs[start], xs[end] ?? layout.end));
+  // A selected slot hides the others. Otherwise, slots that overlap the present one step back a little.
+  const focus = roleOf(selected) === "slot" && Number(nodeOf(selected)), current = present().slots;
+  const dim = (slots) => focus ? !slots?.includes(focus) && (slots ? "dim" : "aside") : current && slots && !slots.some((slot) => current.includes(slot)) && "aside";
+  const [top, chosenY] = [30, ys.get("chosen")], bottom = chosenY + 13;
+
+  const period = ({ node, role, state, ballot, from, to }) => {
+    const [x1, x2] = [clipped(xOf(from)), clipped(xOf(to))];
+    if (state === "up" || x1 === x2) return "";
+    if (role !== "node") return html`<line class="lane ${state} ${hue(ballot)}" x1="${x1}" x2="${x2}" y1="${yOf(`${role} ${node}`)}" y2="${yOf(`${role} ${node}`)}"/>`;
+    return [...ys].filter(([lane]) => nodeOf(lane) === node).map(([, y]) => html`<rect x="${x1}" y="${y - 4.5}" width="${x2 - x1}" height="9" fill="var(--page)"/>
+      <rect class="down" x="${x1}" y="${y - 4.5}" width="${x2 - x1}" height="9"/>${state === "down" && cross(xOf(from), y)}`);
+  };
+
+  const message = (record, i) => {
+    const { kind, index, sender } = record, isCurrent = index === step;
+    const style = `${hue(record.ballot)} ${record.lost ? "lost" : ""} ${record.layer ? "minor" : ""} ${isCurrent ? "current" : ""} ${dim(record.slots) || ""}`;
+    const to = { x: xOf(record), y: yOf(record.to), isChild: rows.has(record.to) && !record.lost, isTop: rows.get(record.to) === 0 };
+    const from = { x: record.cause ? xOf(record.cause) : to.x - 0.6 * column, y: yOf(sender) };
+    const repeats = near[i - 1]?.kind === kind && near[i - 1].to === record.to && !isCurrent;
+    const label = !repeats && index <= step && (Object.hasOwn(labels, kind) ? labels[kind] : kind);
+    if (!inView(from.x, to.x) || !(record.to || ["chosen", "client"].includes(kind))) return "";
+    if (kind === "chosen") {
+      const voterYs = record.voters.map((node) => yOf(`acceptor ${node}`));
+      return html`<g class="message ${style}" data-step="${index}"><line x1="${to.x}" x2="${to.x}" y1="${Math.min(...voterYs)}" y2="${chosenY}"/>
+        ${voterYs.map((y) => html`<circle cx="${to.x}" cy="${y}" r="3.6"/>`)}<g class="cell chosen ${isCurrent && "current"}">
+        <rect x="${to.x - 13}" y="${chosenY - 9}" width="26" height="18" rx="4"/><text x="${to.x}" y="${chosenY}">${record.slots[0] < 1000 ? record.slots[0] : `…${String(record.slots[0]).slice(-2)}`}</text></g></g>`;
+    }
+    if (from.y === to.y || kind === "tick" || !(sender || ["request", "read"].includes(kind)))
+      return html`<g class="message ${style}" data-step="${index}"><circle cx="${to.x}" cy="${to.y}" r="${to.isChild ? 2 : 3}"/>
+        ${kind === "io completed" && html`<text class="middle halo" x="${to.x}" y="${to.y + 9}">${label}</text>`}</g>`;
+    const towards = Math.sign(to.y - from.y) * childHeight / 2;
+    if (rows.has(sender)) from.y += towards;
+    if (rows.has(record.to)) to.y -= towards;
+    return arrow(record, from, to, label, style);
+  };
+
+  // Arrows pass over the bodies of scouts and commanders, but under their names.
+  const child = (part) => ({ name, role, node, ballot, slot, start, end }) => {
+    const [x1, x2, y] = [clipped(xs[start]), clipped(xs[end] ?? layout.end), yOf(name)], pad = x2 - x1 < 3 * column ? 16 : 11;
+    return html`<g class="child ${hue(ballot)} ${name === selected && "selected"} ${slot && dim([slot])} ${part === "name" && start > step && "dim"}" data-select="${name}">
+      ${part === "body" ? html`<line x1="${x1}" x2="${x1}" y1="${yOf(`leader ${node}`)}" y2="${y}"/>
+        <rect x="${x1 - pad}" y="${y - childHeight / 2}" width="${x2 - x1 + 2 * pad}" height="${childHeight}" rx="${childHeight / 2}"/>`
+      : x2 > scroll + 60 && html`<text class="middle" x="${(x1 + x2) / 2}" y="${y}">${role} ${slot}</text>`}</g>`;
+  };
+
+  let labelledUntil = scroll + 10;
+  const flag = ({ record, label, style }) => {
+    const x = xOf(record), half = 3.4 * label.length, fits = x - half > labelledUntil && x + half < scroll + room - 20;
+    if (fits) labelledUntil = x + half;
+    return html`<g class="${style} ${record.index > step && "aside"}" data-step="${record.index}">
+      ${fits && html`<text class="hue middle" x="${x}" y="17">${label}</text>`}<line class="flag" x1="${x}" x2="${x}" y1="26" y2="34"/></g>`;
+  };
+
+  const gutterOf = ({ title, hint, lanes }) => html`<text class="name" y="${ys.get(lanes[0])}">${title}</text>
+    ${lanes.length > 1 && html`<text y="${ys.get(lanes[0]) + 15}">${hint}</text>`}${lanes.filter(nodeOf).map((lane) => html`
+    <text class="middle lane-name ${lane === selected && "strong"}" x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${nodeOf(lane)}</text>`)}`;
+  const nearPauses = pauses.filter(({ x }) => x > scroll && inView(x));
+
+  return html`<svg class="${laneCount() > 18 && "tight"}" width="${width}" height="${height}" role="img" aria-label="Space-time diagram">${groupsOf().map(gutterOf)}
+    <svg x="${gutter}" width="${room}" height="${height}" viewBox="0 0 ${room} ${height}"><g transform="translate(${-scroll})">
+      ${nearPauses.map(({ x, waited }) => html`<rect class="pause-band" x="${x}" y="${top}" width="${pauseWidth}" height="${bottom - top}"/>
+        <text class="middle" x="${x + pauseWidth / 2}" y="${bottom + 9}">+${duration(waited)}</text>`)}
+      <rect class="now" x="${now - column / 2}" y="${top}" width="${column}" height="${bottom - top}" rx="5"/>
+      ${[...ys].filter(([lane]) => !/^(row\d|chosen)$/.test(lane)).map(([, y]) => html`<line class="lane" x1="${scroll}" x2="${scroll + room}" y1="${y}" y2="${y}"/>`)}
+      ${periods.filter((x) => x.role !== "node").map(period)}${periods.filter((x) => x.role === "node").map(period)}
+      ${nearChildren.map(child("body"))}${near.map((record, i) => record.index > step && message(record, i))}
+      <rect class="veil" x="${now + column / 2}" width="${room}" height="${height}"/>
+      ${near.map((record, i) => record.index <= step && message(record, i))}${nearChildren.map(child("name"))}
+      ${moments.filter(({ record }) => inView(xOf(record))).map(flag)}
+      ${!nearPauses.some(({ x }) => Math.abs(x + pauseWidth / 2 - now) < 50) && html`<text class="strong middle" x="${now}" y="${bottom + 9}">now</text>`}
+      </g><rect class="edge" width="18" height="${height}"/><rect class="edge" x="${-room}" width="36" height="${height}" transform="scale(-1 1)"/>
+    </svg></svg>`;
+}

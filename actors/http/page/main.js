@@ -1,0 +1,306 @@
+// Holds what the viewer has chosen, keeps it in the address, and redraws everything from it. No step waits for an animation.
+import { cluster } from "./cluster.js";
+import { addressOf, faults, mutantMenu, scenarioMenu, titleOf } from "./controls.js";
+import { diagram, minHeight } from "./diagram.js";
+import { assessment, curves, recentChanges, rememberedSlot } from "./health.js";
+import { inspector } from "./inspector.js";
+import { capital, clock, element, html, lowerBound, seconds, show } from "./markup.js";
+import { add, failure, moments, moveTo, nodes, nodesWith, present, recordOf, recording, records, samples } from "./recording.js";
+import { slots } from "./slots.js";
+import { Refusal, actOnCluster, connect, embeddedRecording, isLive, notify, poll, simulate, slotHistory, source } from "./sources.js";
+import { story } from "./story.js";
+import { span, timeAt, timeline } from "./timeline.js";
+
+const playIntervalMs = 700, maxRecords = 100_000;
+const boxes = [...document.querySelectorAll("[data-layer]")];
+/** `follows`: the page moves to what happens next in a running cluster. `run`: the simulated run, with the viewer's `actions`. */
+const view = { step: 0, select: "", layers: "", tab: "protocol", follows: true, run: { actions: [] } };
+let visible, player, addressTimer, branches = [], wantedRun, remembered, seen = -1;
+
+// -- drawing ------------------------------------------------------------------------
+
+const lastVisible = (isLater) => visible[Math.max(0, lowerBound(visible, isLater) - 1)].index;
+const isControlled = () => source.kind === "dev" || Boolean(view.run.scenario && records.length);
+
+function filter() {
+  const isShown = ({ layer, kind }) => !layer || view.layers.includes(layer) || (view.layers.includes("details") && !["health sample", "branch"].includes(kind));
+  visible = view.tab === "health" ? [...samples] : records.filter(isShown);
+  if (visible.length === 0) visible = [...records];
+}
+
+function actorOf({ kind, voters, lost, sender, to, node, text }) {
+  const [named] = kind === "broken" && text.match(/(acceptor|leader|replica) [a-z]\b/) || [];
+  if (named) return named;
+  if (kind === "chosen") return `acceptor ${voters.at(-1)}`;
+  return (lost ? sender : to) ?? `acceptor ${nodesWith("acceptor").includes(node) ? node : nodesWith("acceptor")[0]}`;
+}
+
+function drawHeader() {
+  const { scenario, mutant, actions } = view.run, offers = [source.kind, source.scenarios?.length && "scenarios", scenario && "script"];
+  for (const part of document.querySelectorAll("[data-only]")) part.hidden = !part.dataset.only.split(" ").some((x) => offers.includes(x));
+  for (const tab of document.querySelectorAll("[data-tab]")) tab.ariaPressed = String(tab.dataset.tab === view.tab);
+  document.querySelector("header nav").hidden = source.kind === "node";
+  element("live").ariaPressed = String(view.follows);
+  const title = isLive() ? `Cluster ${recording.title}` : scenario ? titleOf(scenario) + (actions.length ? ", your branch" : "") : html`<code>${recording.title}</code>`;
+  show(element("source"), html`${title}${
+    recording.omitted > 0 && source.kind !== "node" && `; the first ${recording.omitted.toLocaleString("en")} records are omitted`}`);
+  element("source").title = element("source").textContent;
+  show(element("mutant"), mutant ? html`<b class="fault">Bug: ${mutant}</b>` : "Try to break it");
+  const name = failure?.text.split(":")[0];
+  show(element("verdict"), failure ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>` : "✓ No invariant is broken");
+  if (!source.scenarios?.length) return;
+  show(element("menu"), scenarioMenu(view.run));
+  show(element("menu-mutants"), mutantMenu(view.run));
+}
+
+function draw() {
+  drawHeader();
+  if (nodes.length === 0) return;
+  moveTo(view.step);
+  const isHealth = view.tab === "health", { t } = present(), selected = isHealth ? "" : view.select || actorOf(present()), width = element("timeline").clientWidth;
+  [element("health").hidden, element("protocol").hidden] = [!isHealth, isHealth];
+  show(element("cluster"), cluster(selected, isControlled()));
+  if (isHealth) {
+    show(element("inspector"), remembered ? rememberedSlot(remembered) : recentChanges());
+    show(element("assessment"), assessment());
+    show(element("curves"), curves(width, element("curves").clientHeight));
+  } else {
+    show(element("inspector"), inspector(selected, view.select !== ""));
+    show(element("story"), story());
+    show(element("slots"), slots(selected, width));
+    element("diagram").style.minHeight = `${minHeight()}px`;
+    show(element("diagram"), diagram(visible, selected, width, element("diagram").clientHeight));
+  }
+  if (isControlled()) {
+    show(element("faults"), faults(view.run, branches));
+    show(element("command").elements.node, nodesWith("gateway").map((node) => html`<option value="${node}">at node ${node}`));
+  }
+  show(element("timeline"), timeline(width));
+  const place = lowerBound(visible, (x) => x.index > view.step);
+  show(element("position"), html`<b>${seconds(t)}</b><span>${isHealth ? "sample" : "step"} ${place} of ${visible.length}</span>`);
+  Object.assign(element("timeline"), { ariaValueMin: span().begin, ariaValueNow: t, ariaValueMax: span().end, ariaValueText: seconds(t) });
+}
+
+function change(changes) {
+  Object.assign(view, changes);
+  if ("layers" in changes || "tab" in changes) filter();
+  for (const box of boxes) box.checked = view.layers.includes(box.dataset.layer);
+  draw();
+  const address = addressOf({ ...view.run, tab: view.tab === "health" && source.kind !== "node" && view.tab, record: !(isLive() && view.follows) && records[view.step]?.n,
+    select: view.select, layers: view.layers });
+  clearTimeout(addressTimer); // Browsers limit how often a page may change its address.
+  addressTimer = setTimeout(() => history.replaceState(null, "", `#${address}`), 200);
+}
+
+// -- moving in time -----------------------------------------------------------------
+
+/** Shows a record, and the reads too if it is one. */
+function goTo({ index, layer }, more = {}) {
+  change({ step: index, ...more, ...layer === "reads" && !view.layers.includes(layer) && { layers: [view.layers, layer].filter(Boolean).join() } });
+}
+
+function targetOf(name) {
+  const candidates = name.endsWith("moment") ? moments.map(({ record }) => record) : visible;
+  return /back|previous/.test(name) ? candidates[lowerBound(candidates, (x) => x.index >= view.step) - 1] : candidates[lowerBound(candidates, (x) => x.index > view.step)];
+}
+
+/** Moves as the viewer asks. The page then stays there. */
+function move(target) {
+  play(false);
+  if (target) goTo(target, { follows: false });
+}
+
+function play(isOn, endsAtReply = false) {
+  clearInterval(player);
+  player = isOn && setInterval(() => {
+    const next = targetOf("forward");
+    if (next) goTo(next);
+    if (!next || (endsAtReply && next.kind === "client" && next.text.startsWith("client:"))) play(false);
+  }, playIntervalMs);
+  element("play").classList.toggle("playing", isOn);
+}
+
+function togglePlay() {
+  if (player) change({ follows: false });
+  play(!player);
+}
+
+function seek({ clientX, buttons }) {
+  const { left, width } = element("timeline").getBoundingClientRect(), time = timeAt(clientX - left, width);
+  if (buttons === 1 && records.length && time >= span().begin) move(records[lastVisible((record) => record.t > time)]);
+}
+
+/** Returns a step that is worth seeing: the failure, the viewer's latest action, the first event of a scenario, or the first election. */
+function opening() {
+  const marker = records.findLast(({ kind }) => kind === "branch"), script = records.find(({ kind }) => kind === "script");
+  if (view.tab === "health") return visible.at(-1);
+  if (failure) return failure;
+  if (marker || view.run.scenario === "sandbox") return visible.find(({ index }) => index > marker?.index) ?? visible.at(-1);
+  return (moments.find(({ record, label }) => script ? record.index > script.index : label.endsWith("leads")) ?? moments.at(-1))?.record ?? visible.at(-1);
+}
+
+// -- sources ------------------------------------------------------------------------
+
+async function reporting(work) {
+  notify("refusal");
+  try {
+    return await work();
+  } catch (error) {
+    notify("refusal", `✕ ${error instanceof Refusal ? capital(error.message) : "The request has failed."}`);
+  }
+}
+
+/** Loads a simulated run, unless the page has it. Returns whether the page then has it. */
+async function load(run) {
+  const name = ({ actions, ...rest }) => `${addressOf(rest)}`, wanted = wantedRun = `${addressOf(run)}`;
+  if (records.length && wanted === `${addressOf(view.run)}`) return true;
+  const result = await reporting(() => simulate(run, () => wantedRun === wanted));
+  if (!result) return false;
+  if (name(run) !== name(view.run) || branches.length === 0) branches = [[]];
+  if (!branches.some((actions) => actions.join() === run.actions.join())) branches.push(run.actions);
+  view.run = run;
+  add(result);
+  return true;
+}
+
+async function readAddress() {
+  const address = new URLSearchParams(location.hash.slice(1)), names = ["scenario", "seed", "nodes", "mutant"].filter((name) => address.get(name));
+  const run = { ...address.has("scenario") ? Object.fromEntries(names.map((name) => [name, address.get(name)])) : source.first, actions: address.getAll("do") };
+  clearTimeout(addressTimer);
+  play(false);
+  if (source.kind === "simulator" && !await load(run)) return drawHeader();
+  const select = address.get("select") ?? "", named = recordOf(Number(address.get("record")));
+  Object.assign(view, { layers: address.get("layers") ?? "", tab: source.kind === "node" || address.get("tab") === "health" ? "health" : "protocol" });
+  filter();
+  const isKnown = /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) || nodes.includes(select.split(" ")[1]);
+  change({ step: (named ?? opening()).index, select: isKnown ? select : "", follows: !named });
+}
+
+/** Starts a branch after the present step, or acts on the running cluster. */
+async function act(action, node, argument) {
+  element("actions").hidePopover();
+  play(false);
+  if (source.kind === "dev") {
+    seen = records.length - 1;
+    change({ follows: true });
+    return reporting(() => actOnCluster(action, node, argument));
+  }
+  const kept = records.filter(({ kind, index }) => kind === "branch" && index <= view.step).length;
+  const run = { ...view.run, actions: [...view.run.actions.slice(0, kept), [present().n, action, node, argument].join(":").replace(/:+$/, "")] };
+  clearTimeout(addressTimer);
+  if (!await load(run)) return;
+  history.pushState(null, "", `#${addressOf(run)}`);
+  filter();
+  change({ step: (action === "wait" ? visible.at(-1) : opening()).index });
+  if (action === "send" && !failure && view.tab === "protocol") play(true, true);
+}
+
+/** Plays from the next key event of a running cluster, unless the page is still playing an earlier one. */
+function follow() {
+  if (view.tab === "health") return change({ step: visible.at(-1).index });
+  const next = !player && moments.find(({ record }) => record.index > Math.max(seen, view.step) && record.kind !== "gap");
+  seen = records.length - 1;
+  if (!next) return draw();
+  goTo(next.record);
+  play(true, true);
+}
+
+function goLive() {
+  play(false);
+  seen = records.length - 1;
+  change({ follows: true, step: visible.at(-1).index });
+}
+
+function watch() {
+  let isOpen = false, isNew = false;
+  const wants = () => {
+    notify("limit", records.length >= maxRecords && !view.follows ? "Paused at 100,000 records. Press Live." : "");
+    return records.length < maxRecords ? "more" : view.follows ? "all" : "nothing";
+  };
+  poll(wants, (result, hasMore) => {
+    isNew ||= Boolean(result.before);
+    if (result.before) play(false);
+    add(result);
+    if (result.before) view.step = 0;
+    filter();
+    if (hasMore || nodes.length === 0) return;
+    if (!isOpen) readAddress().then(() => seen = records.length - 1);
+    else if (isNew) goLive();
+    else if (view.follows) follow();
+    else draw();
+    [isOpen, isNew] = [true, false];
+  });
+}
+
+// -- input --------------------------------------------------------------------------
+
+function onClick({ target, detail }) {
+  if (detail > 0 && !target.closest("[popovertarget]")) target.closest("button")?.blur(); // After a click, the space bar plays.
+  const data = target.closest("[data-move], [data-step], [data-select], [data-act], [data-tab]")?.dataset ?? {};
+  target.closest("a")?.closest("[popover]")?.hidePopover();
+  if (nodes.length === 0) return;
+  if (data.move) move(targetOf(data.move));
+  else if (data.step) move(records[data.step]);
+  else if (data.act) act(...data.act.split(":"));
+  else if (data.tab) {
+    play(false);
+    change({ tab: data.tab });
+    if (isLive() && data.tab === "health") goLive();
+    else if (data.tab === "protocol") change({ step: lastVisible((record) => record.index > view.step) });
+  } else if (data.select !== undefined) {
+    remembered = undefined;
+    change({ select: data.select === view.select ? "" : data.select });
+  }
+}
+
+function onKey(event) {
+  if (event.altKey || event.ctrlKey || event.metaKey || event.target.matches?.("form *") || nodes.length === 0) return;
+  if (event.key === "ArrowLeft") move(targetOf(event.shiftKey ? "previous-moment" : "back"));
+  else if (event.key === "ArrowRight") move(targetOf(event.shiftKey ? "next-moment" : "forward"));
+  else if (event.key === " " && !event.target.matches("button, input, summary")) togglePlay();
+  else if (event.key === "s" && view.tab === "protocol" && present().slots) change({ select: `slot ${present().slots[0]}` });
+  else if (event.key === "Escape") change({ select: "" });
+  else return;
+  if (event.key !== "Escape") event.preventDefault(); // These keys would also scroll.
+}
+
+function onSubmit(id, use) {
+  element(id).addEventListener("submit", (event) => {
+    event.preventDefault();
+    use(event.target.elements);
+  });
+}
+
+addEventListener("click", onClick);
+addEventListener("keydown", onKey);
+addEventListener("resize", draw);
+addEventListener("hashchange", () => (records.length || source.kind === "simulator") && readAddress());
+onSubmit("command", ({ node, command }) => act("send", node.value, command.value.trim() || command.placeholder));
+onSubmit("lookup", async ({ slot }) => {
+  remembered = await reporting(() => slotHistory(slot.value));
+  draw();
+});
+element("timeline").addEventListener("pointermove", seek);
+element("timeline").addEventListener("pointerdown", (event) => {
+  if (event.target.dataset.step) return move(records[event.target.dataset.step]); // New records may replace the pin before a click ends.
+  element("timeline").setPointerCapture(event.pointerId);
+  seek(event);
+});
+element("play").addEventListener("click", () => nodes.length && togglePlay());
+element("live").addEventListener("click", () => nodes.length && goLive());
+element("theme").addEventListener("click", () => {
+  const { style } = document.documentElement;
+  const isDark = style.colorScheme ? style.colorScheme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
+  style.colorScheme = isDark ? "light" : "dark";
+});
+for (const box of boxes)
+  box.addEventListener("change", () => {
+    change({ layers: boxes.filter((each) => each.checked).map((each) => each.dataset.layer).join() });
+    if (nodes.length) change({ step: lastVisible((record) => record.index > view.step) });
+  });
+
+await connect();
+[clock.startedMs, recording.showsRequests] = [source.started_ms, source.kind === "dev"];
+if (source.kind === "file") add(embeddedRecording());
+if (isLive()) watch();
+else readAddress();

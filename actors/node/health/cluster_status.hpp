@@ -1,0 +1,44 @@
+// The conclusions from the status of all nodes, for synod-ctl status and the page.
+#pragma once
+
+#include "synod/actors/node/health/node_report.hpp"
+#include "synod/messages/versions.hpp"
+
+#include <vector>
+
+namespace synod {
+
+using reports_ref = const std::vector<node_report>&;
+
+/// A condition that needs an operator's attention.
+struct cluster_problem {
+  std::string code; ///< for alerts: it stays the same from version to version
+  std::string node; ///< empty: the whole cluster
+  std::string text; ///< states the problem and what to do
+};
+
+/// Returns the problems in `reports`. A lag of `window` slots or more is a problem. Cluster-wide checks run only if
+/// `covers_all_nodes`.
+std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, bool covers_all_nodes = true);
+
+/// Returns how many more nodes may fail, or `nullopt` if no node reaches a majority. Each node knows some weaknesses that the
+/// others do not, so the lowest number counts.
+std::optional<uint32_t> failures_tolerated(reports_ref reports);
+
+/// Returns the highest value of an entry on any node, or `nullopt` if no node reports it.
+std::optional<int64_t> highest(reports_ref reports, const std::string& role, const std::string& entry);
+std::optional<int64_t> lag_of(std::optional<int64_t> max_value, std::optional<int64_t> own);
+bool leads(const node_report& report);
+
+/// Returns the configured roles of a reachable node that reported no status.
+std::vector<std::string> silent_roles(const node_report& from);
+
+/// Returns the version that a replica uses, or with the prefix "newest " the newest one that it supports.
+cluster_version version_of(const node_report& from, const std::string& prefix = "");
+cluster_version version_in_use(reports_ref reports);
+
+/// Both functions return what a node uses for an option such as "users-file", or `nullopt` if it does not report that.
+std::optional<schema::NodeStatus::Credential::Reader> credential_of(const node_report& from, const char* option);
+std::optional<std::string> id_of(const node_report& from, const char* option);
+
+} // namespace synod

@@ -1,0 +1,5 @@
+synod_sources(synod
+  dev_page.cpp
+  health_page.cpp
+  page_json.cpp
+)

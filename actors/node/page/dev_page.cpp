@@ -1,0 +1,115 @@
+#include "synod/actors/node/page/dev_page.hpp"
+
+#include "synod/actors/node/transport/loop_scheduler.hpp"
+#include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/redis/protocol/resp.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <thread>
+
+namespace synod {
+
+namespace {
+
+constexpr size_t max_page_command_bytes = 1000;
+constexpr size_t max_page_reply_bytes = 64u << 10;
+constexpr std::chrono::milliseconds page_command_timeout{15'000};
+
+/// Returns the reply as text, or the reason for its absence in parentheses.
+std::string await_reply(int socket) {
+  std::string received;
+  for (pollfd readable{socket, POLLIN, 0}; received.size() < max_page_reply_bytes;) {
+    char bytes[4096];
+    if (::poll(&readable, 1, page_command_timeout.count()) <= 0)
+      return "(no reply)";
+    auto size = ::read(socket, bytes, sizeof bytes);
+    if (size <= 0)
+      return "(connection closed)";
+    if (auto reply = resp::first_reply_as_text(received.append(bytes, static_cast<size_t>(size))))
+      return *reply;
+  }
+  return "(a long reply)";
+}
+
+/// Uses the Redis port like any other client, so the page gains no rights that the users file denies.
+std::string send_inline(const std::optional<endpoint>& to, const std::string& line) {
+  auto socket = to ? connect_to(*to, page_command_timeout) : -1;
+  if (socket < 0)
+    return "(connection refused)";
+  ::send(socket, line.data(), line.size(), MSG_NOSIGNAL);
+  auto reply = await_reply(socket);
+  ::close(socket);
+  return reply;
+}
+
+} // namespace
+
+dev_page::dev_page(std::shared_ptr<const cluster> config, loop_scheduler& loop, controls cluster_controls)
+  : health_page{std::move(config), record_limits}, loop_{loop}, controls_{std::move(cluster_controls)} {}
+
+void dev_page::start(std::function<void(const std::string&)> print) {
+  loop_.post(loop_task{[self = shared_from_this(), print] {
+    self->recorder_.start({.now = [&page = *self] { return page.elapsed(); }, .names = self->config_, .print = print});
+  }});
+}
+
+/// Samples also without a viewer, so that the curves cover the whole recording.
+void dev_page::on_tick(const context& port) {
+  recorder_.on_tick();
+  sample(port);
+}
+
+void dev_page::serve(const context& port, const http::request& received, const responder& respond) {
+  if (received.path != "/data/act" || received.method != "POST")
+    return health_page::serve(port, received, respond);
+  auto parameters = received.parameters;
+  respond(act(parameters["action"], parameters["node"], parameters["argument"]));
+}
+
+http::response dev_page::act(const std::string& action, const std::string& node, const std::string& command) {
+  if (!config_->find(node) || (action != "send" && action != "stop" && action != "start"))
+    return http::plain_response(400, "expected the action send, stop or start, and the name of a node");
+  if (action == "send"
+      && (command.find_first_not_of(" \t") == command.npos || command.size() > max_page_command_bytes
+          || command.find_first_of("\r\n") != command.npos))
+    return http::plain_response(400, fmt::format("expected a command of one line and at most {} bytes", max_page_command_bytes));
+  if (action == "send" && config_->resp_tls)
+    return http::plain_response(400, "the Redis ports need TLS, so use redis-cli --tls");
+  if (actions_ >= max_actions)
+    return http::plain_response(429, "too many actions are in flight", "Retry-After: 1\r\n");
+  recorder_.open_window();
+  if (action == "send") {
+    recorder_.note("client", fmt::format("client -> {}: {}", node, command.substr(0, 80)));
+    run_in_thread("client", [this, node, command] {
+      auto reply = send_inline(controls_.clients_at(node), command + "\r\n");
+      return fmt::format("client: {} returns {}", command.substr(0, 80), reply.substr(0, 200));
+    });
+  } else {
+    run_in_thread("failure", [this, node, runs = action == "start"] {
+      auto problem = controls_.set_running(node, runs);
+      return problem ? text_of(problem) : "";
+    });
+  }
+  return http::json_response("{}");
+}
+
+/// Records the result of `work`, unless it is empty.
+void dev_page::run_in_thread(const char* kind, std::function<std::string()> work) try {
+  std::thread{[self = shared_from_this(), kind, work = std::move(work)] {
+    self->loop_.post(loop_task{[self, kind, result = work()] {
+      --self->actions_;
+      if (!result.empty())
+        self->recorder_.note(kind, result);
+    }});
+  }}.detach();
+  ++actions_;
+} catch (const std::system_error& failure) {
+  recorder_.note("failure", std::string{"cannot start a thread: "} + failure.what());
+}
+
+} // namespace synod

@@ -1,0 +1,377 @@
+#include "synod/actors/node/process/hosted_node.hpp"
+
+#include "synod/actors/leader/leader.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/transport/actor_directory.hpp"
+#include "synod/actors/node/transport/link_handshake.hpp"
+#include "synod/actors/node/transport/remote_link.hpp"
+#include "synod/actors/node/transport/socket_server.hpp"
+#include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/status.hpp"
+#include "synod/messages/versions.hpp"
+
+#include <caf/all.hpp>
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <fstream>
+#include <future>
+#include <mutex>
+#include <random>
+#include <system_error>
+
+namespace synod {
+
+namespace {
+
+/// Returns the address at which the node listens for other nodes.
+endpoint peer_address_of(const node_description& node) {
+  return {plain_host(node.node_port().host), node.node_port().port};
+}
+
+caf::error cannot_listen_for_nodes(const node_description& node, const caf::error& cause) {
+  return runtime_failure(
+    fmt::format("node {}: cannot listen at {} for other nodes: {}; check that the port is free and the address is local, "
+                "or set the node's key 'listen'",
+                node.name, to_string(node.node_port()), text_of(cause)));
+}
+
+/// Returns an error if the node cannot listen at its ports. Skips port 0, which selects any free port.
+caf::error check_ports(const node_description& node) {
+  if (node.address.port != 0)
+    if (auto problem = try_bind(peer_address_of(node)))
+      return cannot_listen_for_nodes(node, problem);
+  if (node.has("gateway") && node.client_port().port != 0)
+    if (auto problem = try_bind(node.client_port()))
+      return with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(node.client_port())),
+                          problem);
+  return caf::none;
+}
+
+/// Logs a bound address. Debian maps a host's own name to 127.0.1.1, so a name may be unreachable for other hosts.
+void log_listening(spdlog::logger& log, const char* callers, const endpoint& wanted, const endpoint& bound, const char* key) {
+  log.info("listening for {}: address={}", callers, to_string(bound));
+  if (is_loopback(bound.host) && !is_loopback(wanted.host))
+    log.warn("the name {0} resolves to the loopback address {1} on this host (see /etc/hosts), so {2} on other hosts cannot "
+             "connect; add {3} = \"0.0.0.0\" to this node in the cluster file; host={0} address={4}",
+             wanted.host, bound.host, callers, key, to_string(bound));
+}
+
+process_usage usage_of_process() {
+  uint64_t all_pages = 0, resident_pages = 0;
+  std::ifstream{"/proc/self/statm"} >> all_pages >> resident_pages;
+  rusage used{};
+  ::getrusage(RUSAGE_SELF, &used);
+  auto time = [](timeval value) { return std::chrono::seconds{value.tv_sec} + std::chrono::microseconds{value.tv_usec}; };
+  auto resident = resident_pages * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  return {::getpid(), resident, std::max(resident, static_cast<uint64_t>(used.ru_maxrss) << 10), time(used.ru_utime),
+          time(used.ru_stime)};
+}
+
+} // namespace
+
+/// The real clocks, disk, sockets and log for the roles of one node.
+class hosted_node::local_environment : public environment {
+public:
+  local_environment(node_start prepared, const options& opts) : start{std::move(prepared)}, options_{opts} {}
+
+  caf::error open() {
+    if (auto problem = start.check(files_))
+      return problem;
+    if (auto problem = lock_->acquire(start.path()))
+      return problem;
+    // Check the ports before changing the directory, because another process may still be running as this node.
+    if (auto problem = check_ports(self_))
+      return problem;
+    if (auto problem = options_.open_http())
+      return problem;
+    return start.open(files_, random());
+  }
+
+  caf::actor_system& system() override { return options_.system; }
+
+  int64_t wall_clock_us() const override {
+    return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+  }
+
+  std::chrono::nanoseconds boot_clock() const override {
+    timespec now{};
+    if (::clock_gettime(CLOCK_BOOTTIME, &now) != 0) // With a frozen clock, a lease would never expire.
+      throw std::system_error{errno, std::generic_category(), "the clock that leases need (CLOCK_BOOTTIME) cannot be read"};
+    return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
+  }
+
+  /// Thread-safe.
+  uint64_t random() override {
+    std::lock_guard guard{random_mutex_};
+    return random_();
+  }
+
+  disk& files() override { return files_; }
+  const std::filesystem::path& data_directory() const override { return start.path(); }
+
+  caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override {
+    auto& tables = start.config()->role_options;
+    auto max_clients = tables.contains("gateway") ? static_cast<size_t>(tables.at("gateway").number("max-clients")) : 0;
+    auto clients = socket_server::make(
+      options_.system, log_, [&from = options_.secrets] { return from.client_tls(); }, options_.open_files, max_clients);
+    if (auto problem = clients->listen(where.host, where.port))
+      return with_context("gateway", problem);
+    log_listening(*log_, "clients", where, clients->bound(), "resp-listen");
+    if (auto& config = *start.config(); !is_loopback(clients->bound().host) && config.users_file.empty()
+                                        && (!config.resp_tls || config.resp_tls->authorities.empty()))
+      log_->warn("clients need no password, so everybody who reaches this port can read and change all data; set users-file, or "
+                 "restrict access with a firewall; address={}",
+                 to_string(clients->bound()));
+    auto announced = self_.resp && to_string(self_.client_port()) == to_string(where) ? *self_.resp : where;
+    clients_at = {announced.host, announced.port != 0 ? announced.port : clients->port()};
+    return std::shared_ptr<sockets>{std::move(clients)};
+  }
+
+  std::shared_ptr<const user_table> users() const override { return options_.secrets.users(); }
+
+  process_usage usage() const override { return usage_of_process(); }
+
+  std::unique_ptr<state_machine> make_state_machine() override {
+    return options_.known.machine(start.config()->state_machine)->make(start.config()->machine_options, random());
+  }
+
+  spdlog::logger& log() override { return *log_; }
+
+  /// Waits for pending disk jobs, and releases the directory. Call it after the roles have stopped.
+  void finish() {
+    files_.finish();
+    lock_.reset();
+  }
+
+  bool wants_events() override { return options_.recorder || environment::wants_events(); }
+
+  void report(const event& reported) override {
+    if (options_.recorder && step_observer::current) // The observer is null in other threads, and between two windows.
+      options_.recorder->on_event(reported);
+    if (log_->should_log(spdlog::level::debug))
+      log_->debug(to_string(reported, start.config().get()));
+  }
+
+  void fatal(const std::string& why) override { options_.exit(why, exit_status::failed); }
+
+  node_start start;
+  std::optional<endpoint> clients_at;
+
+private:
+  options options_;
+  const node_description& self_ = start.self();
+  std::shared_ptr<spdlog::logger> log_ = options_.log;
+  std::mutex random_mutex_;
+  std::mt19937_64 random_{(uint64_t{std::random_device{}()} << 32) | std::random_device{}()};
+  std::optional<directory_lock> lock_{std::in_place};
+  local_disk files_{&loop_scheduler::of(options_.system)};
+};
+
+hosted_node::hosted_node(node_start prepared, options opts)
+  : options_{std::move(opts)}, environment_{std::make_shared<local_environment>(std::move(prepared), options_)} {}
+
+hosted_node::~hosted_node() = default;
+
+const node_description& hosted_node::self() const {
+  return environment_->start.self();
+}
+
+caf::actor hosted_node::role(const std::string& name) const {
+  auto found = std::find_if(roles_.begin(), roles_.end(), [&](auto& role) { return role.name == name; });
+  return found == roles_.end() ? nullptr : found->handle;
+}
+
+std::optional<endpoint> hosted_node::clients_at() const {
+  return actor_ ? environment_->clients_at : std::nullopt;
+}
+
+void hosted_node::record(std::function<void(records::recorder&)> use) const {
+  if (auto* recorder = options_.recorder)
+    loop_scheduler::of(options_.system).post(loop_task{[recorder, use = std::move(use)] { use(*recorder); }});
+}
+
+// -- starting -------------------------------------------------------------------
+
+caf::error hosted_node::start() {
+  auto& start = environment_->start;
+  auto& loop = loop_scheduler::of(options_.system);
+  loop.post(
+    loop_task{[&loop, log = options_.log] { loop.on_warning([log](const std::string& what) { log->warn("{}", what); }); }});
+  if (auto problem = environment_->open())
+    return problem;
+  record([own = self()](auto& recorder) { recorder.on_start(own.name, own.roles); });
+  identity who{start.config(), self().id, start.directory().incarnation()};
+  roles_.push_back({actor_directory_name, spawn_actor_directory(options_.known, environment_, self().id)});
+  remote_actors actors{roles_.back().handle, self().id};
+  for (auto& name : self().roles)
+    if (auto problem = start_role(name, who, actors))
+      return with_context(fmt::format("node {}: role {} failed to start", self().name, name), problem);
+  if (auto problem = start.seal(environment_->files(), environment_->random(), record_))
+    return problem;
+  log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", release_version, self().name,
+             self().id, start.config()->name, start.directory().incarnation(), fmt::join(self().roles, ","),
+             start.path().string());
+  loop.post(loop_task{[&loop, log = options_.log] {
+    if (auto& why = loop.ring().problem())
+      log->info("io_uring cannot be used here, so a thread writes the acceptor's log: {}", *why);
+  }});
+  for (auto& warning : start.warnings())
+    log().warn("{}", warning);
+  spawn_node();
+  return caf::none;
+}
+
+/// Waits until the role answers a status request, because a node must not run with a role missing.
+caf::error hosted_node::start_role(const std::string& name, const identity& own_identity, const remote_actors& actors) {
+  caf::expected<caf::actor> spawned{caf::sec::runtime_error};
+  try {
+    spawned = options_.known.role(name)->spawn({own_identity, environment_->start.config()->options_of(name), environment_,
+                                                environment_->start.directory().has_stored(name), actors});
+  } catch (...) {
+    return caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
+  }
+  if (!spawned)
+    return spawned.error();
+  roles_.push_back({name, *spawned, options_.known.role(name)->explains});
+  record([role = *spawned, name, node = self().name](auto& recorder) { recorder.adopt(role, {node, name}); });
+  caf::scoped_actor asker{options_.system};
+  asker->monitor(*spawned);
+  caf::error problem;
+  auto on_error = [&](caf::error& why) { problem = std::move(why); };
+  asker->request(*spawned, caf::infinite, status_atom_v).receive([](const message<schema::RoleStatus>&) {}, on_error);
+  if (!problem && name == "acceptor")
+    asker->request(*spawned, caf::infinite, record_atom_v).receive([&](uint64_t record) { record_ = record; }, on_error);
+  if (problem == caf::sec::request_receiver_down)
+    asker->receive([&](caf::down_msg& down) { problem = std::move(down.reason); });
+  if (problem)
+    problem = caf::make_error(caf::sec::runtime_error, "the actor stopped or does not respond: " + text_of(problem));
+  return problem;
+}
+
+void hosted_node::spawn_node() {
+  auto options = environment_->start.node_options();
+  options.leave = options_.leave;
+  options.report_status = options_.report_status;
+  options.roles = roles_;
+  options.connects = options_.connects;
+  options.links.make_connector = [&system = options_.system, &secrets = options_.secrets, name = self().name](auto& peer) {
+    return spawn_connector(system, secrets.keys(), name, peer);
+  };
+  options.own_release = release{*environment_->make_state_machine()};
+  options.host = environment_.get();
+  options.files = &environment_->files();
+  options.seed = environment_->random();
+  options.log = options_.log;
+  options.report_alive = options_.report_alive;
+  options.describe_process = [&loop = loop_scheduler::of(options_.system), &secrets = options_.secrets](auto status,
+                                                                                                        auto& entries) {
+    auto used = usage_of_process();
+    status.setResidentBytes(used.resident_bytes);
+    entries.gauge("resident bytes", in_bytes(used.resident_bytes), "Memory of the process")
+      .counter("cpu us", used.user_time + used.system_time, "Processor time of all threads of the process")
+      .histogram("loop pause", loop.pauses(), "Time for which the event loop works without polling");
+    secrets.describe(status, entries);
+  };
+  options.fatal = [exit = options_.exit](const std::string& why) { exit(why, exit_status::failed); };
+  options.refuse_directory = [exit = options_.exit](const std::string& why) { exit(why, exit_status::bad_arguments); };
+  actor_ = caf::actor_cast<caf::actor>(options_.system.spawn<node>(options));
+}
+
+caf::error hosted_node::publish() {
+  if (self().address.port == 0) // synod-dev without a cluster file has no peer ports.
+    return caf::none;
+  link_handshake::options own{options_.secrets.keys(), self().name, to_string(options_.system.node())};
+  auto on_accepted = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(actor_)](peer_connection with,
+                                                                                    const listener::arrival& proved) {
+    peer_listener_->on_proved(proved);
+    remote_link::accept(options_.system, std::move(with), actor);
+  };
+  peer_listener_ = std::make_unique<listener>(
+    listener::options{.port_name = "node",
+                      .make_handshake = [own] { return std::make_unique<link_handshake>(tls_side::accepts, own); },
+                      .on_accepted = std::move(on_accepted),
+                      .log = options_.log,
+                      .max_pending = listener::max_pending_for(options_.open_files),
+                      .config = environment_->start.config()});
+  if (auto problem = peer_listener_->open(peer_address_of(self())))
+    return cannot_listen_for_nodes(self(), problem);
+  log_listening(log(), "nodes", self().node_port(), peer_listener_->bound(), "listen");
+  return caf::none;
+}
+
+// -- other nodes of the process -------------------------------------------------
+
+/// The node actor reads the identities, so they are changed in the loop.
+caf::error hosted_node::check_identity_of(const hosted_node& other) {
+  if (!is_remembered(other.self()))
+    return caf::none;
+  std::packaged_task<caf::error()> check{[&]() -> caf::error {
+    auto& known = environment_->start.known();
+    auto& history = other.environment_->start.known().own;
+    auto token = other.environment_->start.directory().token();
+    if (auto* entry = known.find(other.self().id); entry && entry->token != token)
+      return invalid_input(replaced_directory_error(other.self().name, token, entry->token));
+    if (known.is_older_copy(other.self().id, history))
+      return invalid_input(older_copy_error(other.self().name));
+    known.accept(other.self().id, other.self().name, token, history.current());
+    auto problem = known.store_now(environment_->files());
+    return problem ? runtime_failure(text_of(problem)) : caf::error{};
+  }};
+  auto result = check.get_future();
+  loop_scheduler::of(options_.system).post(loop_task{[task = std::make_shared<decltype(check)>(std::move(check))] {
+    (*task)();
+  }});
+  return result.get();
+}
+
+void hosted_node::update_peer(const hosted_node& other) {
+  auto is_reachable = other.actor_ != nullptr;
+  record([=, own = self().name, name = other.self().name](auto& recorder) { recorder.set_connected(own, name, is_reachable); });
+  auto names = other.self().roles;
+  names.insert(names.begin(), actor_directory_name);
+  for (auto& name : names)
+    caf::anon_send(actor_, peer{other.self().id, name, caf::actor_cast<caf::strong_actor_ptr>(other.role(name))});
+}
+
+// -- stopping -------------------------------------------------------------------
+
+void hosted_node::announce_stop() {
+  caf::anon_send(actor_, stopping_atom_v, self().id);
+}
+
+void hosted_node::hand_over() {
+  auto warn = [this](const caf::error&) { log().warn("no other leader has taken over in time; stopping anyway"); };
+  if (caf::scoped_actor asker{options_.system}; role("leader"))
+    asker->request(caf::actor_cast<leader_actor>(role("leader")), leader::max_handover_time, caf::close_atom::value)
+      .receive([](caf::ok_atom) {}, warn);
+}
+
+void hosted_node::ask_to_stop() {
+  record([name = self().name](auto& recorder) { recorder.on_stop(name, "is stopped"); });
+  if (peer_listener_)
+    peer_listener_->close();
+  caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
+  for (auto& role : roles_)
+    caf::anon_send_exit(role.handle, caf::exit_reason::user_shutdown);
+}
+
+void hosted_node::stop() {
+  ask_to_stop();
+  std::vector<caf::actor> all;
+  if (actor_)
+    all.push_back(std::exchange(actor_, nullptr));
+  for (auto& role : std::exchange(roles_, {}))
+    all.push_back(role.handle);
+  caf::scoped_actor waiter{options_.system};
+  waiter->wait_for(all);
+  environment_->finish();
+}
+
+} // namespace synod

@@ -1,0 +1,84 @@
+// One start of one node in an operating system process.
+#pragma once
+
+#include "synod/actors/node/members/node_start.hpp"
+#include "synod/actors/node/process/credentials.hpp"
+#include "synod/actors/node/transport/listener.hpp"
+#include "synod/actors/records/recorder.hpp"
+#include "synod/actors/role/registry.hpp"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace synod {
+
+/// Owns the data directory, the roles, the node actor and the ports of a node, from `start` to `stop`. A node that starts again
+/// is a new object. All functions may block, so they must not run in the loop. They are not thread-safe.
+class hosted_node {
+public:
+  /// The referenced objects must outlive the node's actors.
+  struct options {
+    const registry& known;
+    caf::actor_system& system;
+    credentials& secrets;
+    std::shared_ptr<spdlog::logger> log;
+    bool connects;                                                ///< false if all nodes are in this process
+    uint64_t open_files;                                          ///< this node's share of the limit
+    records::recorder* recorder;                                  ///< may be null
+    std::function<caf::error()> open_http;                        ///< called when the node has locked its directory
+    std::function<void(const std::string& why, int status)> exit; ///< after a fatal error; must not return
+    std::function<void(const std::string& text)> report_status;   ///< for these three functions, see `node::options`
+    std::function<void()> leave;
+    std::function<void()> report_alive;
+  };
+
+  hosted_node(node_start prepared, options opts);
+  ~hosted_node();
+
+  /// Opens the data directory, and starts the roles and the node actor. After an error, only `stop` may be called.
+  caf::error start();
+  /// Lets other nodes, and synod-ctl, connect.
+  caf::error publish();
+
+  /// Checks and stores the identity of a node of the same process, as the hello does between processes. Fails if its data
+  /// directory was wiped or is an older copy.
+  caf::error check_identity_of(const hosted_node& other);
+  /// Notifies the roles that a node of the same process has started or stopped.
+  void update_peer(const hosted_node& other);
+
+  /// Makes the node unready.
+  void announce_stop();
+  /// Lets another node lead. Otherwise the other nodes would have to treat the stop as a crash.
+  void hand_over();
+  /// Starts to stop the actors, so that several nodes can stop together.
+  void ask_to_stop();
+  /// Stops the node at once, as a crash would, and releases its directory and its ports.
+  void stop();
+
+  const node_description& self() const;
+  spdlog::logger& log() const { return *options_.log; }
+  /// Returns the node actor, or null if the node does not run.
+  const caf::actor& actor() const { return actor_; }
+  /// Returns the actor of a role, or null.
+  caf::actor role(const std::string& name) const;
+  /// Returns the address of the gateway with the port actually bound, or `nullopt` if no gateway runs.
+  std::optional<endpoint> clients_at() const;
+
+private:
+  class local_environment;
+
+  caf::error start_role(const std::string& name, const identity& own_identity, const remote_actors& actors);
+  void spawn_node();
+  void record(std::function<void(records::recorder&)> use) const;
+
+  options options_;
+  std::shared_ptr<local_environment> environment_;
+  std::vector<node::local_role> roles_;
+  caf::actor actor_;
+  uint64_t record_ = 0;                     // last durable record of the acceptor's log at the start
+  std::unique_ptr<listener> peer_listener_; // null if the node has no peer port
+};
+
+} // namespace synod

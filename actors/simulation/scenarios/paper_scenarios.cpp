@@ -1,0 +1,113 @@
+// The scenarios that explain the paper. The page's menu offers them first.
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+void first_write(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.expect(follower, "SET greeting hello", "OK", 10ms);
+  cluster.wait(50ms);
+  cluster.check(cluster.host(other).slot_out() == cluster.host(follower).slot_out(), "every replica has performed the write");
+  cluster.expect(other, "GET greeting", "hello", 10ms);
+}
+
+void majority_freezes(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.freeze(follower);
+  cluster.freeze(other);
+  auto performed = cluster.host(leader).slot_out();
+  auto write = cluster.send(leader, "SET greeting hello");
+  cluster.wait(1s);
+  cluster.check(cluster.host(leader).slot_out() == performed, "one vote decides nothing");
+  cluster.host(follower).pause(false);
+  cluster.check(cluster.reply_to(write, 2s) == "OK", "the write is performed when a majority is back");
+}
+
+void replica_catches_up(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.kill(other);
+  for (int i = 1; i <= 3; ++i)
+    cluster.expect(leader, "INCR n", std::to_string(i), 50ms);
+  cluster.start(other);
+  cluster.expect(other, "GET n", "3", 400ms);
+}
+
+// Section 2.4: the scout of the next leader finds the pvalue, and pmax makes that leader propose it again.
+void value_survives_its_leader(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.cut(leader, other);
+  cluster.send(leader, "SET value kept");
+  cluster.wait_until_sent(follower, "p2b");
+  cluster.cut_power(leader); // The leader never learns that a majority has accepted the value.
+  cluster.expect(other, "GET value", "kept", 2s);
+}
+
+// Invariant C2. Both votes are on disk, so the value is chosen, although no actor knows that.
+void chosen_value_stays_chosen(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  std::set<scripted_cluster::node> voters;
+  cluster.on_message = [&](auto from, const caf::message& content) {
+    if (content.match_elements<message<schema::P2b>>())
+      voters.insert(from);
+  };
+  cluster.cut(leader, other);
+  cluster.send(leader, "SET value chosen");
+  cluster.wait_until("two acceptors vote", 50ms, [&] { return voters.size() == 2; });
+  cluster.cut_power(leader);
+  cluster.expect(other, "GET value", "chosen", 2s);
+}
+
+// Section 2.1. The leader's node has no replica here. Otherwise, the other replicas would forward their requests to that one.
+void two_proposals_for_one_slot(scripted_cluster& cluster) {
+  std::map<slot_number, std::set<scripted_cluster::node>> proposers;
+  cluster.on_message = [&](auto from, const caf::message& content) {
+    if (content.size() > 1 && content.match_element<propose_atom>(0))
+      proposers[content.get_as<message<schema::Pvalue>>(1)->getSlot()].insert(from);
+  };
+  auto first = cluster.send(0, "APPEND word ab"), second = cluster.send(1, "APPEND word cd");
+  auto word = cluster.reply_to(first, 20ms) == "2" ? "abcd" : "cdab";
+  cluster.reply_to(second, 20ms);
+  cluster.check(proposers.begin()->second.size() == 2, "both replicas have proposed for the same slot");
+  cluster.expect(0, "GET word", word, 10ms);
+  cluster.expect(1, "GET word", word, 10ms);
+}
+
+// Section 3. On a slow network, the second leader starts its election before it learns of the first one.
+void duelling_leaders(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.set_latency(120ms);
+  cluster.kill(leader);
+  cluster.expect(follower, "SET winner one", "OK", 4s);
+  cluster.wait(1s);
+  cluster.check(cluster.elections() >= 2, "both leaders have started an election");
+  auto elections = cluster.elections();
+  cluster.wait(3s);
+  cluster.check(cluster.elections() == elections, "the preempted leader stays passive");
+}
+
+constexpr scenario all_paper_scenarios[] = {
+  {"first-write", "a write takes less than 10 ms, and reaches every replica", first_write},
+  {"two-proposals-for-one-slot",
+   "two replicas propose different commands for one slot, and both perform them in the same order",
+   two_proposals_for_one_slot,
+   {.full_nodes = 2, .witnesses = 1, .full_nodes_lead = false}},
+  {"duelling-leaders", "two leaders start elections at once; one is preempted and stays passive", duelling_leaders},
+  {"majority-freezes", "a write waits while two of three nodes are frozen, and is performed when one resumes", majority_freezes},
+  {"replica-catches-up", "a restarted replica learns the slots that it has missed within 400 ms", replica_catches_up},
+  {"value-survives-its-leader", "a value that a majority has accepted is decided by the next leader", value_survives_its_leader},
+  {"chosen-value-stays-chosen", "the next leader decides a chosen value again, although it has missed it",
+   chosen_value_stays_chosen},
+};
+
+} // namespace
+
+std::span<const scenario> paper_scenarios() {
+  return all_paper_scenarios;
+}
+
+} // namespace synod::simulation

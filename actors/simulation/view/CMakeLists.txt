@@ -1,0 +1,4 @@
+synod_sources(synod_simulation
+  requested_run.cpp
+  view.cpp
+)

@@ -1,0 +1,8 @@
+// Runs all tests of the page with one browser.
+import { after } from "node:test";
+import { browser } from "./browser.mjs";
+import "./cluster_test.mjs";
+import "./exported_test.mjs";
+import "./simulator_test.mjs";
+
+after(() => browser.close());

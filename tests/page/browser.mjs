@@ -1,0 +1,94 @@
+// Starts Chromium and Synod's programs. `tests/run page` runs the tests in build/page, where they leave their screenshots.
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { createRequire } from "node:module";
+import { createServer } from "node:net";
+import { resolve } from "node:path";
+
+const { chromium } = createRequire(resolve("package.json"))("playwright-core");
+const executablePath = spawnSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).stdout.trim();
+const pathOf = (program) => program.startsWith("redis") ? program : resolve(process.env.SYNOD_BIN, program);
+const running = new Set();
+process.on("exit", () => running.forEach((child) => child.kill("SIGKILL")));
+
+export const browser = await chromium.launch({ executablePath, args: ["--disable-background-networking"] });
+export const run = (program, ...options) => spawnSync(pathOf(program), options, { encoding: "utf8" });
+
+/** Starts a program, and waits until its output matches. Returns the match and a function that stops the program. */
+export async function start(program, options, ready) {
+  const child = spawn(pathOf(program), options), exit = once(child, "exit");
+  let output = "";
+  running.add(child);
+  const match = await new Promise((found, failed) => {
+    for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text).match(ready) && found(output.match(ready)));
+    exit.then(() => failed(new Error(`${program} has exited: ${output}`)));
+  });
+  const stop = async (signal = "SIGTERM") => {
+    child.kill(signal);
+    return (await exit)[0];
+  };
+  return { match, stop, signal: (name) => child.kill(name) };
+}
+
+/** Returns the first of ten free ports. They lie below those of the other tests and of outgoing connections. */
+export async function freePorts() {
+  const isFree = (port) => new Promise((done) => {
+    const server = createServer().on("error", () => done(false)).listen(port, "127.0.0.1", () => server.close(() => done(true)));
+  });
+  for (let first = 8000; ; first += 10)
+    if ((await Promise.all(Array.from({ length: 10 }, (_, i) => isFree(first + i)))).every(Boolean)) return first;
+}
+
+/** Calls `use` with a page, and takes a screenshot. Fails on any error of the page, and on any request to another address. */
+export async function withPage(name, address, use, options = {}) {
+  const page = await browser.newPage({ viewport: { width: 1366, height: 768 }, ...options }), problems = [];
+  page.setDefaultTimeout(60_000);
+  page.on("pageerror", (error) => problems.push(error.stack));
+  page.on("console", (message) => message.text().startsWith("Failed to load resource") || problems.push(message.text()));
+  page.on("request", (request) => request.url().startsWith("data:") || request.url().startsWith(address.split("#")[0]) || problems.push(request.url()));
+  try {
+    await page.goto(address);
+    await page.waitForSelector("main:visible h1");
+    await use(page);
+  } finally {
+    await page.screenshot({ path: `${name}.png` });
+    await page.close();
+    assert.deepEqual(problems, []);
+  }
+}
+
+export const headline = (page) => page.textContent("main:visible h1");
+export const awaitText = (page, selector, expected) => page.locator(selector).filter({ hasText: expected }).first().waitFor();
+export const awaitHeadline = (page, expected) => awaitText(page, "main:visible h1", expected);
+
+export async function pressUntil(page, key, expected) {
+  for (let i = 0; i < 200 && !expected.test(await headline(page)); i++) await page.keyboard.press(key);
+  assert.match(await headline(page), expected);
+}
+
+/** Clicks a button or a link of the panel that a button of the header opens. */
+export async function choose(page, panel, selector) {
+  await page.getByRole("button", { name: panel }).click();
+  await page.locator(":popover-open").locator(selector).click();
+}
+
+export async function sendCommand(page, node, command) {
+  await page.getByRole("button", { name: "Commands and faults" }).click();
+  await page.selectOption("#command select", node);
+  await page.fill("#command input", command);
+  await page.keyboard.press("Enter");
+}
+
+/** Returns the median time of 40 key presses in milliseconds, including the layout and the next frame. */
+export const stepTime = (page, options) => page.evaluate(async (more) => {
+  const times = [];
+  while (times.length < 40) {
+    await new Promise(requestAnimationFrame);
+    const start = performance.now();
+    dispatchEvent(new KeyboardEvent("keydown", more));
+    await new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
+    times.push(performance.now() - start);
+  }
+  return Math.round(times.sort((a, b) => a - b)[20]);
+}, options);

@@ -1,0 +1,98 @@
+// Uses the pages of synod-dev and synod-node in Chromium, as a person would.
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { awaitHeadline, awaitText, choose, freePorts, headline, pressUntil, run, sendCommand, start, stepTime, withPage } from "./browser.mjs";
+
+const startDev = (port, ...more) => start("synod-dev", [`--resp-port=${port + 1}`, ...more], /at work: (\S+)[^]*Ctrl-C/);
+const redis = (port, ...command) => run("redis-cli", "-p", port, ...command).stdout.trim();
+
+async function withDev(name, use, options) {
+  const port = await freePorts(), dev = await startDev(port);
+  assert.equal(redis(port + 1, "GET", "nothing"), ""); // The first election is over.
+  await withPage(name, `${dev.match[1]}/`, (page) => use(page, port), options).finally(async () => assert.equal(await dev.stop(), 0));
+}
+
+test("synod-dev opens on its first election, and follows commands to their replies", () => withDev("dev", async (page, port) => {
+  assert.match(await headline(page), /wins the election/);
+  await page.screenshot({ path: "dev-opening.png" });
+  assert.equal(redis(port + 2, "SET", "greeting", "<i>hello</i>"), "OK");
+  await awaitHeadline(page, /Replica b receives/); // The page has moved by itself.
+  for (const expected of [/receives SET greeting <i>hello<\/i>/, /is chosen/, /completes a majority/, /answers gateway b with OK/]) await pressUntil(page, "ArrowRight", expected);
+  await sendCommand(page, "c", "GET greeting");
+  await awaitHeadline(page, /sends GET greeting/);
+  await awaitHeadline(page, "GET greeting returns <i>hello</i>");
+}));
+
+test("a click stops the leader, the application fails over, and another click starts the node", () => withDev("dev-failover", async (page, port) => {
+  const leader = await page.textContent(".node.leads b"), index = "abc".indexOf(leader);
+  const [own, other, third] = [0, 1, 2].map((i) => port + 1 + (index + i) % 3);
+  await page.getByRole("button", { name: `Stop node ${leader}` }).click();
+  await awaitHeadline(page, /is stopped while it leads/);
+  await page.keyboard.press(" "); // The cluster goes on while the page pauses.
+  assert.notEqual(run("redis-cli", "-p", own, "PING").status, 0);
+  assert.equal(redis(other, "INCR", "n"), "1");
+  await page.click("[data-tab=health]");
+  await awaitHeadline(page, /cannot lose another node/);
+  await page.screenshot({ path: "dev-health.png" });
+  await choose(page, "Commands and faults", `[data-act="stop:${"abc"[third - port - 1]}:"]`);
+  await awaitHeadline(page, /cannot serve/);
+  for (const stopped of [own, third]) {
+    await choose(page, "Commands and faults", `[data-act="start:${"abc"[stopped - port - 1]}:"]`);
+    await awaitText(page, `tr:has(td:text-is("${"abc"[stopped - port - 1]}"))`, "✓ ready");
+  }
+  await awaitHeadline(page, /is healthy/);
+  assert.equal(redis(own, "INCR", "n"), "2");
+}, { colorScheme: "dark" }));
+
+test("under load, the page gets windows and says what it omits", (context) => withDev("dev-load", async (page, port) => {
+  const load = await start("redis-benchmark", ["-p", port + 1, "-t", "set", "-n", "20000000", "-c", "20"], /SET/);
+  try {
+    await page.waitForFunction(async () => (await import("./recording.js")).records.filter(({ kind }) => kind === "gap").length > 2);
+    await page.locator('.pin:has-text("records omitted")').last().dispatchEvent("pointerdown");
+    assert.match(await headline(page), /The records omit .*, in which \d+ slots were performed/);
+    await pressUntil(page, "ArrowRight", /is chosen/);
+    context.diagnostic(`a step takes ${await stepTime(page, { key: "ArrowRight" })} ms during redis-benchmark (median of 40)`);
+    await page.screenshot({ path: "dev-load-protocol.png" });
+    await page.click("[data-tab=health]");
+    await awaitText(page, "#curves .figure", /^\d[\d.]*k?$/);
+  } finally {
+    await load.stop();
+  }
+}));
+
+test("the page shows a lost connection, and then the next process", async () => {
+  const port = await freePorts(), first = await startDev(port);
+  let second;
+  await withPage("dev-restart", `${first.match[1]}/`, async (page) => {
+    await first.stop();
+    await awaitText(page, "#notice", "connection is lost");
+    second = await startDev(port, "--nodes=1");
+    await awaitText(page, "#cluster", "Acceptor a runs");
+    assert.equal(await page.textContent("#notice"), "");
+  }).finally(() => Promise.all([first.stop(), second?.stop()]));
+});
+
+test("synod-node shows the health of all nodes and a slot's history, but no keys and no controls", async () => {
+  const port = await freePorts(), folder = mkdtempSync("nodes-"), names = ["a", "b", "c"];
+  writeFileSync(`${folder}/cluster.conf`, `cluster = "test"\n${names.map((name, i) => `[[node]]\nname = "${name}"\naddress = "127.0.0.1:${port + i}"
+resp = "127.0.0.1:${port + 3 + i}"\nhttp = "127.0.0.1:${port + 6 + i}"\nroles = ["replica", "leader", "acceptor", "gateway"]\n`).join("")}`);
+  const nodes = await Promise.all(names.map((name) =>
+    start("synod-node", [`--config-file=${folder}/cluster.conf`, `--node=${name}`, `--data-dir=${folder}/${name}`], /ready node/)));
+  await withPage("node", `http://127.0.0.1:${port + 6}/`, async (page) => {
+    await awaitHeadline(page, /is healthy/);
+    assert.equal(redis(port + 4, "SET", "secret-key", "secret-value"), "OK");
+    const status = JSON.parse(run("synod-ctl", `--config-file=${folder}/cluster.conf`, "--json", "status").stdout);
+    await page.fill("#lookup input", String(status[1].roles.replica.slot_out - 1));
+    await page.keyboard.press("Enter");
+    await awaitText(page, "#inspector", /Chosen under \d+[abc]: SET[^]*Acceptor [abc] accepts[^]*Replica b performs/);
+    assert.doesNotMatch(await page.content(), /secret-(key|value)/);
+    assert.equal(await page.locator("[data-act]:visible, [data-tab]:visible, .main-action:visible").count(), 0);
+    nodes[2].signal("SIGSTOP");
+    await awaitText(page, ".problems", /Node c at .* is unreachable/);
+    await awaitHeadline(page, /cannot lose another node/);
+  }).finally(async () => {
+    await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+    rmSync(folder, { recursive: true });
+  });
+});
