@@ -23,7 +23,7 @@ public:
 
   virtual ~page_source() = default;
 
-  /// Returns a JSON object that tells the page what it shows.
+  /// Returns a JSON object that describes this source for the page.
   virtual std::string about() const = 0;
   /// Answers a request below /data/, from a viewer that may see the page. Calls `respond` once, now or in a later handler.
   virtual void serve(const context& port, const request& received, const responder& respond) = 0;

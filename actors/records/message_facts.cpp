@@ -1,6 +1,7 @@
 #include "synod/actors/records/message_facts.hpp"
 
 #include "synod/actors/leader/peer_view.hpp"
+#include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/operations.hpp"
 
@@ -17,6 +18,7 @@ namespace synod::records {
 namespace {
 
 constexpr size_t max_command_characters = 40;
+constexpr size_t max_hashed_bytes = 32u << 10;
 
 /// Returns "ask highest" for `message<schema::AskHighest>`, and "io completed" for `io_completed`.
 std::string type_in_words(const std::type_info& type) {
@@ -92,6 +94,17 @@ std::string reply_text(schema::Reply::Reader reply) {
                              : "(nil)";
 }
 
+/// Hashing a large value at each of its steps would double the cost of a write. Its time and its requests identify it too.
+uint64_t short_hash(schema::Batch::Reader value) {
+  if (value.totalSize().wordCount * sizeof(capnp::word) <= max_hashed_bytes)
+    return fingerprint(value) & 0xffff;
+  auto identity = std::to_string(value.getTime());
+  for (auto request : value.getRequests())
+    if (request.isCommands())
+      identity += fmt::format(" {} {}", request.getCommands().getSession(), request.getCommands().getFirstCid());
+  return hash_for_digest(identity) & 0xffff;
+}
+
 /// Calls `use` if the first or the second element has the type T.
 template <class T>
 void with_element(const caf::message& content, auto use) {
@@ -117,7 +130,7 @@ std::string value_text(schema::Batch::Reader value) {
   auto content = requests.size() > 0 ? request_text(requests[0]) + and_more(requests.size())
                  : value.getTime()   ? "only the time"
                                      : "a no-op";
-  return fmt::format("#{:04x} {}", fingerprint(value) & 0xffff, content);
+  return fmt::format("#{:04x} {}", short_hash(value), content);
 }
 
 message_facts facts_of(const caf::message& content) {

@@ -26,6 +26,11 @@ message_facts facts_of(const caf::message& content);
 /// Returns a short hash and the first command, such as "#d58b SET greeting hello".
 std::string value_text(schema::Batch::Reader value);
 
+/// Returns "1c" for round 1 of node c. Longer names and digits follow a slash.
+inline std::string ballot_name(uint64_t round, const std::string& node) {
+  return std::to_string(round) + (node.size() == 1 && node[0] > '9' ? "" : "/") + node;
+}
+
 /// Returns `text` with each ballot in the form of records: "<1,3.2>" becomes "1c". `names` is a cluster or a configuration.
 template <class Names>
 std::string with_short_ballots(const std::string& text, const Names* names) {
@@ -38,7 +43,7 @@ std::string with_short_ballots(const std::string& text, const Names* names) {
       result += text[i];
       continue;
     }
-    result += leader == 0 ? "none" : std::to_string(round) + name_or_id(leader, names);
+    result += leader == 0 ? "none" : ballot_name(round, name_or_id(leader, names));
     i += static_cast<size_t>(length) - 1;
   }
   return result;

@@ -90,7 +90,7 @@ void recorder::implementation::print_changes(const json& record) const {
 
 /// Returns the round and the node, such as "1a". Adds the incarnation only if another ballot has that name.
 std::string recorder::implementation::name_of(ballot number) {
-  auto name = std::to_string(number.round) + name_or_id(number.leader, around.names.get());
+  auto name = ballot_name(number.round, name_or_id(number.leader, around.names.get()));
   return ballots.try_emplace(name, number).first->second == number ? name : fmt::format("{}.{}", name, number.incarnation);
 }
 

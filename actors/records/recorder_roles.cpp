@@ -58,7 +58,7 @@ void recorder::implementation::read_commander(const commander& child, const know
   auto& members = child.members();
   auto value = value_text(child.pvalue()->getValue());
   auto needed = members.quorum(phase::accept).needed();
-  proposals.try_emplace({slot, under}, proposal{value, members.acceptors(), needed});
+  proposals.try_emplace({slot, under}, proposal{value, members.acceptors()});
   set(step->record, "children", known.name,
       {{"node", known.where.node},
        {"ballot", name_of(under)},
@@ -119,7 +119,7 @@ void recorder::implementation::record_if_chosen(slot_number slot, ballot under) 
   auto key = std::to_string(slot);
   auto earlier = state["chosen"].find(key);
   auto is_known = earlier != state["chosen"].end() && earlier->second["value"] == proposed.value;
-  if (is_known || !quorum{proposed.acceptors, proposed.needed}.satisfied_by(proposed.voters))
+  if (is_known || !quorum{proposed.acceptors, proposed.acceptors.size() / 2 + 1}.satisfied_by(proposed.voters))
     return;
   auto record = new_record("chosen");
   record.update({{"cause", step->record["n"]},

@@ -40,7 +40,6 @@ public:
   struct proposal {
     std::string value;
     node_set acceptors;
-    size_t needed;
     node_set voters{};
   };
   struct running_step {

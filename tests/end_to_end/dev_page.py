@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The controls and the limits of synod-dev's page, without a browser."""
 
+import itertools
 import json
 import os
 import random
@@ -73,7 +74,11 @@ def writes_survive_stops_and_starts():
     wait_for_record("writes are acknowledged", lambda _: counts["acknowledged"] > before)
     is_done.set()
     writer.join()
-    request("act", "POST", action="send", node="c", argument="PING")  # It waits for the start of that node.
+    for action in 3 * ["stop", "start"]:  # They must run in order.
+        request("act", "POST", action=action, node="c")
+    starts = itertools.count(1)
+    wait_for_record("node c starts three times", lambda record: record["kind"] == "node starts" and next(starts) == 3)
+    request("act", "POST", action="send", node="c", argument="PING")  # The command waits for the end of that start.
     wait_for_record("the node has started", lambda record: record.get("text") == "client: PING returns PONG")
     for port in RESP:
         check(0 <= int(Client(port, 30)("GET", "n")) - counts["acknowledged"] <= counts["unknown"], "a write is lost: %s" % counts)

@@ -48,6 +48,9 @@ export async function withPage(name, address, use, options = {}) {
   page.on("console", (message) => message.text().startsWith("Failed to load resource") || problems.push(message.text()));
   page.on("request", (request) => request.url().startsWith("data:") || request.url().startsWith(address.split("#")[0]) || problems.push(request.url()));
   try {
+    await page.addInitScript(() => { // The page plays only when a test calls `playUntil`, so a slow machine misses no step.
+      Object.assign(window, { setInterval: (tick) => (window.playStep = tick) && 1, clearInterval: () => window.playStep = undefined });
+    });
     await page.goto(address);
     await page.waitForSelector("main:visible h1");
     await use(page);
@@ -66,6 +69,10 @@ export async function pressUntil(page, key, expected) {
   for (let i = 0; i < 200 && !expected.test(await headline(page)); i++) await page.keyboard.press(key);
   assert.match(await headline(page), expected);
 }
+
+/** Lets a page that is playing go on. */
+export const playUntil = (page, expected) => page.waitForFunction((pattern) =>
+  RegExp(pattern).test(document.querySelector("#story h1").textContent) || void window.playStep?.(), expected.source);
 
 /** Clicks a button or a link of the panel that a button of the header opens. */
 export async function choose(page, panel, selector) {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { awaitHeadline, awaitText, choose, freePorts, headline, pressUntil, run, sendCommand, start, stepTime, withPage } from "./browser.mjs";
+import { awaitHeadline, awaitText, choose, freePorts, headline, playUntil, pressUntil, run, sendCommand, start, stepTime, withPage } from "./browser.mjs";
 
 const startDev = (port, ...more) => start("synod-dev", [`--resp-port=${port + 1}`, ...more], /at work: (\S+)[^]*Ctrl-C/);
 const redis = (port, ...command) => run("redis-cli", "-p", port, ...command).stdout.trim();
@@ -17,11 +17,10 @@ test("synod-dev opens on its first election, and follows commands to their repli
   assert.match(await headline(page), /wins the election/);
   await page.screenshot({ path: "dev-opening.png" });
   assert.equal(redis(port + 2, "SET", "greeting", "<i>hello</i>"), "OK");
-  await awaitHeadline(page, /Replica b receives/); // The page has moved by itself.
-  for (const expected of [/receives SET greeting <i>hello<\/i>/, /is chosen/, /completes a majority/, /answers gateway b with OK/]) await pressUntil(page, "ArrowRight", expected);
+  for (const expected of [/receives SET greeting <i>hello<\/i>/, /is chosen/, /completes a majority/, /answers gateway b with OK/]) await playUntil(page, expected);
   await sendCommand(page, "c", "GET greeting");
   await awaitHeadline(page, /sends GET greeting/);
-  await awaitHeadline(page, "GET greeting returns <i>hello</i>");
+  await playUntil(page, /GET greeting returns <i>hello<\/i>/);
 }));
 
 test("a click stops the leader, the application fails over, and another click starts the node", () => withDev("dev-failover", async (page, port) => {
@@ -48,8 +47,8 @@ test("a click stops the leader, the application fails over, and another click st
 test("under load, the page gets windows and says what it omits", (context) => withDev("dev-load", async (page, port) => {
   const load = await start("redis-benchmark", ["-p", port + 1, "-t", "set", "-n", "20000000", "-c", "20"], /SET/);
   try {
-    await page.waitForFunction(async () => (await import("./recording.js")).records.filter(({ kind }) => kind === "gap").length > 2);
-    await page.locator('.pin:has-text("records omitted")').last().dispatchEvent("pointerdown");
+    await page.locator('.pin:has-text("records omitted")').nth(2).waitFor();
+    await page.locator('.pin:has-text("records omitted")').first().dispatchEvent("pointerdown");
     assert.match(await headline(page), /The records omit .*, in which \d+ slots were performed/);
     await pressUntil(page, "ArrowRight", /is chosen/);
     context.diagnostic(`a step takes ${await stepTime(page, { key: "ArrowRight" })} ms during redis-benchmark (median of 40)`);
@@ -60,6 +59,24 @@ test("under load, the page gets windows and says what it omits", (context) => wi
     await load.stop();
   }
 }));
+
+test("the verdict counts roles on separate nodes, which may have long names", async () => {
+  const port = await freePorts(), roles = { "1-east": "replica leader gateway", "2-west-of-town": "replica leader", x: "acceptor", y: "acceptor", z: "acceptor" };
+  writeFileSync("roles.conf", `cluster = "test"\n${Object.entries(roles).map(([name, own], i) => `[[node]]\nname = "${name}"
+address = "127.0.0.1:${port + 2 + i}"\nroles = ${JSON.stringify(own.split(" "))}\n${i === 0 ? `resp = "127.0.0.1:${port + 1}"` : ""}\n`).join("")}`);
+  const dev = await start("synod-dev", ["--config-file=roles.conf"], /at work: (\S+)[^]*Ctrl-C/);
+  assert.equal(redis(port + 1, "SET", "key", "value"), "OK");
+  await withPage("roles", `${dev.match[1]}/`, async (page) => {
+    await awaitHeadline(page, /has promised \d+\/[12]-/);
+    await pressUntil(page, "ArrowRight", /performs/);
+    await page.screenshot({ path: "roles-protocol.png" });
+    await page.click("[data-tab=health]");
+    for (const [node, verdict] of [["2-west-of-town", /cannot lose another node/], ["1-east", /No node with a replica answers/]]) {
+      await choose(page, "Commands and faults", `[data-act="stop:${node}:"]`);
+      await awaitHeadline(page, verdict);
+    }
+  }).finally(dev.stop);
+});
 
 test("the page shows a lost connection, and then the next process", async () => {
   const port = await freePorts(), first = await startDev(port);
@@ -85,7 +102,7 @@ resp = "127.0.0.1:${port + 3 + i}"\nhttp = "127.0.0.1:${port + 6 + i}"\nroles = 
     const status = JSON.parse(run("synod-ctl", `--config-file=${folder}/cluster.conf`, "--json", "status").stdout);
     await page.fill("#lookup input", String(status[1].roles.replica.slot_out - 1));
     await page.keyboard.press("Enter");
-    await awaitText(page, "#inspector", /Chosen under \d+[abc]: SET[^]*Acceptor [abc] accepts[^]*Replica b performs/);
+    await awaitText(page, "#inspector", /Chosen under \d+[abc]: SET[^]*Acceptor [abc]: accepts[^]*Replica b: performs/);
     assert.doesNotMatch(await page.content(), /secret-(key|value)/);
     assert.equal(await page.locator("[data-act]:visible, [data-tab]:visible, .main-action:visible").count(), 0);
     nodes[2].signal("SIGSTOP");

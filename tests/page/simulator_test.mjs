@@ -1,7 +1,7 @@
 // Uses synod-sim --view in Chromium, as a person would.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { awaitHeadline, awaitText, choose, freePorts, headline, pressUntil, run, sendCommand, start, withPage } from "./browser.mjs";
+import { awaitHeadline, awaitText, choose, freePorts, headline, playUntil, pressUntil, run, sendCommand, start, withPage } from "./browser.mjs";
 
 const serve = (port, program = "synod-sim", options = []) => start(program, [...options, "--view", `--http-port=${port}`], /http:\S+/);
 
@@ -68,19 +68,25 @@ test("dropping a message starts a branch, which has an address of its own", () =
 test("a slot's history names the ballot that chose it first", () => withView("first-ballot", "#scenario=chosen-value-stays-chosen", async (page) => {
   await pressUntil(page, "ArrowRight", /is chosen/);
   await page.keyboard.press("s");
-  await pressUntil(page, "ArrowRight", /returns chosen/);
+  await pressUntil(page, "ArrowRight", /decided, with the value that was chosen before/);
   assert.match(await page.innerText("#inspector"), /Chosen under 0a[^]*finds a vote[^]*proposes #\w+ under 1/);
 }));
 
 test("the menu offers the stories", () => withView("menu", "", async (page) => {
   for (const [title, ...expected] of [
-    ["A first write", /is chosen/], ["Duelling leaders", /starts an election/, /accepts|promises/, /starts an election/, /preempted|passive/],
-    ["A value survives", /loses its power/, /wins/, /is chosen/], ["A replica catches up", /restarts/, /performs slots/], ["A change of members", /operator/],
+    ["A first write", /is chosen/], ["Duelling leaders", /starts an election/, /starts an election/, /refuses ballot/, /preempted|passive/],
+    ["A value survives", /loses its power/, /wins/, /is chosen/], ["A replica catches up", /restarts/, /performs slots/], 
     ["Two replicas propose", /proposes APPEND word \w+ for slot 5\.$/, /for slot 5 too/, /for slot 6/]]) {
     await choose(page, "Scenarios", `a:has-text("${title}")`);
     await awaitText(page, "#source", title);
+    await page.keyboard.press(" ");
+    await playUntil(page, expected.shift());
     for (const step of expected) await pressUntil(page, "ArrowRight", step);
   }
+  await choose(page, "Scenarios", 'a:has-text("A change of members")');
+  await awaitText(page, "#source", "A change of members");
+  await pressUntil(page, "Shift+ArrowRight", /operator runs synod-ctl add-node d/);
+  for (const step of [/proposes configuration 1/, /d is a member/]) await pressUntil(page, "ArrowRight", step);
   await page.getByRole("button", { name: "Scenarios" }).click();
 }));
 
@@ -111,6 +117,6 @@ test("a wrong address and a lost connection are shown, and the page recovers", a
     await choose(page, "Scenarios", 'a:has-text("A first write")');
     await awaitText(page, "#notice", "connection is lost");
     second = await serve(port);
-    await awaitHeadline(page, /sends SET greeting/);
+    await awaitHeadline(page, /A write takes less than/);
   }).finally(() => Promise.all([first.stop(), second?.stop()]));
 });

@@ -6,7 +6,7 @@ import { source } from "./sources.js";
 const featured = {
   "first-write": "A first write", "two-proposals-for-one-slot": "Two replicas propose for one slot", "majority-freezes": "A majority freezes",
   "duelling-leaders": "Duelling leaders", "value-survives-its-leader": "A value survives its leader", 
-  "chosen-value-stays-chosen": "A chosen value stays chosen", "replica-catches-up": "A replica catches up", "lost-disk-is-replaced": "A change of members",
+  "chosen-value-stays-chosen": "A chosen value stays chosen", "replica-catches-up": "A replica catches up", "fourth-member": "A change of members",
 };
 const button = (label, action, node = "", argument = "") => html`<button data-act="${action}:${node}:${argument}">${label}</button>`;
 export const titleOf = (scenario) => Object.hasOwn(featured, scenario) ? featured[scenario] : scenario === "sandbox" ? "Your own cluster" : scenario;
@@ -51,7 +51,7 @@ export function faults(run, branches) {
     <p><span><b>Message</b></span>${packet && !lost ? button(`Drop this ${kind} from node ${nodeOf(sender)} to node ${nodeOf(to)}`, "drop", "", packet)
       : html`<small>Step to a message between two nodes to drop it.</small>`}</p>
     <p><span><b>Time</b></span>${button("Let 5 s pass", "wait")}</p>
-    <small>These act right after the present step, at ${seconds(t)}. They start a branch, in which the scenario's script no longer runs.</small>
+    <small>These act right after the present step, at ${seconds(t)}; a drop replaces it. Each starts a branch, in which the scenario's script no longer runs.</small>
     ${branches.length > 1 && html`<h2>Branches</h2><nav>${branches.map(branch)}</nav>`}`;
 }
 

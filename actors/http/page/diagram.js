@@ -1,6 +1,6 @@
 // The space-time diagram. Each step gets one column: a write takes a millisecond and an election timeout 500, so a linear
 // time axis would show nothing but vertical lines. Pauses are folded into bands that name their length.
-import { cross, duration, gutter, html, lowerBound } from "./markup.js";
+import { cross, duration, gutter, html, lowerBound, narrow, slotsText } from "./markup.js";
 import { children, hue, moments, nodeOf, nodesWith, periods, present, records, roleOf, usersRoles } from "./recording.js";
 
 const column = 30, pauseWidth = 36, pauseUs = 5000, childRows = 2, childHeight = 17, laterArrows = 60;
@@ -56,14 +56,14 @@ function lanePositions(height) {
 }
 
 function arrow(record, from, to, label, style) {
-  const reach = record.lost ? 0.62 : 1, angle = Math.atan2(to.y - from.y, to.x - from.x), isDown = to.y > from.y;
+  const reach = record.lost ? 0.96 : 1, angle = Math.atan2(to.y - from.y, to.x - from.x), isDown = to.y > from.y;
   const x = from.x + (to.x - from.x) * reach, y = from.y + (to.y - from.y) * reach;
-  const labelY = to.isChild ? y + (to.isTop ? -childHeight - 8 : 12) : y + (isDown ? 9 : -9);
+  const labelY = to.isChild ? y + 10 : y + (isDown ? 9 : -9);
   return html`<g class="message ${style}" data-step="${record.index}">
     <line x1="${from.x}" y1="${from.y}" x2="${x - 5 * Math.cos(angle)}" y2="${y - 5 * Math.sin(angle)}"/>
     ${record.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${angle * 180 / Math.PI})"/>`}
     ${!children.has(record.sender) && html`<circle cx="${from.x}" cy="${from.y}" r="1.8"/>`}
-    ${label && html`<text class="end halo" x="${x + 2}" y="${labelY}">${label}</text>`}</g>`;
+    ${label && html`<text class="${!to.isChild && "end"} halo" x="${x + 2}" y="${labelY}">${label}</text>`}</g>`;
 }
 
 export function diagram(visible, selected, width, height) {
@@ -93,10 +93,11 @@ export function diagram(visible, selected, width, height) {
   const message = (record, i) => {
     const { kind, index, sender } = record, isCurrent = index === step;
     const style = `${hue(record.ballot)} ${record.lost ? "lost" : ""} ${record.layer ? "minor" : ""} ${isCurrent ? "current" : ""} ${dim(record.slots) || ""}`;
-    const to = { x: xOf(record), y: yOf(record.to), isChild: rows.has(record.to) && !record.lost, isTop: rows.get(record.to) === 0 };
+    const to = { x: xOf(record), y: yOf(record.to), isChild: rows.has(record.to) && !record.lost };
     const from = { x: record.cause ? xOf(record.cause) : to.x - 0.6 * column, y: yOf(sender) };
     const repeats = near[i - 1]?.kind === kind && near[i - 1].to === record.to && !isCurrent;
-    const label = !repeats && index <= step && (Object.hasOwn(labels, kind) ? labels[kind] : kind);
+    const name = record.lost ? `${kind} lost` : kind === "p1b" && record.slots ? `p1b: ${slotsText(record.slots)}` : Object.hasOwn(labels, kind) ? labels[kind] : kind;
+    const label = (!repeats || (kind === "p1b" && record.slots)) && index <= step && name;
     if (!inView(from.x, to.x) || !(record.to || ["chosen", "client"].includes(kind))) return "";
     if (kind === "chosen") {
       const voterYs = record.voters.map((node) => yOf(`acceptor ${node}`));
@@ -132,7 +133,7 @@ export function diagram(visible, selected, width, height) {
 
   const gutterOf = ({ title, hint, lanes }) => html`<text class="name" y="${ys.get(lanes[0])}">${title}</text>
     ${lanes.length > 1 && html`<text y="${ys.get(lanes[0]) + 15}">${hint}</text>`}${lanes.filter(nodeOf).map((lane) => html`
-    <text class="middle lane-name ${lane === selected && "strong"}" x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${nodeOf(lane)}</text>`)}`;
+    <text class="middle lane-name ${lane === selected && "strong"}" x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${narrow(nodeOf(lane))}</text>`)}`;
   const nearPauses = pauses.filter(({ x }) => x > scroll && inView(x));
 
   return html`<svg class="${laneCount() > 18 && "tight"}" width="${width}" height="${height}" role="img" aria-label="Space-time diagram">${groupsOf().map(gutterOf)}

@@ -2,7 +2,7 @@
 import { capital, count, duration, gutter, html, lowerBound, seconds, timeOfDay } from "./markup.js";
 import { chip, moments, periods, present, samples, table } from "./recording.js";
 import { source } from "./sources.js";
-import { xAt } from "./timeline.js";
+import { span, xAt } from "./timeline.js";
 
 const maxSampleGapUs = 5e6, barPitch = 6, maxChanges = 30;
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
@@ -34,8 +34,12 @@ function verdictOf({ nodes, problems, tolerated }) {
   const servers = nodes.filter(({ reached: isReached, roles }) => isReached && (roles.includes("replica") || roles.includes("gateway")));
   if (reached.length < needed)
     return [source.kind === "node" ? "This node reaches no majority." : "The cluster cannot serve.",
-      `${reached.length} of ${count(acceptors.length, "acceptor")} ${reached.length === 1 ? "answers" : "answer"}. Reads and writes need ${needed}.`];
+      `${reached.length} of ${count(acceptors.length, "acceptor")} ${reached.length === 1 ? "answers" : "answer"}. Reads and writes need ${needed}.${
+        servers.some((node) => !node.no_reads) ? " A node needs up to 2.4 s to notice that." : ""}`];
   if (tolerated === undefined) return ["The cluster cannot serve.", "Enough acceptors run, but no node has had answers from a majority of them."];
+  const has = (role, all) => all.some(({ roles }) => roles.includes(role));
+  const missing = ["replica", "leader", "gateway"].find((role) => has(role, nodes) && !has(role, nodes.filter((node) => node.reached)));
+  if (missing) return [`No node with a ${missing} answers.`, missing === "gateway" ? "Redis clients cannot reach the cluster." : "The acceptors keep the log, but no write can be performed."];
   if (!leader) return ["Writes wait for an election.", "A majority answers, so a new leader should take over soon."];
   if (servers.every((node) => node.no_writes))
     return [servers.every((node) => node.no_reads) ? "No node is ready for clients." : "The cluster serves only reads.", `${capital(servers[0]?.no_writes ?? "no replica answers")}.`];
@@ -54,7 +58,9 @@ function problemRow({ code, node, text }) {
 }
 
 function nodeRow({ name, reached, no_reads: noReads, no_writes: noWrites, mode, promised, slot_out: slotOut, uptime_ms: uptime }, _, all) {
-  if (!reached) return html`<tr><td>${name}<td class="fault" colspan="6">✕ unreachable`;
+  const slotIn = ({ sample }) => sample.nodes.find((node) => node.name === name)?.slot_out;
+  const lastKnown = !reached && samples.findLast((record) => record.index < present().index && slotIn(record));
+  if (!reached) return html`<tr><td>${name}<td class="fault">✕ unreachable<td class="quiet" colspan="5">${lastKnown && `last known: slot_out ${slotIn(lastKnown)}`}`;
   return html`<tr><td>${name}<td class="${noWrites && "fault"}" title="${noWrites}">${noReads ? "✕ not ready" : noWrites ? "✕ only reads" : "✓ ready"}
     <td>${mode ?? "–"}<td>${promised ? chip(promised) : "–"}<td>${slotOut ?? "–"}<td>${slotOut ? highestSlot(all) - slotOut : "–"}<td>${duration(1e3 * uptime)}`;
 }
@@ -77,7 +83,7 @@ export function curves(width, height) {
   const x = (time) => xAt(time, width), at = presentIndex(), now = at >= 0 ? figures(at) : {};
   const highest = (indices, key) => Math.max(...indices.map((i) => figures(i)[key] ?? -1));
   // Samples that share a few pixels become one column with their highest values.
-  const columns = [...Map.groupBy(samples.keys(), (i) => Math.floor(x(samples[i].t) / barPitch)).values()].map((all) => {
+  const columns = [...Map.groupBy([...samples.keys()].filter((i) => samples[i].t >= span().begin), (i) => Math.floor(x(samples[i].t) / barPitch)).values()].map((all) => {
     const right = x(samples[all.at(-1)].t), left = all[0] > 0 && figures(all[0]).rate !== undefined ? x(samples[all[0] - 1].t) : right - barPitch;
     return { left: Math.max(gutter, left), right, ...Object.fromEntries(["rate", "meanUs", "slowestUs", "lag"].map((key) => [key, highest(all, key)])) };
   });
@@ -87,19 +93,19 @@ export function curves(width, height) {
     y="${Math.min(y(value / limit), y(0) - 1.5)}" width="${Math.max(1, right - left - 2)}" height="${Math.max(1.5, y(0) - y(value / limit))}" rx="1.5"/>`);
   const charts = [
     { title: "Writes", figure: now.rate === undefined ? "–" : short(now.rate), meaning: "per second", ticks: [[0, "0"], [1, `${short(maxRate)}/s`]], draw: bars("rate", maxRate) },
-    { title: "Write latency", figure: now.meanUs ? duration(now.meanUs) : "–", meaning: "mean; line: slowest", ticks: [[0, "0.1 ms"], [1, "1 s"]],
+    { title: "Write latency", figure: now.meanUs ? duration(now.meanUs) : "–", meaning: "mean", ticks: [[0, "0.1 ms"], [1, "1 s"]],
       draw: (y) => columns.map(({ left, right, meanUs, slowestUs }) => meanUs > 0 && html`<g transform="translate(${(left + right) / 2})">
         <line class="curve" y1="${y(share(meanUs))}" y2="${y(share(slowestUs))}"/><circle class="dot" cy="${y(share(meanUs))}" r="2.4"/></g>`) },
     { title: "Replica lag", figure: now.lag === undefined ? "–" : `${short(now.lag)} slot${now.lag === 1 ? "" : "s"}`, meaning: now.lag ? `worst: node ${now.name}` : "of nodes that answer",
       ticks: [[0, "0"], [1, short(maxLag)]], draw: bars("lag", maxLag) },
   ];
   const pitch = height / charts.length, scale = (i) => (part) => i * pitch + 20 + (pitch - 32) * (1 - part), cursor = x(present().t);
-  let labelledUntil = 0;
+  const labelledUntil = [0, 0, 0]; // for each line of labels
   const outage = ({ node, state, from, to }) => {
-    const [left, right] = [x(from.t), to ? x(to.t) : width], fits = left >= labelledUntil && right - left > 70;
-    if (fits) labelledUntil = left + 90;
+    const [left, right] = [x(from.t), to ? x(to.t) : width], line = right - left > 70 ? labelledUntil.findIndex((end) => end <= left) : -1;
+    if (line >= 0) labelledUntil[line] = left + 100;
     return html`<g class="fault"><rect class="outage" x="${left}" width="${right - left}" height="${height}"/>
-      ${fits && html`<text class="hue" x="${left + 6}" y="9">${node} is ${source.kind === "node" ? "unreachable" : state}</text>`}</g>`;
+      ${line >= 0 && html`<text class="hue" x="${left + 6}" y="${9 + 20 * line}">${node} is ${source.kind === "node" ? "unreachable" : state}</text>`}</g>`;
   };
   return html`<svg width="${width}" height="${height}" role="img" aria-label="Curves of writes, latency and lag">
     ${periods.filter(({ role, state }) => role === "node" && state !== "up").map(outage)}

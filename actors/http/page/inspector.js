@@ -45,7 +45,7 @@ function role(actor) {
     case "acceptor": return ["The cluster's memory. It writes each promise and vote to disk before it answers.", [
       scalar(actor, "ballot_num", "refuses all lower ballots", chip),
       pvalues("accepted", "its votes: ballot, slot, value", table(`${actor} accepted`), changeIn(`${actor} accepted`))]];
-    case "leader": return ["Gets proposals decided, through scouts and commanders.", [
+    case "leader": return ["Gets proposals decided.", [
       scalar(actor, "ballot_num", "its latest ballot", chip),
       scalar(actor, "mode", "active after a majority's promise"),
       pvalues("proposals", "each has a commander", [...table("children").values()].filter((x) => x.node === node && x.slot).map((x) => [x.slot, x]))]];

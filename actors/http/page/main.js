@@ -11,7 +11,7 @@ import { Refusal, actOnCluster, connect, embeddedRecording, isLive, notify, poll
 import { story } from "./story.js";
 import { span, timeAt, timeline } from "./timeline.js";
 
-const playIntervalMs = 700, maxRecords = 100_000;
+const playIntervalMs = 700, maxRecords = 100_000, maxLag = { records: 2000, us: 15e6 };
 const boxes = [...document.querySelectorAll("[data-layer]")];
 /** `follows`: the page moves to what happens next in a running cluster. `run`: the simulated run, with the viewer's `actions`. */
 const view = { step: 0, select: "", layers: "", tab: "protocol", follows: true, run: { actions: [] } };
@@ -20,6 +20,7 @@ let visible, player, addressTimer, branches = [], wantedRun, remembered, seen = 
 // -- drawing ------------------------------------------------------------------------
 
 const lastVisible = (isLater) => visible[Math.max(0, lowerBound(visible, isLater) - 1)].index;
+const isReply = ({ kind, text }) => kind === "client" && text.startsWith("client:");
 const isControlled = () => source.kind === "dev" || Boolean(view.run.scenario && records.length);
 
 function filter() {
@@ -40,14 +41,14 @@ function drawHeader() {
   for (const part of document.querySelectorAll("[data-only]")) part.hidden = !part.dataset.only.split(" ").some((x) => offers.includes(x));
   for (const tab of document.querySelectorAll("[data-tab]")) tab.ariaPressed = String(tab.dataset.tab === view.tab);
   document.querySelector("header nav").hidden = source.kind === "node";
-  element("live").ariaPressed = String(view.follows);
+  element("live").ariaPressed = String(view.follows && (Boolean(player) || !(moments.at(-1)?.record.index > view.step)));
   const title = isLive() ? `Cluster ${recording.title}` : scenario ? titleOf(scenario) + (actions.length ? ", your branch" : "") : html`<code>${recording.title}</code>`;
   show(element("source"), html`${title}${
     recording.omitted > 0 && source.kind !== "node" && `; the first ${recording.omitted.toLocaleString("en")} records are omitted`}`);
   element("source").title = element("source").textContent;
   show(element("mutant"), mutant ? html`<b class="fault">Bug: ${mutant}</b>` : "Try to break it");
   const name = failure?.text.split(":")[0];
-  show(element("verdict"), failure ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>` : "✓ No invariant is broken");
+  show(element("verdict"), failure ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>` : records.length > 0 && "✓ No invariant is broken");
   if (!source.scenarios?.length) return;
   show(element("menu"), scenarioMenu(view.run));
   show(element("menu-mutants"), mutantMenu(view.run));
@@ -94,28 +95,25 @@ function change(changes) {
 
 // -- moving in time -----------------------------------------------------------------
 
-/** Shows a record, and the reads too if it is one. */
-function goTo({ index, layer }, more = {}) {
-  change({ step: index, ...more, ...layer === "reads" && !view.layers.includes(layer) && { layers: [view.layers, layer].filter(Boolean).join() } });
-}
-
 function targetOf(name) {
   const candidates = name.endsWith("moment") ? moments.map(({ record }) => record) : visible;
-  return /back|previous/.test(name) ? candidates[lowerBound(candidates, (x) => x.index >= view.step) - 1] : candidates[lowerBound(candidates, (x) => x.index > view.step)];
+  if (/back|previous/.test(name)) return candidates[lowerBound(candidates, (x) => x.index >= view.step) - 1];
+  return candidates[lowerBound(candidates, (x) => x.index > view.step)] ?? (name === "next-moment" ? visible.at(-1) : undefined);
 }
 
 /** Moves as the viewer asks. The page then stays there. */
 function move(target) {
   play(false);
-  if (target) goTo(target, { follows: false });
+  if (target) change({ step: target.index, follows: false });
 }
 
-function play(isOn, endsAtReply = false) {
+/** Plays up to the last record, or up to one for which `isLast` holds. */
+function play(isOn, isLast = () => false) {
   clearInterval(player);
   player = isOn && setInterval(() => {
     const next = targetOf("forward");
-    if (next) goTo(next);
-    if (!next || (endsAtReply && next.kind === "client" && next.text.startsWith("client:"))) play(false);
+    if (next) change({ step: next.index });
+    if (!next || isLast(next)) play(false);
   }, playIntervalMs);
   element("play").classList.toggle("playing", isOn);
 }
@@ -130,13 +128,13 @@ function seek({ clientX, buttons }) {
   if (buttons === 1 && records.length && time >= span().begin) move(records[lastVisible((record) => record.t > time)]);
 }
 
-/** Returns a step that is worth seeing: the failure, the viewer's latest action, the first event of a scenario, or the first election. */
+/** Returns a step that is worth seeing: the failure, the viewer's latest action, the start of a scenario, or the first election. */
 function opening() {
-  const marker = records.findLast(({ kind }) => kind === "branch"), script = records.find(({ kind }) => kind === "script");
+  const marker = records.findLast(({ kind }) => kind === "branch");
   if (view.tab === "health") return visible.at(-1);
   if (failure) return failure;
   if (marker || view.run.scenario === "sandbox") return visible.find(({ index }) => index > marker?.index) ?? visible.at(-1);
-  return (moments.find(({ record, label }) => script ? record.index > script.index : label.endsWith("leads")) ?? moments.at(-1))?.record ?? visible.at(-1);
+  return recording.script ?? (moments.find(({ label }) => label.endsWith("leads")) ?? moments.at(-1))?.record ?? visible.at(-1);
 }
 
 // -- sources ------------------------------------------------------------------------
@@ -158,7 +156,7 @@ async function load(run) {
   if (!result) return false;
   if (name(run) !== name(view.run) || branches.length === 0) branches = [[]];
   if (!branches.some((actions) => actions.join() === run.actions.join())) branches.push(run.actions);
-  view.run = run;
+  [view.run, recording.mutant] = [run, run.mutant];
   add(result);
   return true;
 }
@@ -168,7 +166,10 @@ async function readAddress() {
   const run = { ...address.has("scenario") ? Object.fromEntries(names.map((name) => [name, address.get(name)])) : source.first, actions: address.getAll("do") };
   clearTimeout(addressTimer);
   play(false);
-  if (source.kind === "simulator" && !await load(run)) return drawHeader();
+  if (source.kind === "simulator" && !await load(run)) {
+    if (records.length === 0) show(element("story"), html`<h1>This address names no run.</h1><p>Choose one under “Scenarios”.</p>`);
+    return drawHeader();
+  }
   const select = address.get("select") ?? "", named = recordOf(Number(address.get("record")));
   Object.assign(view, { layers: address.get("layers") ?? "", tab: source.kind === "node" || address.get("tab") === "health" ? "health" : "protocol" });
   filter();
@@ -178,31 +179,33 @@ async function readAddress() {
 
 /** Starts a branch after the present step, or acts on the running cluster. */
 async function act(action, node, argument) {
-  element("actions").hidePopover();
+  closePanel(element("actions"));
   play(false);
   if (source.kind === "dev") {
     seen = records.length - 1;
     change({ follows: true });
     return reporting(() => actOnCluster(action, node, argument));
   }
-  const kept = records.filter(({ kind, index }) => kind === "branch" && index <= view.step).length;
+  const later = records.find(({ kind, index }) => kind === "branch" && index > view.step), last = records.findLast(({ kind }) => kind === "branch");
+  const ordinal = ({ text }) => Number(text.match(/\d+/)), kept = later ? ordinal(later) - 1 : last ? ordinal(last) : 0;
   const run = { ...view.run, actions: [...view.run.actions.slice(0, kept), [present().n, action, node, argument].join(":").replace(/:+$/, "")] };
   clearTimeout(addressTimer);
   if (!await load(run)) return;
   history.pushState(null, "", `#${addressOf(run)}`);
   filter();
   change({ step: (action === "wait" ? visible.at(-1) : opening()).index });
-  if (action === "send" && !failure && view.tab === "protocol") play(true, true);
+  if (action === "send" && !failure && view.tab === "protocol") play(true, isReply);
 }
 
-/** Plays from the next key event of a running cluster, unless the page is still playing an earlier one. */
+/** Plays from the next key event of a running cluster. A page that is still playing skips ahead only if it lags far. */
 function follow() {
   if (view.tab === "health") return change({ step: visible.at(-1).index });
-  const next = !player && moments.find(({ record }) => record.index > Math.max(seen, view.step) && record.kind !== "gap");
+  const lagsFar = records.length - view.step > maxLag.records && records.at(-1).t - present().t > maxLag.us;
+  const next = (!player || lagsFar) && moments.find(({ record }) => record.index > Math.max(seen, view.step));
   seen = records.length - 1;
   if (!next) return draw();
-  goTo(next.record);
-  play(true, true);
+  change({ step: next.record.index });
+  play(true, next.record.to ? ({ kind }) => kind.endsWith(" replies") : isReply);
 }
 
 function goLive() {
@@ -211,13 +214,17 @@ function goLive() {
   change({ follows: true, step: visible.at(-1).index });
 }
 
+/** The page drops its records only while it follows. So a viewer who has paused keeps them, and gets no further ones at a limit. */
 function watch() {
-  let isOpen = false, isNew = false;
+  let isOpen = false, isNew = false, isOvertaken = false;
   const wants = () => {
-    notify("limit", records.length >= maxRecords && !view.follows ? "Paused at 100,000 records. Press Live." : "");
-    return records.length < maxRecords ? "more" : view.follows ? "all" : "nothing";
+    const isFull = isOvertaken || records.length >= maxRecords;
+    notify("limit", isFull && !view.follows ? "The page gets no further records until you press Live." : "");
+    return !isFull ? "more" : view.follows ? "all" : "nothing";
   };
   poll(wants, (result, hasMore) => {
+    isOvertaken = Boolean(result.before) && isOpen && !view.follows;
+    if (isOvertaken) return;
     isNew ||= Boolean(result.before);
     if (result.before) play(false);
     add(result);
@@ -234,10 +241,17 @@ function watch() {
 
 // -- input --------------------------------------------------------------------------
 
+/** The browser would give the focus back to the panel's button, and the space bar would open the panel again. */
+function closePanel(panel) {
+  if (!panel.matches(":popover-open")) return;
+  panel.hidePopover();
+  document.activeElement.blur();
+}
+
 function onClick({ target, detail }) {
-  if (detail > 0 && !target.closest("[popovertarget]")) target.closest("button")?.blur(); // After a click, the space bar plays.
+  if (detail > 0 && !target.closest("[popovertarget], form")) target.closest("button, input")?.blur(); // After a click, the space bar plays.
   const data = target.closest("[data-move], [data-step], [data-select], [data-act], [data-tab]")?.dataset ?? {};
-  target.closest("a")?.closest("[popover]")?.hidePopover();
+  if (target.closest("[popover] a")) closePanel(target.closest("[popover]"));
   if (nodes.length === 0) return;
   if (data.move) move(targetOf(data.move));
   else if (data.step) move(records[data.step]);
@@ -258,7 +272,9 @@ function onKey(event) {
   if (event.key === "ArrowLeft") move(targetOf(event.shiftKey ? "previous-moment" : "back"));
   else if (event.key === "ArrowRight") move(targetOf(event.shiftKey ? "next-moment" : "forward"));
   else if (event.key === " " && !event.target.matches("button, input, summary")) togglePlay();
-  else if (event.key === "s" && view.tab === "protocol" && present().slots) change({ select: `slot ${present().slots[0]}` });
+  else if (event.key === "s" && view.tab === "protocol") change({ select: `slot ${records.findLast(({ index, slots }) => slots && index <= view.step)?.slots[0] ?? 1}` });
+  else if (/^Arrow(Up|Down)$/.test(event.key) && view.select.startsWith("slot "))
+    change({ select: `slot ${Math.max(1, Number(view.select.slice(5)) + (event.key === "ArrowUp" ? 1 : -1))}` });
   else if (event.key === "Escape") change({ select: "" });
   else return;
   if (event.key !== "Escape") event.preventDefault(); // These keys would also scroll.

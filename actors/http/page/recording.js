@@ -1,7 +1,7 @@
 // The records, and the state after any of them. The state is the sum of the recorded changes, so no module imitates a role.
 import { html } from "./markup.js";
 
-/** The title, the number of `omitted` records, and `showsRequests`: whether a request of any client is a key event. */
+/** The title, the number of `omitted` records, the `mutant`, the `script` record, and `showsRequests`: whether any client's request is a key event. */
 export const recording = {};
 export const records = [];
 /** The records that have a sample of the health. */
@@ -39,14 +39,14 @@ export function moveTo(index) {
 export const changesOf = (record, name, key) => record.changes.filter((x) => x.table === name && (key === undefined || x.key === key));
 export const statusOf = (node) => table("nodes").get(node);
 export const nodesWith = (role) => nodes.filter((node) => latest.get("roles").get(node).includes(role));
-export const voters = () => table("cluster").get("acceptors") ?? nodesWith("acceptor");
+export const voters = () => table("cluster").get("acceptors")?.toSorted() ?? nodesWith("acceptor");
 export const majority = () => Math.floor(voters().length / 2) + 1;
 
 // -- ballots ------------------------------------------------------------------------
 
 const hues = new Map();
 export const hue = (ballot) => ballot ? hues.get(ballot) ?? hues.set(ballot, `b${hues.size % 4}`).get(ballot) : "";
-export const owner = (ballot) => ballot.replace(/^\d+|\.\d+$/g, "");
+export const owner = (ballot) => ballot.replace(/^\d+\/?|\.\d+$/g, "");
 export const chip = (ballot) => !ballot ? "none"
   : html`<span class="ballot ${hue(ballot)}" title="Ballot of round ${parseInt(ballot)}, led by node ${owner(ballot)}">${ballot}</span>`;
 export const hashOf = (value) => value.split(" ")[0];
@@ -58,12 +58,12 @@ const layers = new Map(Object.entries({
   reads: "read, ask highest, highest, query replies",
   heartbeats: "ping, pong, leading, ask lease, lease, leased, connected, disconnected",
   details: `begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, later,
-    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, script, send blocked, state digest, status, sync, tick, wake`,
+    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, send blocked, state digest, status, sync, tick, wake`,
 }).flatMap(([layer, kinds]) => kinds.split(/,\s+/).map((kind) => [kind, layer])));
 const receivers = { "p1a": "acceptor", "p2a": "acceptor", "learn": "acceptor", "p1b": "leader", "p2b": "leader", "propose": "leader" };
 const learningRoundUs = 2000;
-const minRequestGapUs = 200_000;
-const byNumber = new Map(), openPeriods = new Map(), firstBallots = new Map(), proposedSlots = new Map();
+const minRequestGapUs = 200_000, maxRepetitionGapUs = 3e6;
+const byNumber = new Map(), openPeriods = new Map(), firstBallots = new Map(), proposedSlots = new Map(), repetitions = new Map();
 export const recordOf = (number) => byNumber.get(number);
 
 function enter(node, role, record, state, ballot) {
@@ -105,6 +105,22 @@ function showLearning({ index, t, to }) {
     if (records[i].kind.startsWith("learn") && !records[i].lost && [records[i].to, records[i].sender].includes(to)) records[i].layer = undefined;
 }
 
+/** A scout or commander that waits is shown each time that its age has doubled. */
+function hasWaitedLonger({ kind, to, t }) {
+  const child = kind === "tick" && children.get(to), age = child && t - records[child.start].t;
+  if (!child || age < 2 * child.shownAge) return false;
+  child.shownAge = age;
+  return true;
+}
+
+/** Timers repeat a message until it helps. Only the first repetition is shown by default. */
+function repeats({ index, kind, to, slots, ballot, text, lost, events, changes, t }) {
+  if (changes.length || !(lost || events.length || ["p1a", "p2a"].includes(kind)) || records[index - 1]?.kind === "branch") return false;
+  const key = [kind, to, slots, ballot, text, lost, events[0]?.reason].join(), isRepeated = t - repetitions.get(key) < maxRepetitionGapUs;
+  repetitions.set(key, t);
+  return isRepeated;
+}
+
 /** A node's page has only samples, so its key events come from them. */
 function momentOfSample({ changes }) {
   const status = changes.find((x) => x.table === "nodes" && (x.was || x.is === "down")), mode = changes.find((x) => x.key === "mode" && x.is === "active");
@@ -116,9 +132,10 @@ function momentOf(record) {
   const { kind, node, text } = record, [mode] = record.to ? changesOf(record, record.to, "mode") : [];
   const [ballot] = record.to ? changesOf(record, record.to, "ballot_num") : [], leader = table(record.to).get("ballot_num");
   if (mode?.is === "active") return [`node ${nodeOf(record.to)} leads`, hue(leader)];
-  if (table(record.to).get("mode") === "candidate" && (mode || ballot)) return ["an election", hue(leader)];
+  if (table(record.to).get("mode") === "candidate" && (mode || ballot)) return [`node ${nodeOf(record.to)} is a candidate`, hue(leader)];
   if (mode?.was && mode.is === "passive") return [`leader ${nodeOf(record.to)} gives up`, hue(leader)];
   if (kind === "chosen" && record.firstBallot) return [`slot ${record.slots[0]} survives`, hue(record.ballot)];
+  if (record.chosenBallot) return [`slot ${record.slots[0]} stays chosen`, hue(record.ballot)];
   if (kind === "node starts") return record.changes.some((x) => x.was === "down") && [`node ${node} restarts`, ""];
   if (kind === "node stops") return [`node ${node} ${text.split(":")[0]}`, "fault"];
   if (kind === "client" && text.startsWith("client ->")) return ["a command", ""];
@@ -129,7 +146,7 @@ function momentOf(record) {
   return !record.layer && {
     "node freezes": [`node ${node} freezes`, "fault"], "node resumes": [`node ${node} resumes`, ""], "cut": ["a link is cut", "fault"],
     "gap": ["records omitted", ""], "disk slows": [`disk ${node} slows`, "fault"], "disk recovers": [`disk ${node} recovers`, ""],
-    "failure": ["an action fails", "fault"], "repaired": ["a link works again", ""], "operator": ["synod-ctl", ""], "broken": ["an invariant breaks", "fault"],
+    "failure": ["an action fails", "fault"], "repaired": ["a link works again", ""], "operator": ["synod-ctl", ""], "narration": ["a remark", ""], "broken": ["an invariant breaks", "fault"],
   }[kind];
 }
 
@@ -142,11 +159,11 @@ function load(record, next) {
     return { table: name, key, is, was };
   });
   record.isImportant = record.changes.filter((change) => follow(record, change)).length > 0 && !["begin", "health sample"].includes(kind);
-  const isProbe = layers.get(kind) === "reads" && kind !== "read" && (!record.cause || record.cause.isProbe);
+  const isProbe = kind === "read" ? record.text === "a read of versions" : layers.get(kind) === "reads" && (!record.cause || record.cause.isProbe);
   const isRepeated = ["cut", "repaired"].includes(kind) && next?.kind === kind && next.t === record.t;
-  const isWaiting = kind === "tick" && children.has(record.to);
+  const isOfClient = recording.showsRequests && ["read", "query replies"].includes(kind) && !isProbe;
   record.isProbe = isProbe || kind === "probe";
-  record.layer = record.isImportant || isWaiting ? undefined : isProbe || isRepeated ? "details" : layers.get(kind);
+  record.layer = record.isImportant || isOfClient || hasWaitedLonger(record) ? undefined : isProbe || isRepeated || repeats(record) ? "details" : layers.get(kind);
   if (record.lost && statusOf(nodeOf(record.to)) === "down" && kind !== "p2b") record.layer ??= "details";
   if (kind === "learned" && record.isImportant) showLearning(record);
   if (roleOf(record.to) === "node") record.to = `${receivers[kind] ?? "replica"} ${nodeOf(record.to)}`;
@@ -163,7 +180,10 @@ function load(record, next) {
   }
   if (kind === "health sample" && table("health").has("sample")) samples.push(Object.assign(record, { sample: table("health").get("sample") }));
   if (kind === "broken") failure = record;
+  if (kind === "script") recording.script = record;
   shortenPath(record);
+  const ending = children.get(record.to)?.end === index && children.get(record.to), chosen = ending && table("chosen").get(String(ending.slot));
+  if (record.kind === "p2b" && chosen && record.ballot === ending.ballot && chosen.ballot !== ending.ballot) record.chosenBallot = chosen.ballot;
   hue(record.ballot);
   const [label, style] = momentOf(record) || [];
   if (label) moments.push({ record, label, style });
@@ -175,9 +195,9 @@ export function add({ title, omitted, before, records: added }) {
   const shown = before ? initial() : tables;
   if (before) {
     for (const array of [records, samples, periods, moments]) array.length = 0;
-    for (const map of [children, hues, byNumber, openPeriods, firstBallots, proposedSlots]) map.clear();
+    for (const map of [children, hues, byNumber, openPeriods, firstBallots, proposedSlots, repetitions]) map.clear();
     [latest, position, failure] = [initial(), -1, undefined];
-    Object.assign(recording, { title, omitted });
+    Object.assign(recording, { title, omitted, script: undefined });
   }
   tables = latest;
   if (before && added.length)

@@ -1,5 +1,5 @@
 // The slot table: what each acceptor has voted for, what is chosen, and how far each replica has come.
-import { gutter, html } from "./markup.js";
+import { gutter, html, narrow } from "./markup.js";
 import { hue, nodeOf, nodesWith, present, roleOf, statusOf, table } from "./recording.js";
 
 const column = 31, yChosen = 20;
@@ -18,7 +18,7 @@ export function slots(selected, width) {
   const cell = (slot, y, style, text, half = rowHeight / 2 - 1.5 + isTight) => html`<g class="cell ${style}">
     <rect x="${xOf(slot) - 13}" y="${y - half}" width="26" height="${2 * half}" rx="4"/><text x="${xOf(slot)}" y="${y}">${text}</text></g>`;
   const label = (slot) => slot < 1000 ? slot : `…${String(slot).slice(-2)}`;
-  const row = (node, y) => html`<text class="middle lane-name" x="${gutter - 14}" y="${y}">${node}</text>
+  const row = (node, y) => html`<text class="middle lane-name" x="${gutter - 14}" y="${y}">${narrow(node)}</text>
     ${statusOf(node) && statusOf(node) !== "up" && html`<rect class="down" x="${gutter}" y="${y - 4.5}" width="${width}" height="9"/>`}`;
 
   const acceptor = (node, index) => {
@@ -29,7 +29,7 @@ export function slots(selected, width) {
       if (isOmitted(slot)) return "";
       if (!vote) return slot <= highest && html`<circle class="absent" cx="${xOf(slot)}" cy="${y}" r="1.2"/>`;
       const isNamed = slot === first || [slot - 1, slot + 1].some((other) => voteOf(other)?.ballot !== vote.ballot); // Only the ends of a run.
-      return cell(slot, y, `${hue(vote.ballot)} ${!vote.durable ? "open" : chosenOf(slot)?.value === vote.value ? "" : "durable"}`, isNamed && vote.ballot);
+      return cell(slot, y, `${hue(vote.ballot)} ${!vote.durable ? "open" : chosenOf(slot)?.value === vote.value ? "" : "durable"}`, isNamed && (vote.ballot.length > 4 ? parseInt(vote.ballot) : vote.ballot));
     })];
   };
 

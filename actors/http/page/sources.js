@@ -1,7 +1,7 @@
 // Where the records come from: the file itself, a running cluster, or the simulator. Requests are repeated until they succeed.
 import { element } from "./markup.js";
 
-const retryMs = 1000, pollMs = 400, simulationPollMs = 40, requestTimeoutMs = 8000;
+const retryMs = 1000, pollMs = 400, simulationPollMs = 40, requestTimeoutMs = 4000, runTimeoutMs = 20_000;
 const embedded = element("recording");
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 let token;
@@ -24,7 +24,7 @@ export class Refusal extends Error {}
 async function requestOnce(path, parameters = {}, method = "GET") {
   const query = Object.entries(parameters).map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
   const address = new URL(`data/${path}?${query}`, location.origin + location.pathname); // Without a user name, which fetch refuses.
-  const response = await fetch(address, { method, headers: { "Synod-Token": token ?? "" }, signal: AbortSignal.timeout(requestTimeoutMs) });
+  const response = await fetch(address, { method, headers: { "Synod-Token": token ?? "" }, signal: AbortSignal.timeout(path === "run" ? runTimeoutMs : requestTimeoutMs) });
   if (response.status === 202) return;
   if (response.ok) return response.json();
   throw new ([400, 429, 431].includes(response.status) ? Refusal : Error)(await response.text());
@@ -51,7 +51,7 @@ async function persistently(attempt) {
       return result;
     } catch (error) {
       if (error instanceof Refusal) throw error;
-      notify("connection", "✕ The connection is lost. Retrying.");
+      notify("connection", "✕ The connection is lost, so this page is out of date. Retrying.");
       await pause(retryMs);
     }
   }

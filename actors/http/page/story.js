@@ -1,6 +1,6 @@
 // One sentence on what happens at the present step, and one or two on why.
-import { capital, count, duration, html, list, slotsText } from "./markup.js";
-import { changesOf, children, chip, commandOf, majority, nodeOf, owner, present, records, roleOf, statusOf, table, voters } from "./recording.js";
+import { capital, count, duration, element, html, list, slotsText } from "./markup.js";
+import { changesOf, children, chip, commandOf, majority, nodeOf, owner, present, recording, records, roleOf, statusOf, table, voters } from "./recording.js";
 import { source } from "./sources.js";
 
 const longWaitUs = 50_000;
@@ -8,6 +8,7 @@ const rule = (name) => html`<button class="rule" popovertarget="invariants" titl
 const nameOf = (actor) => !actor ? "a client" : children.has(actor) ? `the ${roleOf(actor)}` : nodeOf(actor) === "client" ? "a client" : actor;
 const isOrAre = (nodes) => `${list(nodes)} ${nodes.length > 1 ? "are" : "is"}`;
 const sentence = (text) => capital(text).replace(/[^.]$/, "$&.");
+const claim = () => recording.script?.text.match(/: (.+)/)?.slice(1).map(sentence)[0];
 const eventOf = (record, state) => record.events.find((x) => x.kind === "changed" && x.subject === state);
 const isCut = (a, b) => table("cuts").has(`${a} ${b}`) || table("cuts").has(`${b} ${a}`);
 
@@ -17,11 +18,10 @@ export function waiting() {
   if (!name || present().t - records[children.get(name).start].t < longWaitUs) return;
   const missing = (child.acceptors ?? voters()).filter((node) => !child.answered.includes(node));
   const causeOf = (node) => statusOf(node) === "frozen" ? "frozen" : statusOf(node) !== "up" ? "down" : isCut(node, child.node) ? "cut off" : "silent";
-  const causes = ["frozen", "down", "cut off", "silent"].flatMap((cause) => {
-    const affected = missing.filter((node) => causeOf(node) === cause);
-    return affected.length ? `${isOrAre(affected)} ${cause}` : [];
-  });
+  const causes = [...Map.groupBy(missing, causeOf)].map(([cause, affected]) => cause === "cut off" ? `${child.node} is cut off from ${list(affected)}`
+    : cause === "silent" ? `no answer of ${list(affected)} has arrived` : `${isOrAre(affected)} ${cause}`);
   const progress = `${child.answered.length} of ${child.needed ?? majority()}`;
+  if (table("chosen").has(String(child.slot))) return `The commander of slot ${child.slot} has received ${progress} votes; ${causes.join(", and ")}.`;
   return `${child.slot ? `Slot ${child.slot} has ${progress} votes` : `Ballot ${child.ballot} has ${progress} promises`}; ${causes.join(", and ")}.`;
 }
 
@@ -41,10 +41,11 @@ function change(record) {
   const { to } = record, [mode] = changesOf(record, to, "mode"), ballot = table(to).get("ballot_num");
   if (table(to).get("mode") === "candidate" && (mode || changesOf(record, to, "ballot_num").length))
     return [html`${capital(to)} starts an election with ballot ${chip(ballot)}.`,
-      `The reason: ${eventOf(record, "candidate")?.fields.cause ?? "unknown"}. A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.`];
+      `The reason: ${eventOf(record, "candidate")?.fields.cause?.replace("is connected, but", "seems connected, but") ?? "unknown"}. A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.`];
   if (mode?.is === "active")
     return [html`${capital(to)} wins the election: a majority has promised ${chip(ballot)}.`,
       record.slots ? html`The scout found a vote for ${slotsText(record.slots)}. Such a value may be chosen already, so the leader must propose it again. ${rule("C2")}`
+        : recording.mutant === "ignores-adopted" ? "Because of its bug, the leader knows of no votes, and believes that it may propose any value."
         : "No acceptor reported a vote for an open slot, so the leader may propose any value."];
   if (mode?.was && mode.is === "passive")
     return [record.kind === "preempted" ? html`${capital(to)} is preempted by ballot ${chip(record.ballot)}.` : `${capital(to)} becomes passive.`,
@@ -56,13 +57,20 @@ function change(record) {
 }
 
 function decision({ to, events: [first] }) {
-  return first?.kind && first.kind !== "changed" && [`${capital(nameOf(to))} has ${first.kind} the message “${first.subject}”.`, sentence(first.reason)];
+  const up = voters().filter((node) => statusOf(node) === "up").length, shortage = ` Only ${up} of ${voters().length} acceptors ${up === 1 ? "runs" : "run"}, and a decision needs ${majority()}.`;
+  return first?.kind && first.kind !== "changed"
+    && [`${capital(nameOf(to))} has ${first.kind} the message “${first.subject}”.`, sentence(first.reason) + (up < majority() ? shortage : "")];
 }
+
+const refusal = ({ to, ballot }) => [html`${capital(to)} refuses ballot ${chip(ballot)}.`,
+  html`It has promised the higher ballot ${chip(table(to).get("ballot_num"))}, and says so. The sender's leader is then preempted. ${rule("A1")}`];
 
 const stories = {
   "node starts": (record) => changesOf(record, "nodes")[0]?.was
     ? [`Node ${record.node} restarts.`, "Its roles remember only what is on its disk. An acceptor must find its promise and its votes there."]
-    : [`Node ${record.node} starts.`, `Nothing can be decided until a majority, ${majority()} of ${voters().length} acceptors, is connected and has a leader.`],
+    : [`Node ${record.node} starts.`, table("cluster").has("acceptors") && !voters().includes(record.node) && table("chosen").size > 0
+      ? "It is not a member, so it does not vote. It copies the state, and waits until the cluster decides to add it."
+      : table("chosen").size > 0 ? "It connects to the other nodes, and learns the slots that are decided." : `Nothing can be decided until a majority, ${majority()} of ${voters().length} acceptors, is connected and has a leader.`],
   "node stops": (record) => {
     const open = changesOf(record, "children").flatMap((x) => x.was.slot ?? []), [mode] = changesOf(record, `leader ${record.node}`, "mode");
     return [`Node ${record.node} ${record.text}${mode?.was === "active" ? " while it leads" : ""}.`,
@@ -74,10 +82,10 @@ const stories = {
   "connected": ({ node, other }) => [`Node ${node} is connected with ${other}.`, "Their roles can now exchange messages."],
   "disconnected": ({ node, other }) => [`Node ${node} loses its connection with ${other}.`, "It keeps trying to connect again."],
   "cut": ({ node, other }) => [`The link between ${list([node, other].sort())} is cut.`,
-    `Messages do not pass in ${count(table("cuts").size, "direction")} now. The nodes notice that only by a timeout.`],
+    "The nodes keep running, and notice the missing messages only by a timeout."],
   "repaired": ({ node, other }) => [`The link between ${list([node, other].sort())} works again.`, "The nodes connect again if their connection has ended."],
   "fault": ({ text }) => [`Fault: ${text.toLowerCase()}.`, "The simulator injects faults, and checks the invariants after every step."],
-  "operator": ({ text }) => [sentence(text.replace("THE OPERATOR RUNS", "an operator runs")), "The cluster keeps serving while an operator changes it."],
+  "operator": ({ text }) => [`${text.replace("THE OPERATOR RUNS", "An operator runs")}.`, "The cluster keeps serving while an operator changes it."],
   "disk slows": ({ node }) => [`The disk of node ${node} becomes slow.`, "Each write now takes 200 ms longer. A leader asks the fastest majority first, so it can avoid one slow disk."],
   "disk recovers": ({ node }) => [`The disk of node ${node} is fast again.`, "Its acceptor can vote without delay."],
   "failure": ({ text }) => ["The action has failed.", sentence(text)],
@@ -86,24 +94,34 @@ const stories = {
     return [`The records omit ${duration(length)}${is ? `, in which ${count(is - was, "slot")} ${is - was > 1 ? "were" : "was"} performed` : ""}.`,
       "One write takes about 18 messages. Under load, the page gets windows of consecutive steps, so that the cluster keeps its speed."];
   },
-  "end": () => [waiting() ?? "The simulation has run up to here.", source.kind === "file" ? "Step back to see what has happened."
-    : "Send a command or inject a fault with “Commands and faults”, here or at any earlier step. “Scenarios” has stories to watch."],
-  "script": () => ["The scenario starts.", "The cluster has a leader, and each node has served a write."],
+  "end": () => claim() && !records.some(({ kind }) => kind === "branch")
+    ? ["The story is over.", `${claim()} ${source.kind === "file" ? "" : "Go back to any step, and change the story with “Commands and faults”."}`]
+    : [waiting() ?? "The simulation has run up to here.", "Send a command or inject a fault with “Commands and faults”, here or at any earlier step. “Scenarios” has stories to watch."],
+  "script": () => [claim() ?? "The cluster is ready.", "The cluster has a leader, and has chosen its first slots for sessions and one write at each node. Press space to play, or → for one step."],
+  "narration": ({ text }) => text.split(" | "),
   "client": ({ text }) => {
-    const [, node, command] = text.match(/^client -> (\S+): (.*)/) ?? [];
-    return node ? [`A client sends ${command} to node ${node}.`, "The node's gateway passes the command to a replica. Any node accepts any command."]
-      : [`${text.replace("client: ", "").replace(/(.{100}).+/, "$1…")}.`, /returns (\(connection|\(no reply|UNKNOWN|TIMEOUT|TRYAGAIN)/.test(text)
-        ? "Without its node or without a majority, a client gets an error. It never gets stale data."
-        : "A reply reflects every write that was acknowledged before the command was sent."];
+    const [, node, command] = text.match(/^client -> (\S+): (.*)/) ?? [], [, asked, reply] = text.match(/^client: (.*?) returns (.*)/) ?? [];
+    if (node) return [`A client sends ${command} to node ${node}.`, "The node's gateway passes the command to a replica. Any node accepts any command."];
+    const [, fault, detail] = reply.match(/^(\(connection|\(no reply|UNKNOWN|TIMEOUT|TRYAGAIN|ERR|NOAUTH)(.*)/) ?? [];
+    if (fault?.startsWith("(")) return [`${asked} gets no reply: ${reply.slice(1, -1)}.`, "A client must then connect to another node. It cannot know whether a write was performed."];
+    return fault ? [`${asked} returns the error ${fault}.`, sentence(detail.trim())]
+      : [`${asked} returns ${reply.replace(/(.{40}).+/, "$1…")}.`, "A reply reflects every write that was acknowledged before the command was sent."];
   },
-  "broken": ({ text }) => [text.startsWith("scenario") ? "The scenario does not go as its script expects." : `The check “${text.split(":")[0]}” fails.`, html`${sentence(text.slice(text.indexOf(":") + 2))} Step back to see how it happened.`],
+  "broken": ({ text }) => {
+    const [, name, details] = text.match(/^(.*?): (.*)/s), definition = [...element("invariants").querySelectorAll("dt")].find((x) => x.textContent === name)?.nextSibling.textContent.trim();
+    const plainer = details.replace(/<(\d+\w+),(\d+),(#\w+|no-op)[^>]*>/g, "⟨$1, $2, $3⟩");
+    return [name === "scenario" ? "The scenario does not go as its script expects." : `The check “${name}” fails.`,
+      `${definition ? `${name} says: ${definition} Here: ${plainer}.` : sentence(plainer)} Step back to see how it happened.`];
+  },
   "p1a": (record) => changesOf(record, record.to, "ballot_num").length
     ? [html`${capital(record.to)} promises ballot ${chip(record.ballot)}.`, html`From now on it refuses all lower ballots, so an earlier leader can get no more votes from it. ${rule("A1")}`]
-    : decision(record) || [`The scout asks ${record.to} for its votes.`, html`The acceptor has promised ${chip(table(record.to).get("ballot_num"))}.`],
+    : record.events[0]?.kind === "refused" ? refusal(record) : decision(record) || [`The scout asks ${record.to} for its votes.`, html`The acceptor has promised ${chip(table(record.to).get("ballot_num"))}.`],
   "p1b": ({ sender, to, ballot, slots }) => {
     if (!children.has(to)) return [`The answer of ${nameOf(sender)} arrives after the scout has ended.`, "The leader ignores it."];
     if (ballot !== children.get(to).ballot) return [html`The scout learns that ${nameOf(sender)} has promised ${chip(ballot)}.`, "One higher ballot is enough to end the election."];
-    if (!slots) return [`${capital(nameOf(sender))} confirms its promise and reports no votes.`, "It has accepted nothing for the slots that are still open."];
+    if (recording.mutant === "ignores-adopted")
+      return [html`${capital(nameOf(sender))} confirms ${chip(ballot)}, and the leader throws any reported votes away.`, "That is the bug. One of these votes may be for a chosen value."];
+    if (!slots) return [html`${capital(nameOf(sender))} confirms its promise of ${chip(ballot)} and reports no votes.`, "It has accepted nothing for the slots that are still open."];
     return [`${capital(nameOf(sender))} confirms its promise and reports its ${slots.length > 1 ? "votes" : "vote"} for ${slotsText(slots)}.`,
       "The scout cannot know whether a reported value is chosen. It keeps the value with the highest ballot for each slot."];
   },
@@ -113,15 +131,21 @@ const stories = {
     const { sender, text, slots: [slot], lostSlot } = record, what = `${capital(nameOf(sender))} proposes ${commandOf(text)} for slot ${slot}`;
     const rival = [...table("children").values()].find((child) => child.slot === slot) ?? table("chosen").get(String(slot));
     if (changesOf(record, "children").length > 0)
-      return [`${what}.`, lostSlot ? `Another command has won slot ${lostSlot}, so the replica tries again. All replicas will perform both commands in this order.`
+      return [`${what}.`, commandOf(text).startsWith("configuration") ? "A change of members is a value like any other. It applies WINDOW slots later, so all nodes agree on the acceptors of each slot."
+        : lostSlot ? `Another command has won slot ${lostSlot}, so the replica tries again. All replicas will perform both commands in this order.`
         : "The leader spawns a commander, whose only task is to get this value accepted by a majority."];
-    return rival && commandOf(rival.value) !== commandOf(text) && [`${what} too.`,
+    if (rival && commandOf(rival.value) === commandOf(text)) return [`${what} again.`, "It has received no decision. The leader has this proposal already."];
+    return rival && [`${what} too.`,
       html`The leader has ${commandOf(rival.value)} for this slot already, and ignores the second proposal. A slot gets only one value. ${rule("C1")}`];
   },
   "p2a": (record) => {
     const [vote] = changesOf(record, `${record.to} accepted`);
-    return vote?.is && [html`${capital(record.to)} accepts slot ${vote.key} under ballot ${chip(record.ballot)}.`,
-      statusOf(nodeOf(record.sender)) === "down" ? "The sender is dead, but its message was already in the network. Nobody will receive this vote."
+    const chosen = table("chosen").get(vote?.key);
+    if (!vote?.is) return /higher ballot/.test(record.events[0]?.reason) ? refusal(record)
+      : decision(record) || [`${capital(record.to)} is asked again for its vote for slot ${record.slots[0]}.`, "It has voted already, and repeats its answer."];
+    return [html`${capital(record.to)} accepts slot ${vote.key} under ballot ${chip(record.ballot)}.`,
+      chosen && chosen.ballot !== record.ballot ? html`The slot was chosen under ${chip(chosen.ballot)}, but this leader cannot know that. So it must propose the same value again. ${rule("C2")}`
+        : statusOf(nodeOf(record.sender)) === "down" ? "The sender is dead, but its message was already in the network. Nobody will receive this vote."
         : vote.was && vote.was.ballot !== record.ballot ? html`The vote replaces its vote under ${chip(vote.was.ballot)}. ${rule("A2")}`
         : table("chosen").has(vote.key) ? "The slot is chosen already. The leader asks the fastest majority first, and the other acceptors up to 20 ms later."
         : html`It has promised no higher ballot. The vote is only in memory so far, and does not count yet. ${rule("A2")}`];
@@ -130,18 +154,22 @@ const stories = {
   "chosen": ({ slots: [slot], ballot, voters: names, firstBallot }) => [
     `Slot ${slot} is chosen: ${names.length > 1 ? `acceptors ${list(names)} have` : `acceptor ${names[0]} has`} its value on disk.`,
     firstBallot ? html`Leader ${owner(firstBallot)} proposed this value under ballot ${chip(firstBallot)} and did not finish. Leader ${owner(ballot)} has proposed the same value again under ${chip(ballot)}. ${rule("C2")}`
-      : html`That is a majority, so no later ballot can choose another value. No actor knows this until the votes arrive. ${rule("A5")}`],
+      : html`That is a majority under ballot ${chip(ballot)}, so no later ballot can choose another value. No actor knows this until the votes arrive. ${rule("A5")}`],
   "p2b": (record) => {
     const { sender, to, slots, ballot } = record, child = children.get(to);
     if (!child) return slots && [`The vote of ${nameOf(sender)} for ${slotsText(slots)} arrives.`, "No commander waits for it, so it changes nothing."];
     if (ballot !== child.ballot) return [html`The commander learns that ${nameOf(sender)} has promised ${chip(ballot)}.`, "It tells its leader, and ends."];
+    if (record.chosenBallot)
+      return [`Slot ${child.slot} is decided, with the value that was chosen before.`, html`It was first chosen under ${chip(record.chosenBallot)}. Any two majorities share an acceptor, so the scout of ${chip(ballot)} had to find it. ${rule("C2")}`];
+    if (child.end === record.index && 2 * child.needed <= child.acceptors.length)
+      return [`The commander decides slot ${child.slot} with ${child.needed} of ${child.acceptors.length} votes.`, "That is the bug. Without a majority, the next leader may never find this value."];
     return child.end === record.index
       ? [`The vote of ${nameOf(sender)} completes a majority for slot ${child.slot}.`, "The commander sends the decision to all replicas, and ends."]
       : [`The vote of ${nameOf(sender)} for slot ${child.slot} arrives.`, `A decision needs ${child.needed} of ${child.acceptors.length} votes.`];
   },
   "decision": (record) => changesOf(record, `${record.to} decisions`).length > 0 && [`${capital(record.to)} receives the decision for slot ${record.slots[0]}.`,
     html`It must wait, because it lacks slot ${table(record.to).get("slot_out")}. ${rule("R2")}`],
-  "tick": ({ to }) => children.has(to) && [waiting() ?? `The ${roleOf(to)} still waits for answers.`, "Nothing is decided without a majority, because the other nodes might decide differently. The request is repeated."],
+  "tick": ({ to }) => children.has(to) && [waiting() ?? `The ${roleOf(to)} still waits for answers.`, `It needs answers from ${majority()} of the ${voters().length} acceptors, because the other nodes might decide differently. The request is repeated.`],
   "opened": ({ sender }) => [`${capital(nameOf(sender))} has opened a session.`, "A session lets the replicas perform each command at most once."],
   "command replies": ({ sender, to, text }) => [`${capital(nameOf(sender))} answers ${nameOf(to)}${text ? ` with ${text}` : ""}.`, "A replica confirms a write only after it is on a majority of the disks."],
   "learn": ({ sender, to }) => [`${capital(nameOf(sender))} asks ${to} for its votes.`, "A replica can catch up without the leader."],

@@ -67,10 +67,7 @@ node::behavior_type node::make_behavior() {
     [this](caf::get_atom) { return hello_.opening(); },
     [this](status_atom) { return ask_roles(std::nullopt); },
     [this](explain_atom, uint64_t slot) { return ask_roles(slot); },
-    [this](const peer& change) {
-      if (!options_.connects)
-        notify_roles(change);
-    },
+    [this](const peer& change) { on_peer_in_process(change); },
     [this](wake_atom) { on_probe_timer(); },
     [this](const message<schema::Highest>& highest) { probes_.on_highest(*highest, clock().now()); },
     [this](const message<schema::QueryReplies>& replies) { on_probe_read(replies); },
@@ -100,6 +97,15 @@ void node::forward_to_replica(caf::message content) {
     caf::actor_cast<caf::strong_actor_ptr>(to)->enqueue(current_sender(), caf::make_message_id(), std::move(content), context());
   else
     events_.ignored("query or snapshot request", "this node has no replica");
+}
+
+void node::on_peer_in_process(const peer& change) {
+  if (options_.connects)
+    return;
+  in_process_.erase(change.node);
+  if (change.handle)
+    in_process_.insert(change.node);
+  notify_roles(change);
 }
 
 void node::notify_roles(const peer& change) {

@@ -175,6 +175,7 @@ private:
   void on_tick();
   void send_record();
   void store_records();
+  void on_peer_in_process(const peer& change);
   void notify_roles(const peer& change);
   void forward_to_replica(caf::message content);
   const node_description& self() const { return *config_->find(options_.self); }
@@ -266,6 +267,7 @@ private:
   bool is_voting_copy_ = false; // this node notifies its peers and then exits
   std::optional<pending_change> change_;
   std::map<node_id, link> links_;
+  std::set<node_id> in_process_;    // the other nodes that run in this process
   std::set<std::string> strangers_; // refused non-members that have been logged
   bool is_running_ = false;         // `make_behavior` has run
   caf::actor_clock::time_point started_{};

@@ -14,9 +14,8 @@ message<schema::Health> node::health() const {
   auto now = clock().now();
   auto& members = options_.members.all().latest();
   auto linked = reachable(now - health_probes::lifetime);
-  if (!options_.connects) // All members run in this process.
-    for (auto& each : members.nodes())
-      linked.insert(each.id);
+  for (auto other : in_process_)
+    linked.insert(other);
   return probes_.judge(members, linked, now);
 }
 

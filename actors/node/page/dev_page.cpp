@@ -80,36 +80,47 @@ http::response dev_page::act(const std::string& action, const std::string& node,
     return http::plain_response(400, fmt::format("expected a command of one line and at most {} bytes", max_page_command_bytes));
   if (action == "send" && config_->resp_tls)
     return http::plain_response(400, "the Redis ports need TLS, so use redis-cli --tls");
-  if (actions_ >= max_actions)
+  if ((action == "send" ? commands_ : switches_.size()) >= max_actions)
     return http::plain_response(429, "too many actions are in flight", "Retry-After: 1\r\n");
   recorder_.open_window();
   if (action == "send") {
     recorder_.note("client", fmt::format("client -> {}: {}", node, command.substr(0, 80)));
-    run_in_thread("client", [this, node, command] {
+    auto send = [this, node, command] {
       auto reply = send_inline(controls_.clients_at(node), command + "\r\n");
       return fmt::format("client: {} returns {}", command.substr(0, 80), reply.substr(0, 200));
-    });
-  } else {
-    run_in_thread("failure", [this, node, runs = action == "start"] {
-      auto problem = controls_.set_running(node, runs);
-      return problem ? text_of(problem) : "";
-    });
+    };
+    ++commands_;
+    run_in_thread("client", send, [this] { --commands_; });
+  } else if (switches_.emplace_back(node, action == "start"); switches_.size() == 1) {
+    switch_next_node();
   }
   return http::json_response("{}");
 }
 
-/// Records the result of `work`, unless it is empty.
-void dev_page::run_in_thread(const char* kind, std::function<std::string()> work) try {
-  std::thread{[self = shared_from_this(), kind, work = std::move(work)] {
-    self->loop_.post(loop_task{[self, kind, result = work()] {
-      --self->actions_;
+void dev_page::switch_next_node() {
+  auto work = [this, next = switches_.front()] {
+    auto problem = controls_.set_running(next.first, next.second);
+    return problem ? text_of(problem) : "";
+  };
+  run_in_thread("failure", work, [this] {
+    switches_.pop_front();
+    if (!switches_.empty())
+      switch_next_node();
+  });
+}
+
+/// Records the result of `work`, unless it is empty. Calls `then` in the loop.
+void dev_page::run_in_thread(const char* kind, std::function<std::string()> work, std::function<void()> then) try {
+  std::thread{[self = shared_from_this(), kind, work, then] {
+    self->loop_.post(loop_task{[self, kind, then, result = work()] {
       if (!result.empty())
         self->recorder_.note(kind, result);
+      then();
     }});
   }}.detach();
-  ++actions_;
 } catch (const std::system_error& failure) {
   recorder_.note("failure", std::string{"cannot start a thread: "} + failure.what());
+  then();
 }
 
 } // namespace synod

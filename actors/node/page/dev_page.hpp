@@ -3,6 +3,8 @@
 
 #include "synod/actors/node/page/health_page.hpp"
 
+#include <deque>
+
 namespace synod {
 
 class loop_scheduler;
@@ -10,7 +12,8 @@ class loop_scheduler;
 /// Records the steps of all nodes, sends the viewer's commands, and stops and starts nodes. The results of these actions are
 /// records too, so every viewer sees them. Serve it only on loopback, because records have keys and values.
 ///
-/// Bounds: `record_limits`. Each action blocks a thread of its own; above `max_actions` at a time, requests get the status 429.
+/// Bounds: `record_limits`. Each command blocks a thread of its own. Stops and starts run one at a time, in order. With
+/// `max_actions` of either kind in flight, further ones get the status 429.
 class dev_page : public health_page, public std::enable_shared_from_this<dev_page> {
 public:
   static constexpr records::limits record_limits{.records = 50'000, .slots = 512, .steps_per_second = 1000};
@@ -36,11 +39,13 @@ public:
 
 private:
   http::response act(const std::string& action, const std::string& node, const std::string& command);
-  void run_in_thread(const char* kind, std::function<std::string()> work);
+  void switch_next_node();
+  void run_in_thread(const char* kind, std::function<std::string()> work, std::function<void()> then);
 
   loop_scheduler& loop_;
   controls controls_;
-  size_t actions_ = 0; // in flight
+  size_t commands_ = 0;                               // in flight
+  std::deque<std::pair<std::string, bool>> switches_; // a node, and whether it should run; the first one is in flight
 };
 
 } // namespace synod

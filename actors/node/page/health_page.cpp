@@ -106,12 +106,12 @@ void health_page::ask_members(const context& port, std::optional<uint64_t> slot,
   finish_one();
 }
 
-/// Returns one report for each member of the latest configuration that a node knows, or else for each node of the cluster file.
+/// Returns one report for each member of the latest configuration that a node knows, or for the nodes of the cluster file.
 std::vector<node_report> health_page::reports_of(const std::vector<message<schema::NodeStatus>>& answers) const {
   auto nodes = config_->nodes;
-  uint64_t latest = 0;
+  std::optional<uint64_t> latest;
   for (auto& status : answers)
-    if (auto members = configuration_of(status->getMembers()); members.number() > latest) {
+    if (auto members = configuration_of(status->getMembers()); members.number() > latest && !members.nodes().empty()) {
       latest = members.number();
       nodes.clear();
       for (auto& member : members.nodes())

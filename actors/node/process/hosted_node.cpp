@@ -63,6 +63,14 @@ void log_listening(spdlog::logger& log, const char* callers, const endpoint& wan
              wanted.host, bound.host, callers, key, to_string(bound));
 }
 
+/// Waits until the loop has run `work`.
+void run_in_loop(caf::actor_system& system, std::function<void()> work) {
+  auto task = std::make_shared<std::packaged_task<void()>>(std::move(work));
+  auto done = task->get_future();
+  loop_scheduler::of(system).post(loop_task{[task] { (*task)(); }});
+  done.get();
+}
+
 process_usage usage_of_process() {
   uint64_t all_pages = 0, resident_pages = 0;
   std::ifstream{"/proc/self/statm"} >> all_pages >> resident_pages;
@@ -308,27 +316,33 @@ caf::error hosted_node::publish() {
 
 // -- other nodes of the process -------------------------------------------------
 
-/// The node actor reads the identities, so they are changed in the loop.
+/// The node actor reads the identities, so they are changed in the loop. The write blocks only the caller.
 caf::error hosted_node::check_identity_of(const hosted_node& other) {
   if (!is_remembered(other.self()))
     return caf::none;
-  std::packaged_task<caf::error()> check{[&]() -> caf::error {
-    auto& known = environment_->start.known();
+  auto& known = environment_->start.known();
+  auto token = other.environment_->start.directory().token();
+  caf::error problem;
+  std::function<caf::error()> store;
+  uint64_t revision = 0;
+  run_in_loop(options_.system, [&] {
     auto& history = other.environment_->start.known().own;
-    auto token = other.environment_->start.directory().token();
-    if (auto* entry = known.find(other.self().id); entry && entry->token != token)
-      return invalid_input(replaced_directory_error(other.self().name, token, entry->token));
-    if (known.is_older_copy(other.self().id, history))
-      return invalid_input(older_copy_error(other.self().name));
-    known.accept(other.self().id, other.self().name, token, history.current());
-    auto problem = known.store_now(environment_->files());
-    return problem ? runtime_failure(text_of(problem)) : caf::error{};
-  }};
-  auto result = check.get_future();
-  loop_scheduler::of(options_.system).post(loop_task{[task = std::make_shared<decltype(check)>(std::move(check))] {
-    (*task)();
-  }});
-  return result.get();
+    if (auto* entry = known.find(other.self().id); entry && entry->token != token) {
+      problem = invalid_input(replaced_directory_error(other.self().name, token, entry->token));
+    } else if (known.is_older_copy(other.self().id, history)) {
+      problem = invalid_input(older_copy_error(other.self().name));
+    } else {
+      known.accept(other.self().id, other.self().name, token, history.current());
+      store = known.store(environment_->files());
+      revision = known.revision();
+    }
+  });
+  if (problem)
+    return problem;
+  if (auto failure = store())
+    return runtime_failure(text_of(failure));
+  run_in_loop(options_.system, [&] { known.stored(revision); });
+  return caf::none;
 }
 
 void hosted_node::update_peer(const hosted_node& other) {
@@ -362,7 +376,8 @@ void hosted_node::ask_to_stop() {
     caf::anon_send_exit(role.handle, caf::exit_reason::user_shutdown);
 }
 
-void hosted_node::stop() {
+/// Drops the handles, because a role may hold the last reference to another actor, which then stops too.
+void hosted_node::stop_actors() {
   ask_to_stop();
   std::vector<caf::actor> all;
   if (actor_)
@@ -371,6 +386,10 @@ void hosted_node::stop() {
     all.push_back(role.handle);
   caf::scoped_actor waiter{options_.system};
   waiter->wait_for(all);
+}
+
+void hosted_node::stop() {
+  stop_actors();
   environment_->finish();
 }
 

@@ -1,4 +1,4 @@
-// One start of one node in an operating system process.
+// A node that runs in an operating system process.
 #pragma once
 
 #include "synod/actors/node/members/node_start.hpp"
@@ -54,6 +54,8 @@ public:
   void hand_over();
   /// Starts to stop the actors, so that several nodes can stop together.
   void ask_to_stop();
+  /// Waits until the roles and the node actor have stopped. Their children may still use the disk.
+  void stop_actors();
   /// Stops the node at once, as a crash would, and releases its directory and its ports.
   void stop();
 

@@ -260,6 +260,8 @@ void process::stop() {
     caf::anon_send_exit(port.actor, caf::exit_reason::user_shutdown);
   for (auto& node : nodes_)
     node->ask_to_stop();
+  for (auto& node : nodes_)
+    node->stop_actors();
   system_.await_all_actors_done();
   for (auto& node : nodes_)
     node->stop();

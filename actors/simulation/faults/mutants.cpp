@@ -57,7 +57,7 @@ role_definition ignorant_leader() {
 constexpr mutant_role all_mutant_roles[] = {
   {"forgets-ballot", "an acceptor forgets its ballot on restart", forgetful_acceptor, "replica-catches-up"},
   {"ignores-adopted", "a leader ignores the pvalues it adopted", ignorant_leader, "chosen-value-stays-chosen"},
-  {"commander-minority", "a commander decides with one vote too few", hasty_leader, "majority-freezes"},
+  {"commander-minority", "a commander decides with one vote too few", hasty_leader, "first-write"},
 };
 
 } // namespace

@@ -69,6 +69,8 @@ void two_proposals_for_one_slot(scripted_cluster& cluster) {
     if (content.size() > 1 && content.match_element<propose_atom>(0))
       proposers[content.get_as<message<schema::Pvalue>>(1)->getSlot()].insert(from);
   };
+  cluster.narrate("Here, replicas a and b both propose.",
+                  "The leader's node c has no replica. Usually it has one, and the other replicas forward their requests to it.");
   auto first = cluster.send(0, "APPEND word ab"), second = cluster.send(1, "APPEND word cd");
   auto word = cluster.reply_to(first, 20ms) == "2" ? "abcd" : "cdab";
   cluster.reply_to(second, 20ms);
@@ -81,6 +83,8 @@ void two_proposals_for_one_slot(scripted_cluster& cluster) {
 void duelling_leaders(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
   cluster.set_latency(120ms);
+  cluster.narrate("The network becomes slow.",
+                  "Each message now takes 120 ms. A leader can start an election before it learns of another one.");
   cluster.kill(leader);
   cluster.expect(follower, "SET winner one", "OK", 4s);
   cluster.wait(1s);
@@ -88,6 +92,19 @@ void duelling_leaders(scripted_cluster& cluster) {
   auto elections = cluster.elections();
   cluster.wait(3s);
   cluster.check(cluster.elections() == elections, "the preempted leader stays passive");
+}
+
+// Section 2.1. A configuration is a value in a slot, and applies WINDOW slots later.
+void fourth_member(scripted_cluster& cluster) {
+  auto added = cluster.join();
+  cluster.narrate("Node d first copies the state.", "That takes many steps. Shift and → skip to the next key event.");
+  cluster.wait_until("the new node catches up", cluster.patience,
+                     [&] { return cluster.host(added).slot_out() == cluster.host(0).slot_out(); });
+  cluster.wait(200ms);
+  cluster.ctl("add-node d");
+  cluster.narrate("Node d is a member.", "From now on, a majority has three of four acceptors.");
+  cluster.expect(added, "SET members four", "OK", 2s);
+  cluster.check(cluster.host(0).members().is_member(cluster.host(added).id()), "the other nodes know the new member");
 }
 
 constexpr scenario all_paper_scenarios[] = {
@@ -99,9 +116,14 @@ constexpr scenario all_paper_scenarios[] = {
   {"duelling-leaders", "two leaders start elections at once; one is preempted and stays passive", duelling_leaders},
   {"majority-freezes", "a write waits while two of three nodes are frozen, and is performed when one resumes", majority_freezes},
   {"replica-catches-up", "a restarted replica learns the slots that it has missed within 400 ms", replica_catches_up},
-  {"value-survives-its-leader", "a value that a majority has accepted is decided by the next leader", value_survives_its_leader},
+  {"value-survives-its-leader", "a value that a leader has left unfinished is decided by the next leader",
+   value_survives_its_leader},
   {"chosen-value-stays-chosen", "the next leader decides a chosen value again, although it has missed it",
    chosen_value_stays_chosen},
+  {"fourth-member",
+   "the cluster decides on a new member like on any other value, and the change applies WINDOW slots later",
+   fourth_member,
+   {.options = "[replica]\nwindow = 2"}},
 };
 
 } // namespace

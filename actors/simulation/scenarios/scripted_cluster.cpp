@@ -40,7 +40,7 @@ void scripted_cluster::run_script(void (*script)(scripted_cluster&)) try {
   wait(random_stream{world_.drawn.options.seed, "script"}.between(std::chrono::seconds{3}, std::chrono::seconds{4}));
   earlier_elections_ = ballots_.size();
   longest_wait_ = {};
-  world_.tracer.note("script", now(), "THE SCRIPT STARTS");
+  world_.tracer.note("script", now(), "THE SCRIPT STARTS: {}", world_.drawn.options.story->claim);
   script(*this);
   on_message = {};              // The callback may refer to variables of the script.
 } catch (const script_ended&) { // The violation is recorded, or the viewer has taken over.

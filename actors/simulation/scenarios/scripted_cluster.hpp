@@ -41,6 +41,8 @@ public:
   duration now() const { return world_.time.now(); }
   duration longest_wait() const { return longest_wait_; }
   void check(bool holds, const std::string& claim);
+  /// Adds two sentences to the records, for a viewer: what happens, and why it matters.
+  void narrate(const char* what, const char* why) { world_.tracer.note("narration", now(), "{} | {}", what, why); }
   /// If set, gets each message that a node sends.
   std::function<void(node from, const caf::message& content)> on_message;
 
@@ -183,6 +185,7 @@ private:
   duration longest_wait_{0};
   std::vector<intervention> interventions_; // not applied, and without the drops
   size_t missing_drops_ = 0;
+  size_t actions_ = 0;                    // that have taken effect
   bool is_in_script_ = false;             // the script's own code runs, and no step of the cluster
   std::optional<duration> intervened_at_; // the latest time
 };

@@ -39,11 +39,14 @@ void scripted_cluster::end_if_taken_over() const {
 
 void scripted_cluster::start_branch() {
   intervened_at_ = now();
-  world_.tracer.note("branch", now(), "THE VIEWER ACTS");
+  world_.tracer.note("branch", now(), "ACTION {} OF THE VIEWER", ++actions_);
 }
 
 /// Runs after the script has ended. The checks of the invariants continue.
 void scripted_cluster::follow_interventions() {
+  if (is_taken_over()) // The page does not show clones, and a clone may replace a node that the viewer stops.
+    for (auto& copy : world_.clones)
+      copy->stop(simulated_host::stop_mode::kill);
   auto wait_for = [this, end = now() + max_time_with_interventions](auto holds) {
     world_.run_until(std::max(now(), std::min(end, now() + max_time_before_intervention)), holds);
   };

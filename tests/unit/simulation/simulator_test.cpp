@@ -111,6 +111,13 @@ TEST_CASE("a branch has the records of its origin up to the viewer's action") {
   CHECK(branch.find("SET greeting") == std::string::npos);
 }
 
+TEST_CASE("a viewer may stop the node that a scenario has cloned") {
+  auto wanted = parse_run({{"scenario", "clone-of-running-node"}, {"do1", "3000:kill:a"}}, {});
+  auto recording = record_run(wanted.value(), built_in());
+  CHECK(recording.find("IS A CLONE") < recording.find(R"("kind":"branch")"));
+  CHECK(recording.find(R"("kind":"broken")") == std::string::npos);
+}
+
 TEST_CASE("no actions of a viewer break an invariant") {
   for (uint64_t number = 1; number <= 12; ++number) {
     random_stream random{number, "actions"};
