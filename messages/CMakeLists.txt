@@ -18,7 +18,7 @@ set_target_properties(synod_messages PROPERTIES EXPORT_NAME messages)
 add_library(synod::messages ALIAS synod_messages)
 set_source_files_properties(${generated} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 target_compile_features(synod_messages PUBLIC cxx_std_20)
-target_link_libraries(synod_messages PUBLIC CapnProto::capnp CapnProto::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
+target_link_libraries(synod_messages PUBLIC synod::capnp synod::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
 target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # No absolute path, so that checkouts share the compiler cache.
 set_source_files_properties(precompiled.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON) # Compiles at the same time as the header.
 synod_sources(synod_messages

@@ -12,6 +12,7 @@ endif()
 install(TARGETS synod_messages synod synod_simulation EXPORT synod
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
   FILE_SET api DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(DIRECTORY messages DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod FILES_MATCHING PATTERN *.capnp)
 install(EXPORT synod NAMESPACE synod:: FILE synod-targets.cmake DESTINATION ${package_directory})
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmake COMPATIBILITY SameMinorVersion)
 install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cmake ${PROJECT_BINARY_DIR}/synod-config-version.cmake
