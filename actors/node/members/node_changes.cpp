@@ -99,7 +99,10 @@ void node::propose(pending_change& pending) {
     pending.proposed = as_decided(members, *pending.requested, number);
     return pending.proposed ? await_decision(pending) : refuse(another_was_decided(number));
   }
-  if (auto earlier = earlier_removal(pending)) {
+  if (auto earlier = role("replica") ? earlier_removal(pending) : std::nullopt) {
+    // A new member may have the name by now. The replica reports each configuration before it answers a later read.
+    if (!probes_.has_read_since(pending.started_at))
+      return wait_or_refuse("this node cannot confirm that it knows the latest configuration: no read has succeeded there");
     auto* successor = members.latest().find(leaving_node(*pending.requested));
     if (!successor || missing_snapshots()) {
       pending.proposed = std::move(earlier);

@@ -138,6 +138,21 @@ void name_is_used_again(scripted_cluster& cluster) {
   cluster.expect(b, "SET key value", "OK", 1s); // The three remaining nodes are a minimal majority.
 }
 
+void isolated_node_misses_namesake(scripted_cluster& cluster) {
+  cluster.ctl("remove-node c");
+  auto d = cluster.join();
+  cluster.ctl("add-node d");
+  cluster.wait_until("c leaves", 2s, [&] { return cluster.host(c).has_left(); });
+  cluster.ctl("remove-node c", 2s); // A repetition succeeds.
+  auto new_c = cluster.join_as(c, true);
+  for (auto other : {b, d, new_c})
+    cluster.cut(a, other);
+  cluster.wait(5s);
+  auto adding = cluster.start_ctl("add-node c", b);
+  cluster.wait_until("the new node c is added", 20s, [&] { return adding->is_done(); });
+  cluster.ctl_fails("remove-node c", "cannot confirm");
+}
+
 void lost_disk_is_replaced(scripted_cluster& cluster) {
   auto stray = cluster.join_as(c, false);
   cluster.ctl_fails("replace-node c", "still answers");
@@ -199,6 +214,8 @@ constexpr scenario all[] = {
   {"older-copy-is-noticed-late", "an older copy that has voted exits, and status reports that writes may have been lost",
    older_copy_is_noticed_late},
   {"name-is-used-again", "a new node may have the name of a removed one", name_is_used_again},
+  {"isolated-node-misses-namesake", "an isolated node does not report an old removal, because the name may be in use again",
+   isolated_node_misses_namesake},
   {"lost-disk-is-replaced", "a lost node is replaced under its name, without editing a cluster file", lost_disk_is_replaced},
   {"replaced-host-is-destroyed",
    "the old host may be destroyed as soon as replace-node succeeds",

@@ -95,7 +95,7 @@ public:
   node join_as(node predecessor, bool takes_address);
 
   /// Starts a command of synod-ctl (see `change_command::run`). Dropping the result interrupts the command.
-  std::shared_ptr<change_command> start_ctl(const std::string& words);
+  std::shared_ptr<change_command> start_ctl(const std::string& words, std::optional<node> asked = {});
 
   /// Runs a command of synod-ctl, and checks that it succeeds.
   void ctl(const std::string& words, duration limit = patience);

@@ -25,8 +25,8 @@ scripted_cluster::node scripted_cluster::join_as(node predecessor, bool takes_ad
   return joiner.index();
 }
 
-std::shared_ptr<change_command> scripted_cluster::start_ctl(const std::string& words) {
-  return change_command::run(world_.context, words);
+std::shared_ptr<change_command> scripted_cluster::start_ctl(const std::string& words, std::optional<node> asked) {
+  return change_command::run(world_.context, words, asked ? &host(*asked) : nullptr);
 }
 
 void scripted_cluster::ctl(const std::string& words, duration limit) {
