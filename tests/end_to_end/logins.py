@@ -109,15 +109,15 @@ def changed_users(cluster):
 def honest_storm():
     """More clients than the listener holds connect at once, and log in only when all of them are connected.
 
-    The handshakes run one after the other. Interleaved in one busy process, they could be slow enough to count as a flood."""
+    A handshake that waits for 5 s in a full queue counts as a flood. So they run one after the other, and the queue is short."""
     def log_in(cluster, context):
-        connections = [socket.create_connection(("127.0.0.1", cluster.port), 60) for _ in range(300)]
+        connections = [socket.create_connection(("127.0.0.1", cluster.port), 60) for _ in range(80)]
         streams = [context.wrap_socket(each, server_hostname="127.0.0.1") for each in connections]
         for stream in streams:
             stream.sendall(b"AUTH %s\r\n" % PASSWORD["password"].encode())
         return {stream.recv(100) for stream in streams}
     cluster = SecureCluster()
-    write_private(cluster.path("limited"), '#!/bin/sh\nulimit -n 1024\nexec %s "$@"' % cluster.program)  # The listener then holds 64.
+    write_private(cluster.path("limited"), '#!/bin/sh\nulimit -n 256\nexec %s "$@"' % cluster.program)  # The listener then holds 16.
     cluster.program = cluster.path("limited")
     os.chmod(cluster.program, 0o700)
     with cluster:
