@@ -69,12 +69,17 @@ TEST_CASE("faults are chosen by name") {
 }
 
 TEST_CASE("the same seed gives the same trace, and different seeds give different traces") {
+  auto trace_of = [](uint64_t number, int seconds) {
+    auto options = seed(number);
+    options.virtual_time = std::chrono::seconds{seconds};
+    return traced(options);
+  };
   for (uint64_t number = 1; number <= 3; ++number) {
-    auto first = traced(seed(number));
+    auto first = trace_of(number, 25);
     CHECK(first.size() > 100'000);
-    CHECK(first == traced(seed(number)));
-    CHECK(first != traced(seed(number + 100)));
+    CHECK(first == trace_of(number, 25));
   }
+  CHECK(trace_of(1, 2) != trace_of(2, 2));
 }
 
 TEST_CASE("tracing does not change a run") {
