@@ -5,5 +5,5 @@ const server = await start("synod-sim", ["--view", "--http-port=0"], /http:\S+/)
 await withPage("picture", `${server.match[0]}/#scenario=value-survives-its-leader`, async (page) => {
   await pressUntil(page, "Shift+ArrowRight", /wins the election/);
   await pressUntil(page, "Shift+ArrowRight", /is chosen/);
-}, { viewport: { width: 1440, height: 860 } });
+}, { viewport: { width: 1540, height: 860 } });
 await Promise.all([server.stop(), browser.close()]);

@@ -1,6 +1,6 @@
 // The space-time diagram. Each step gets one column: a write takes a millisecond and an election timeout 500, so a linear
 // time axis would show nothing but vertical lines. Pauses are folded into bands that name their length.
-import { cross, duration, gutter, html, lowerBound, narrow, slotsText } from "./markup.js";
+import { cross, duration, gutter, html, lowerBound, narrow } from "./markup.js";
 import { children, hue, moments, nodeOf, nodesWith, periods, present, records, roleOf, usersRoles } from "./recording.js";
 
 const column = 30, pauseWidth = 36, pauseUs = 5000, childRows = 2, childHeight = 17, laterArrows = 60;
@@ -63,7 +63,9 @@ function arrow(record, from, to, label, style) {
     <line x1="${from.x}" y1="${from.y}" x2="${x - 5 * Math.cos(angle)}" y2="${y - 5 * Math.sin(angle)}"/>
     ${record.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${angle * 180 / Math.PI})"/>`}
     ${!children.has(record.sender) && html`<circle cx="${from.x}" cy="${from.y}" r="1.8"/>`}
-    ${label && html`<text class="${!to.isChild && "end"} halo" x="${x + 2}" y="${labelY}">${label}</text>`}</g>`;
+    ${label && html`<text class="${!to.isChild && "end"} halo" x="${x + 2}" y="${labelY}">${label}</text>`}
+    ${record.kind === "p1b" && record.slots && html`<g class="cell" transform="translate(${(from.x + x) / 2} ${(from.y + y) / 2})">
+      <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${record.slots.length > 1 || record.slots[0] > 99 ? "votes" : `slot ${record.slots[0]}`}</text></g>`}</g>`;
 }
 
 export function diagram(visible, selected, width, height) {
@@ -96,8 +98,8 @@ export function diagram(visible, selected, width, height) {
     const to = { x: xOf(record), y: yOf(record.to), isChild: rows.has(record.to) && !record.lost };
     const from = { x: record.cause ? xOf(record.cause) : to.x - 0.6 * column, y: yOf(sender) };
     const repeats = near[i - 1]?.kind === kind && near[i - 1].to === record.to && !isCurrent;
-    const name = record.lost ? `${kind} lost` : kind === "p1b" && record.slots ? `p1b: ${slotsText(record.slots)}` : Object.hasOwn(labels, kind) ? labels[kind] : kind;
-    const label = (!repeats || (kind === "p1b" && record.slots)) && index <= step && name;
+    const name = record.lost ? `${kind} lost` : Object.hasOwn(labels, kind) ? labels[kind] : kind;
+    const label = !repeats && index <= step && name;
     if (!inView(from.x, to.x) || !(record.to || ["chosen", "client"].includes(kind))) return "";
     if (kind === "chosen") {
       const voterYs = record.voters.map((node) => yOf(`acceptor ${node}`));
@@ -123,10 +125,12 @@ export function diagram(visible, selected, width, height) {
       : x2 > scroll + 60 && html`<text class="middle" x="${(x1 + x2) / 2}" y="${y}">${role} ${slot}</text>`}</g>`;
   };
 
-  let labelledUntil = scroll + 10;
+  // Labels that would overlap are left out, the plain ones first.
+  const nearMoments = moments.filter(({ record }) => inView(xOf(record))).sort((a, b) => !a.style - !b.style), taken = [];
   const flag = ({ record, label, style }) => {
-    const x = xOf(record), half = 3.4 * label.length, fits = x - half > labelledUntil && x + half < scroll + room - 20;
-    if (fits) labelledUntil = x + half;
+    const x = xOf(record), half = 3.2 * label.length;
+    const fits = x - half > scroll + 10 && x + half < scroll + room - 20 && taken.every((other) => Math.abs(other.x - x) > other.half + half);
+    if (fits) taken.push({ x, half });
     return html`<g class="${style} ${record.index > step && "aside"}" data-step="${record.index}">
       ${fits && html`<text class="hue middle" x="${x}" y="17">${label}</text>`}<line class="flag" x1="${x}" x2="${x}" y1="26" y2="34"/></g>`;
   };
@@ -146,7 +150,7 @@ export function diagram(visible, selected, width, height) {
       ${nearChildren.map(child("body"))}${near.map((record, i) => record.index > step && message(record, i))}
       <rect class="veil" x="${now + column / 2}" width="${room}" height="${height}"/>
       ${near.map((record, i) => record.index <= step && message(record, i))}${nearChildren.map(child("name"))}
-      ${moments.filter(({ record }) => inView(xOf(record))).map(flag)}
+      ${nearMoments.map(flag)}
       ${!nearPauses.some(({ x }) => Math.abs(x + pauseWidth / 2 - now) < 50) && html`<text class="strong middle" x="${now}" y="${bottom + 9}">now</text>`}
       </g><rect class="edge" width="18" height="${height}"/><rect class="edge" x="${-room}" width="36" height="${height}" transform="scale(-1 1)"/>
     </svg></svg>`;

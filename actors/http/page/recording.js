@@ -132,7 +132,7 @@ function momentOf(record) {
   const { kind, node, text } = record, [mode] = record.to ? changesOf(record, record.to, "mode") : [];
   const [ballot] = record.to ? changesOf(record, record.to, "ballot_num") : [], leader = table(record.to).get("ballot_num");
   if (mode?.is === "active") return [`node ${nodeOf(record.to)} leads`, hue(leader)];
-  if (table(record.to).get("mode") === "candidate" && (mode || ballot)) return [`node ${nodeOf(record.to)} is a candidate`, hue(leader)];
+  if (table(record.to).get("mode") === "candidate" && (mode || ballot)) return [`election by ${nodeOf(record.to)}`, hue(leader)];
   if (mode?.was && mode.is === "passive") return [`leader ${nodeOf(record.to)} gives up`, hue(leader)];
   if (kind === "chosen" && record.firstBallot) return [`slot ${record.slots[0]} survives`, hue(record.ballot)];
   if (record.chosenBallot) return [`slot ${record.slots[0]} stays chosen`, hue(record.ballot)];

@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 #include "synod/actors/redis/protocol/resp.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
 
 #include <algorithm>
 
