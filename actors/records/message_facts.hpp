@@ -26,7 +26,7 @@ message_facts facts_of(const caf::message& content);
 /// Returns a short hash and the first command, such as "#d58b SET greeting hello".
 std::string value_text(schema::Batch::Reader value);
 
-/// Returns "1c" for round 1 of node c. Longer names and digits follow a slash.
+/// Returns "1c" for round 1 of node c. Other names follow a slash, as in "1/node-2", to keep them apart from the round.
 inline std::string ballot_name(uint64_t round, const std::string& node) {
   return std::to_string(round) + (node.size() == 1 && node[0] > '9' ? "" : "/") + node;
 }

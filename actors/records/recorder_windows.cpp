@@ -13,7 +13,7 @@ constexpr std::chrono::seconds routine_time{1};
 
 } // namespace
 
-/// A step is routine unless it follows from a change, a command, a scout or commander, or a user's actor.
+/// Returns whether this step and the steps that it causes are worth recording even if they change nothing.
 bool recorder::implementation::starts_work(const json& record, const caf::scheduled_actor& self) {
   std::string_view name = self.name();
   return record["kind"] == "request" || record["kind"] == "read" || name == "scout" || name == "commander" || is_hosted(self);

@@ -473,9 +473,8 @@ void network::arrive(const packet& packet) {
   packet.via->last_arrival[1 - packet.from] = timeline_.now();
   auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };
   auto content = packet.bytes ? packet.bytes->read(timeline_.system(), translate) : packet.content;
-  if (trace_.on()
-      && !(trace_.recorder
-           && trace_.recorder->follows(packet.receiver->id()))) // The other messages appear when they are handled.
+  // The recorder prints the messages of the actors that it follows, when they handle them.
+  if (trace_.on() && !(trace_.recorder && trace_.recorder->follows(packet.receiver->id())))
     trace_.record(timeline_.now(), "{} -> {} {}: {}", all_[from]->name(), all_[to]->name(), role_name(*all_[to], packet.receiver),
                   describe(content));
   on_arrival(to, content);
