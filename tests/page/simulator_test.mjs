@@ -101,6 +101,18 @@ test("each mutant breaks its invariant, and the real role does not", () => withV
   await page.getByRole("button", { name: "Try to break it" }).click();
 }));
 
+test("a pending change of the address does not undo a click on a link", () => withView("late-address", "#scenario=first-write", async (page) => {
+  await page.evaluate(() => {
+    const realTimeout = window.setTimeout, pending = [];
+    window.setTimeout = (work) => pending.push(work) && 0;
+    dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowRight" }));
+    window.setTimeout = realTimeout;
+    location.hash = "scenario=value-survives-its-leader"; // The browser reports this later, so a timer can run first.
+    pending.forEach((work) => work());
+  });
+  await awaitText(page, "#source", "A value survives");
+}));
+
 test("a failing seed opens at its failure", () => {
   const mutant = ["--run", "forgets-ballot"];
   const options = run("find-mutants", ...mutant, "--seed=1", "--runs=50").stdout.match(/To repeat it: +synod-sim (.*)/)[1].split(" ");

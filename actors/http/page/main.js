@@ -90,7 +90,8 @@ function change(changes) {
   const address = addressOf({ ...view.run, tab: view.tab === "health" && source.kind !== "node" && view.tab, record: !(isLive() && view.follows) && records[view.step]?.n,
     select: view.select, layers: view.layers });
   clearTimeout(addressTimer); // Browsers limit how often a page may change its address.
-  addressTimer = setTimeout(() => history.replaceState(null, "", `#${address}`), 200);
+  const known = location.hash; // A link may change the address before the timer runs, and `hashchange` may come after it.
+  addressTimer = setTimeout(() => location.hash === known && history.replaceState(null, "", `#${address}`), 200);
 }
 
 // -- moving in time -----------------------------------------------------------------
