@@ -1,7 +1,6 @@
 find_package(nlohmann_json REQUIRED)
 add_subdirectory(synod-bench)
-synod_folders(all COLD synod-ctl)
-foreach(program synod-dev synod-node synod-sim)
+foreach(program synod-ctl synod-dev synod-node synod-sim)
   add_subdirectory(${program})
 endforeach()
 

@@ -28,6 +28,7 @@ synod_sources(synod_messages
   configuration.cpp
   message.cpp
   operations.cpp
+  position.cpp
   recent_blocks.cpp
   roles.cpp
   status.cpp
@@ -43,6 +44,8 @@ synod_headers(synod_messages
   configuration.hpp
   message.hpp
   operations.hpp
+  position.hpp
+  reserved_commands.hpp
   roles.hpp
   status.hpp
   versions.hpp

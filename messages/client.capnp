@@ -102,3 +102,35 @@ struct QueryReplies {
   refused @4 :Bool;          # nothing was read, because too many reads wait at the replica
   ackOffset @5 :UInt64;      # flow control; the client returns it in Received
 }
+
+struct Position {
+  # A point in the sequence of notifications (position.hpp).
+  slot @0 :UInt64;
+  index @1 :UInt32;
+  checksum @2 :UInt64;
+}
+
+struct Subscribe {
+  # Client to replica: send the next notifications, once. The subscriber asks again when it wants more.
+  number @0 :UInt64;         # chosen by the client; repeated in Notifications
+  after @1 :Position;
+  continues @2 :Bool;        # false for a subscriber's first request, which is answered at once and only from kept notifications.
+                             # A later one waits up to a second for a notification, and may use the replica's buffer.
+}
+
+struct Notifications {
+  # Replica to client: all notifications between `after` and `next`, possibly none.
+  number @0 :UInt64;         # from the Subscribe
+  after @1 :Position;        # from the Subscribe
+  packed @2 :Data;           # in order (position.hpp); about 256 KiB, or one larger notification
+  next @3 :Position;         # for the next Subscribe
+  outcome @4 :Outcome;
+  reason @5 :Text;           # for the last three outcomes
+  enum Outcome {
+    delivered @0;
+    ahead @1;                # the replica has not performed the slot of `after`; ask again
+    truncated @2;            # notifications after `after` are no longer kept
+    unknown @3;              # `after` belongs to another history
+    refused @4;              # too many subscribers wait, or the version in use has no notifications
+  }
+}

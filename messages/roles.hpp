@@ -115,14 +115,17 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::NodeStatus>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Change>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::ChangeState>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Health>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Subscribe>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Notifications>) )
 
-CAF_ADD_ATOM(synod, synod, perform_atom, "perform")   // to a client actor
-CAF_ADD_ATOM(synod, synod, query_atom, "query")       // to a client actor
-CAF_ADD_ATOM(synod, synod, propose_atom, "propose")   // replica to leader
-CAF_ADD_ATOM(synod, synod, p2a_atom, "p2a")           // commander to acceptor
-CAF_ADD_ATOM(synod, synod, decision_atom, "decision") // commander to replica; replica to followers
-CAF_ADD_ATOM(synod, synod, forward_atom, "forward")   // replica to replica
-CAF_ADD_ATOM(synod, synod, follow_atom, "follow")     // follower to replica
+CAF_ADD_ATOM(synod, synod, perform_atom, "perform")     // to a client actor
+CAF_ADD_ATOM(synod, synod, query_atom, "query")         // to a client actor
+CAF_ADD_ATOM(synod, synod, subscribe_atom, "subscribe") // to a client actor
+CAF_ADD_ATOM(synod, synod, propose_atom, "propose")     // replica to leader
+CAF_ADD_ATOM(synod, synod, p2a_atom, "p2a")             // commander to acceptor
+CAF_ADD_ATOM(synod, synod, decision_atom, "decision")   // commander to replica; replica to followers
+CAF_ADD_ATOM(synod, synod, forward_atom, "forward")     // replica to replica
+CAF_ADD_ATOM(synod, synod, follow_atom, "follow")       // follower to replica
 CAF_ADD_ATOM(synod, synod, status_atom, "status")
 CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
 CAF_ADD_ATOM(synod, synod, health_atom, "health")
@@ -186,6 +189,7 @@ using replica_actor =
   slot_actor::extend<caf::reacts_to<message<schema::Request>>,                         // from a client
                      caf::reacts_to<forward_atom, message<schema::Request>, uint64_t>, // from another replica
                      caf::reacts_to<message<schema::Query>>,                           // from a client: read-only
+                     caf::reacts_to<message<schema::Subscribe>>,                       // from a client
                      caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::Leading>>,                         // from the active leader
                      caf::reacts_to<message<schema::Received>>,      // from a replica, leader or client, for flow control
@@ -206,13 +210,19 @@ using replica_actor =
 using client_actor = caf::typed_actor<caf::reacts_to<message<schema::Opened>>, caf::reacts_to<message<schema::CommandReplies>>,
                                       caf::reacts_to<message<schema::QueryReplies>>>;
 
+/// An actor that sends Subscribe to replicas.
+using subscriber_actor = caf::typed_actor<caf::reacts_to<message<schema::Notifications>>>;
+
 /// A client for the other actors of its process (actors/client/client.hpp).
 using session_actor =
   role_actor::extend<caf::replies_to<perform_atom, message<schema::Operations>>::with<message<schema::Replies>>,
                      caf::replies_to<query_atom, message<schema::Operations>>::with<message<schema::Replies>>, // read-only
-                     caf::reacts_to<message<schema::Opened>>,                                                  // from a replica
-                     caf::reacts_to<message<schema::CommandReplies>>,                                          // from a replica
-                     caf::reacts_to<message<schema::QueryReplies>>,                                            // from a replica
+                     caf::replies_to<subscribe_atom, message<schema::Subscribe>>::with<message<schema::Notifications>>,
+                     caf::reacts_to<message<schema::Notifications>>,  // from a replica
+                     caf::reacts_to<message<schema::Opened>>,         // from a replica
+                     caf::reacts_to<message<schema::CommandReplies>>, // from a replica
+                     caf::reacts_to<message<schema::QueryReplies>>,   // from a replica
+                     caf::reacts_to<wake_atom>,                       // for a derived class
                      caf::reacts_to<tick_atom>>;
 
 /// Lets clients of some protocol use the state machine.
@@ -234,6 +244,8 @@ using node_actor =
                    caf::reacts_to<message<schema::Durable>>,                      // from its replica or another node
                    caf::replies_to<message<schema::Change>>::with<message<schema::ChangeState>>, // from synod-ctl
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
+                   caf::reacts_to<message<schema::Request>>,         // from a client that is no member, to its replica
+                   caf::reacts_to<message<schema::Subscribe>>,       // likewise
                    caf::reacts_to<message<schema::AskSnapshot>>,     // from synod-ctl, to its replica: a backup
                    caf::reacts_to<message<schema::Compare>>,         // from synod-ctl, to its replica
                    caf::reacts_to<tick_atom, uint32_t>,              // from itself: connect to that node; own id: timer

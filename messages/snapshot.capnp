@@ -1,4 +1,4 @@
-# The records of a snapshot file, in this order: head, sessions, chunks of the state, end.
+# The records of a snapshot file, in this order: head, sessions, notifications, chunks of the state, end.
 @0xe3b1f0a97c5d2486;
 
 using Client = import "client.capnp";
@@ -19,6 +19,14 @@ struct SnapshotHead {
   commandsFailed @8 :UInt64; # number of commands for which the state machine threw an exception
   rules @9 :UInt16 = 1;      # the version in use (versions.hpp); both parts are 0 before the cluster's first batch
   machineVersion @10 :UInt16 = 1;
+  lastDropped @11 :Client.Position; # of the last notification that is not kept; absent in snapshots of earlier releases
+  singletons @12 :List(Singleton);
+  struct Singleton {
+    name @0 :Data;
+    token @1 :Int64;
+    renewals @2 :Int64;
+    ttlMs @3 :Int64;         # 0: no holder
+  }
 }
 
 struct SnapshotSessions {
@@ -36,6 +44,11 @@ struct SnapshotSessions {
     cid @0 :UInt64;
     reply @1 :Client.Reply;
   }
+}
+
+struct SnapshotNotifications {
+  # A part of the kept notifications, in order.
+  packed @0 :Data;           # position.hpp
 }
 
 struct SnapshotState {

@@ -1,4 +1,5 @@
 add_subdirectory(unit)
+add_subdirectory(examples)
 add_subdirectory(simulation)
 if(SYNOD_FUZZERS)
   add_subdirectory(fuzz)

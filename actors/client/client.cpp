@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds client_tick_interval{50};
 constexpr std::chrono::milliseconds max_replica_timeout{5000};
+constexpr std::chrono::seconds subscription_heartbeat{1};           // A replica answers a Subscribe within this time.
 constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // Leaves space for the request's other fields.
 constexpr auto category = caf::atom("synod");
 
@@ -66,6 +67,7 @@ client::client(caf::actor_config& config, environment_ptr environment, options o
 
 client::behavior_type client::make_behavior() {
   install_child_error_handlers(*this, environment_);
+  set_error_handler([](caf::error&) {}); // A replica could not handle a message. The timeout then selects another one.
   set_exit_handler(
     [this](caf::exit_msg& exit_message) { quit(exit_message.reason); }); // Also if the linked actor exits normally.
   delayed_send(this, client_tick_interval, tick_atom_v);
@@ -74,15 +76,20 @@ client::behavior_type client::make_behavior() {
     [this](status_atom) { return status(); },
     [this](perform_atom, const operations& batch) { return on_request(batch, false); },
     [this](query_atom, const operations& batch) { return on_request(batch, true); },
+    [this](subscribe_atom, const message<schema::Subscribe>& wanted) { return on_subscribe(*wanted); },
+    [this](const message<schema::Notifications>& reply) { on_notifications(reply); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
     [this](const message<schema::CommandReplies>& replies) { on_command_replies(replies); },
     [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
+    [this](wake_atom) { on_wake(); },
     [this](tick_atom) { on_tick(); },
   };
 }
 
 void client::on_exit() {
   session_.end(*this);
+  for (auto& [number, pending] : std::exchange(subscriptions_, {}))
+    pending.to.deliver(client_error(client_fault::not_read, "the client has stopped"));
   if (replicas_.current())
     if (auto closing = session_.closing_request())
       send(replicas_.current(), *closing);
@@ -105,16 +112,33 @@ client::reply_promise client::on_request(const operations& requested, bool is_qu
   auto now = clock().now();
   auto pack = [&](auto& to) { to.append(*requested); };
   const ticket origin{++last_request_, 0};
-  if (is_query && !session_.has_pending_reads())
-    query_answered_ = now;
-  if (!is_query && session_.waiting() == 0)
-    request_answered_ = now;
+  start_timeout(is_query, now);
   if (is_query ? session_.read_alone(origin, now, pack) : session_.submit(origin, now, pack))
     pending_.emplace(origin.connection, pending_request{promise, requested->getCount()});
   else
     refuse(promise, client_fault::not_performed, "too many operations are in flight");
   flush();
   return promise;
+}
+
+std::optional<uint64_t> client::submit(std::span<const std::string> words, bool is_query) {
+  auto now = clock().now();
+  auto pack = [&](operation_writer& to) { to.command(words); };
+  const ticket origin{++last_request_, 0};
+  start_timeout(is_query, now);
+  auto is_queued = is_query ? session_.read(origin, now, pack) : session_.submit(origin, now, pack);
+  return is_queued ? std::optional{origin.connection} : std::nullopt;
+}
+
+void client::start_timeout(bool is_query, caf::actor_clock::time_point now) {
+  if (is_query && !session_.has_pending_reads())
+    query_answered_ = now;
+  if (!is_query && session_.waiting() == 0)
+    request_answered_ = now;
+}
+
+caf::error client::error_of(session_failure failure, std::string_view why) {
+  return client_error(fault_of(failure), failure_text(failure, why));
 }
 
 void client::refuse(reply_promise& promise, client_fault fault, const std::string& reason) {
@@ -190,6 +214,37 @@ void client::note_reply(caf::actor_clock::time_point& last) {
   replica_timeout_ = options_.session.replica_timeout;
 }
 
+// -- notifications --------------------------------------------------------------
+
+caf::typed_response_promise<message<schema::Notifications>> client::on_subscribe(schema::Subscribe::Reader wanted) {
+  auto promise = make_response_promise<message<schema::Notifications>>();
+  if (subscriptions_.size() >= max_subscriptions) {
+    promise.deliver(client_error(client_fault::not_performed, "the client has too many subscriptions"));
+    return promise;
+  }
+  builder<schema::Subscribe> numbered;
+  numbered->setNumber(++last_request_);
+  numbered->setAfter(wanted.getAfter());
+  numbered->setContinues(wanted.getContinues());
+  send_subscription(subscriptions_.emplace(last_request_, pending_subscription{promise, numbered.finish()}).first->second);
+  return promise;
+}
+
+void client::send_subscription(pending_subscription& pending) {
+  pending.sent_at = clock().now();
+  if (replicas_.current())
+    send(replicas_.current(), pending.request);
+}
+
+void client::on_notifications(const message<schema::Notifications>& reply) {
+  auto pending = subscriptions_.extract(reply->getNumber());
+  if (!pending)
+    return events_.ignored("notifications", "their request was already answered", {{"request", reply->getNumber()}});
+  if (session_.idle())
+    replica_timeout_ = options_.session.replica_timeout;
+  pending.mapped().to.deliver(reply);
+}
+
 // -- replicas -------------------------------------------------------------------
 
 void client::on_peer(const peer& change) {
@@ -209,6 +264,8 @@ void client::switch_replica(bool prefers_local, const char* reason) {
   events_.changed("using a replica", reason, {{"replica", node_ref{replicas_.node()}}});
   request_answered_ = query_answered_ = clock().now();
   session_.begin();
+  for (auto& [number, pending] : subscriptions_)
+    send_subscription(pending);
   flush();
 }
 
@@ -217,6 +274,8 @@ bool client::check_timeout() {
   auto now = clock().now();
   auto expired = (session_.waiting() > 0 && now - request_answered_ >= replica_timeout_)
                  || (session_.has_pending_reads() && now - query_answered_ >= replica_timeout_);
+  for (auto& [number, pending] : subscriptions_)
+    expired |= now - pending.sent_at >= subscription_heartbeat + replica_timeout_;
   if (expired)
     replica_timeout_ = std::min(2 * replica_timeout_, std::max(max_replica_timeout, options_.session.replica_timeout));
   return expired;
@@ -240,6 +299,10 @@ message<schema::RoleStatus> client::status() const {
 }
 
 // -- requests and errors ----------------------------------------------------------
+
+client::options client_options_of(const role_context& context) {
+  return {context.self.node, {.lifetime = context.self.config->options_of("replica").duration("session-lifetime")}};
+}
 
 message<schema::Operations> packed(const operation_writer& operations) {
   builder<schema::Operations> built{operations.size_bytes()};

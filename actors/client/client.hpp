@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/client_session.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/replica_selector.hpp"
@@ -31,16 +32,21 @@ enum class client_fault : uint8_t {
 ///     request(mine, caf::infinite, perform_atom_v, command({"INCR", "visits"}))
 ///       .then([](const message<schema::Replies>& replies) { use(replies->getReplies()[0]); });
 ///
+/// `subscribe` returns the notifications that follow a position, or an empty reply after about a second (messages/client.capnp).
+/// `typed_client` in library/ is an easier way to use all three.
+///
 /// Replicas keep a bounded amount of results for retries (replica/sessions.hpp). If a retry needs a result that was not kept, the
 /// reply is "ERR the command was performed, its result is no longer kept". With the default `max_in_flight`, that can happen to
 /// results of more than about 7.5 KiB.
 ///
-/// Bounds: `session.outstanding_limit_bytes` of operations, and as many bytes of queries. Further requests fail with
-/// `not_performed`.
+/// Bounds: `session.outstanding_limit_bytes` of operations, and as many bytes of queries, and `max_subscriptions`. Further
+/// requests fail with `not_performed`.
 ///
 /// The client exits when a linked actor exits, even normally.
-class client : public observed<session_actor::base>, private recipient {
+class client : public observed<session_actor::base>, protected recipient {
 public:
+  static constexpr size_t max_subscriptions = 256;
+
   struct session_options {
     /// How long to wait for a replica before trying the next one. Doubles after each timeout, up to 5 s.
     std::chrono::milliseconds replica_timeout{1000};
@@ -62,6 +68,20 @@ public:
   // For checks of bounds.
   const client_session& session() const { return session_; }
 
+protected:
+  // For a derived class, which submits its own operations and overrides the functions of `recipient` to get their outcomes.
+
+  /// Queues one command for the next `flush`. Returns the connection number of its ticket, or `nullopt` at a limit.
+  std::optional<uint64_t> submit(std::span<const std::string> words, bool is_query);
+  void flush() { replicas_.flush(*this, session_); }
+  /// Handles `wake_atom`.
+  virtual void on_wake() {}
+
+  // recipient
+  void deliver(ticket origin, schema::Reply::Reader reply) override;
+  void fail(ticket origin, session_failure failure, std::string_view why) override;
+  static caf::error error_of(session_failure failure, std::string_view why);
+
 private:
   using reply_promise = caf::typed_response_promise<message<schema::Replies>>;
   using operations = message<schema::Operations>;
@@ -72,10 +92,13 @@ private:
     std::unique_ptr<builder<schema::Replies>> replies{}; // received so far
   };
 
-  // recipient
-  void deliver(ticket origin, schema::Reply::Reader reply) override;
-  void fail(ticket origin, session_failure failure, std::string_view why) override;
+  struct pending_subscription {
+    caf::typed_response_promise<message<schema::Notifications>> to;
+    message<schema::Subscribe> request;
+    caf::actor_clock::time_point sent_at{};
+  };
 
+  void start_timeout(bool is_query, caf::actor_clock::time_point now);
   reply_promise on_request(const operations& requested, bool is_query);
   std::optional<std::string> check_operations(const operations& requested, size_t outstanding_bytes) const;
   void refuse(reply_promise& promise, client_fault fault, const std::string& reason);
@@ -83,11 +106,13 @@ private:
   void on_opened(const message<schema::Opened>& opened);
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
+  caf::typed_response_promise<message<schema::Notifications>> on_subscribe(schema::Subscribe::Reader wanted);
+  void send_subscription(pending_subscription& pending);
+  void on_notifications(const message<schema::Notifications>& reply);
   void note_reply(caf::actor_clock::time_point& last);
   void on_tick();
   void switch_replica(bool prefers_local, const char* reason);
   bool check_timeout();
-  void flush() { replicas_.flush(*this, session_); }
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
@@ -96,6 +121,7 @@ private:
   client_session session_;
   replica_selector replicas_;
   std::map<uint64_t, pending_request> pending_;
+  std::map<uint64_t, pending_subscription> subscriptions_;
   uint64_t last_request_ = 0;
   // The time of the last reply, or the start of the wait. Kept twice, because a replica may answer only requests or only
   // queries.
@@ -103,6 +129,9 @@ private:
   caf::actor_clock::time_point query_answered_{};
   std::chrono::milliseconds replica_timeout_;
 };
+
+/// Returns the options for a client of this role's node.
+client::options client_options_of(const role_context& context);
 
 /// Build the argument of `perform` or `query`, from several operations or from one command.
 message<schema::Operations> packed(const operation_writer& operations);

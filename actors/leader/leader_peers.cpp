@@ -32,10 +32,11 @@ void leader::on_tick() {
   auto late = last_tick_ == time_point{} ? time_point::duration{0} : now - last_tick_ - tick_interval;
   if (late > tick_interval)
     failure_detector_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
+  auto* blocker = loop_activity::current ? loop_activity::current->blocker.exchange(nullptr) : nullptr;
   if (late > options_.leading.min_timeout)
     environment_->log().warn(
-      "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands",
-      late / std::chrono::milliseconds{1});
+      "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands{}{}",
+      late / std::chrono::milliseconds{1}, blocker ? "; running_role=" : "", blocker ? blocker : "");
   last_tick_ = now;
   if (leads() || failure_detector_.watched_is_alive(now))
     failure_detector_.on_quiet_time(tick_interval);

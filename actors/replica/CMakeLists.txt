@@ -2,6 +2,7 @@ synod_sources(synod
   catch_up.cpp
   decisions.cpp
   execution.cpp
+  execution_reserved.cpp
   held_reads.cpp
   learner.cpp
   log_clock.cpp
@@ -10,6 +11,7 @@ synod_sources(synod
   replica.cpp
   replica_catch_up.cpp
   replica_comparison.cpp
+  replica_notifications.cpp
   replica_peers.cpp
   replica_reads.cpp
   replica_requests.cpp
@@ -20,4 +22,6 @@ synod_sources(synod
   sessions.cpp
   state_comparison.cpp
 )
+add_subdirectory(notifications)
+add_subdirectory(singletons)
 add_subdirectory(snapshots)

@@ -52,12 +52,15 @@ replicated_state execution::install(replicated_state later) {
 }
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
-  auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version] = state_;
+  auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version, notifications, singletons] = state_;
   check_invariant(decided->getSlot() == slot_out, "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
                   slot_out);
   auto batch = decided->getValue();
   adopt_version(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
+  notifications.begin_batch(slot_out);
+  notifications.keep(machine->kept_notification_bytes());
+  machine->emit_to(version.rules >= rules_with_notifications ? &notifications : nullptr);
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
   fails_ = batch.getFailed();
@@ -77,6 +80,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
     }
     ++id;
   }
+  machine->emit_to(nullptr);
   ++slot_out; // R4
   return outcomes;
 }
@@ -246,13 +250,20 @@ void execution::apply_transaction(const operation& requested, reply result) {
 }
 
 void execution::apply_command(arguments command, reply result) {
+  if (reserved::includes(command) && state_.has_reserved_commands())
+    apply_reserved(command, result);
+  else
+    apply_to_machine(command, result);
+}
+
+void execution::apply_to_machine(arguments command, reply result) {
   if (fails_) {
     ++state_.commands_failed;
     return result.error(command_failed_error);
   }
   if (auto error = check(command))
     return result.error(*error);
-  if (!succeeds(command, result, [&] { state_.machine->apply(command, result); }))
+  if (!succeeds(command, result, [&] { state_.machine->apply(aligned_arguments{command, aligns_}, result); }))
     ++state_.commands_failed;
 }
 
@@ -305,15 +316,21 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
 
 void execution::answer_operation(const operation& requested, reply result) const {
   if (requested.what() == operation::kind::command) {
-    if (auto error = check(requested.texts()))
-      result.error(*error);
+    if (reserved::includes(requested.texts()) && state_.has_reserved_commands())
+      answer_reserved(requested.texts(), result);
     else
-      succeeds(requested.texts(), result, [&] { state_.machine->query(requested.texts(), result); });
+      query_machine(requested.texts(), result);
   } else if (requested.what() == operation::kind::versions) {
     write_versions(requested.texts(), result);
   } else {
     result.error("ERR only single commands can be read");
   }
+}
+
+void execution::query_machine(arguments command, reply result) const {
+  if (auto error = check(command))
+    return result.error(*error);
+  succeeds(command, result, [&] { state_.machine->query(aligned_arguments{command, aligns_}, result); });
 }
 
 bool execution::is_performed(schema::Request::Reader request) const {

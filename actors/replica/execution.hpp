@@ -1,8 +1,10 @@
 // The replicated state, and the code that applies decided batches to it.
 #pragma once
 
+#include "synod/actors/replica/notifications/notification_log.hpp"
 #include "synod/actors/replica/reply_packer.hpp"
 #include "synod/actors/replica/sessions.hpp"
+#include "synod/actors/replica/singletons/singleton_table.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/batch.hpp"
@@ -30,7 +32,11 @@ struct replicated_state {
   uint64_t window = 1;         ///< WINDOW: a configuration that is decided in slot s applies from s + WINDOW on
   uint64_t commands_failed = 0;
   cluster_version version = {}; ///< the version in use: the highest of any performed batch
+  notification_log notifications = {};
+  singleton_table singletons = {};
 
+  /// Returns whether the version in use has notifications and singletons. A new cluster may be read before its first batch.
+  bool has_reserved_commands() const { return version.rules >= rules_with_notifications || !version.is_set(); }
   /// Returns the newest version that this release can perform.
   cluster_version newest_version() const { return {rules_versions.newest, machine->supported_versions().newest}; }
   /// Returns why this release cannot perform batches under `wanted`, and what to do, or `nullopt` if it can.
@@ -105,6 +111,10 @@ public:
   uint64_t commands_skipped() const { return skipped_; }
   uint64_t reads() const { return reads_; }
 
+protected:
+  /// Returns whether the token of a `synod.fenced` is current.
+  virtual bool passes_fence(arguments command) const;
+
 private:
   void adopt_version(schema::Batch::Reader batch);
   std::optional<std::string> check(arguments command) const;
@@ -117,13 +127,18 @@ private:
   void apply_operation(uint64_t session, const operation& requested, reply result);
   void apply_transaction(const operation& requested, reply result);
   void apply_command(arguments command, reply result);
+  void apply_reserved(arguments command, reply result);
+  void apply_to_machine(arguments command, reply result);
   template <class Perform>
   bool succeeds(arguments command, reply result, Perform perform) const;
   void write_versions(arguments keys, reply result) const;
   void answer_operation(const operation& requested, reply result) const;
+  void answer_reserved(arguments command, reply result) const;
+  void query_machine(arguments command, reply result) const;
 
   replicated_state state_;
-  command_table<> commands_;                                   // of the state machine
+  command_table<> commands_; // of the state machine
+  bool aligns_ = state_.machine->needs_aligned_arguments();
   bool fails_ = false;                                         // the batch is marked as failed
   std::array<operation, state_machine::max_prefetched> ahead_; // operations that were read ahead
   std::vector<arguments> prefetched_;

@@ -53,6 +53,7 @@ replica::behavior_type replica::make_behavior() {
       on_forward(request);
     },
     [this](const message<schema::Query>& query) { on_query(query); },
+    [this](const message<schema::Subscribe>& request) { on_subscribe(request); },
     [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
       note_ack_offset(ack_offset);
       on_decision(pvalue);
@@ -87,6 +88,7 @@ void replica::on_exit() {
   reads_.clear();
   clients_.clear();
   followers_.clear();
+  subscribers_.clear();
   serving_.clear();
   acks_.take();
   node_ = nullptr;
@@ -273,6 +275,7 @@ void replica::after_performing() {
   log_clock_.on_log_time(execution_->state().log_time, clock().now());
   send_requests();
   serve_reads();
+  serve_subscribers();
   schedule_expiry();
   take_snapshot();
   if (catch_up_.is_leader_range_done(slot_out())) {

@@ -9,6 +9,7 @@
 #include "synod/actors/replica/followers.hpp"
 #include "synod/actors/replica/full_disks.hpp"
 #include "synod/actors/replica/log_clock.hpp"
+#include "synod/actors/replica/notifications/subscribers.hpp"
 #include "synod/actors/replica/performed_history.hpp"
 #include "synod/actors/replica/proposer.hpp"
 #include "synod/actors/replica/read_rounds.hpp"
@@ -58,6 +59,7 @@ namespace synod {
 ///     clients       clients            flow control for replies
 ///                   reply_packer       splits replies into messages
 ///                   followers          subscribers to decisions
+///                   subscribers        subscribers to notifications (notifications/)
 ///                   full_disks         refuses writes while the acceptors lack disk space
 ///     diagnostics   performed_history  when recent slots were received and performed
 ///
@@ -66,6 +68,7 @@ namespace synod {
 ///     replica.cpp            start here: figure 1, then proposals, decisions, log time, reconfiguration, the active leader
 ///     replica_requests.cpp   repeated, refused and forwarded requests; Raise
 ///     replica_reads.cpp      Query, AskHighest, Highest, Leased
+///     replica_notifications.cpp  Subscribe
 ///     replica_catch_up.cpp   Learn, Learned, DecideAgain
 ///     replica_snapshots.cpp  taking, serving, fetching and installing snapshots; Durable
 ///     replica_comparison.cpp Compare, StateDigest
@@ -180,6 +183,7 @@ private:
   void schedule_expiry();
   void announce_configuration();
   void on_leading(const message<schema::Leading>& leading);
+  bool has_leader() const { return active_ && heartbeat_at_ && clock().now() - *heartbeat_at_ < options_.leader_silence_limit; }
   void report_full_disks();
   void on_ballot(ballot active, slot_number free_slot);
 
@@ -228,6 +232,12 @@ private:
   void answer(read_rounds::read query);
   void serve_held(const caf::strong_actor_ptr& client);
   void hold(read_rounds::read query);
+
+  // -- notifications
+
+  void on_subscribe(const message<schema::Subscribe>& request);
+  void serve_subscribers();
+  subscribers::source notification_source() const;
 
   // -- catching up
 
@@ -317,6 +327,7 @@ private:
   read_rounds reads_;
   catch_up catch_up_;
   followers followers_;
+  subscribers subscribers_;
   synod::snapshots snapshots_;
   snapshot_copy copy_;
   snapshot_serving serving_;

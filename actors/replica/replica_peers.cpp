@@ -94,6 +94,7 @@ void replica::on_tick() {
   serve_reads();
   for (auto& query : reads_.holding())
     serve_held(query);
+  serve_subscribers();
   requests_.send_again(proposes(), next_cids_known(), now);
   if (proposes())
     send_proposals(proposer_.due(now));
@@ -151,7 +152,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setIsBehind(is_behind());
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
-  performed->setHasLeader(active_ && heartbeat_at_ && now - *heartbeat_at_ < options_.leader_silence_limit);
+  performed->setHasLeader(has_leader());
   performed->setLeader(active_ ? active_->leader : 0);
   performed->setQuarantined(is_quarantined());
   performed->setDisksAreFull(full_.refuses_writes(now));

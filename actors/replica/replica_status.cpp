@@ -84,6 +84,10 @@ void replica::describe_clients(status_entries& to) const {
   to.flag("refuses writes", full_.refuses_writes(clock().now()), "Whether too many acceptors have full disks")
     .gauge("sessions", execution_->sessions().size(), "Open sessions in the whole cluster")
     .gauge("sessions limit", session_table::limit, "Limit for open sessions")
+    .gauge("subscribers", subscribers_.size(), "Subscribers that wait at this replica for the next notification")
+    .gauge("subscribers limit", subscribers::max_waiting, "Limit for waiting subscribers")
+    .gauge("kept notification bytes", in_bytes(execution_->state().notifications.kept_bytes()),
+           "Notifications in the replicated state")
     .gauge("requests waiting", requests_.queued(), "Requests that wait to be proposed or forwarded")
     .gauge("outstanding bytes", in_bytes(requests_.client_bytes()), "Requests of this replica's clients that are not performed")
     .gauge("waiting read bytes", in_bytes(reads_.bytes()), "Reads without an answer")

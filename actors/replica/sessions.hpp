@@ -99,6 +99,8 @@ public:
 
   /// Inserts a session from a snapshot. Returns false if its id or number is in use, or if the table is full.
   bool restore(uint64_t id, session state);
+  /// Removes all sessions. Requires that the table has no view.
+  void clear() { *this = session_table{lifetime_ms_, all_results_limit_}; }
   void restore_clock(int64_t expired_at) { expired_at_ = expired_at; }
 
 private:

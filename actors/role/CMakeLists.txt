@@ -11,6 +11,7 @@ synod_sources(synod
   options.cpp
   progress.cpp
   state_machine.cpp
+  step_observer.cpp
   user_table.cpp
 )
 synod_headers(synod
@@ -26,6 +27,7 @@ synod_headers(synod
   events.hpp
   flow_control.hpp
   log_throttle.hpp
+  loop_activity.hpp
   operation_buffer.hpp
   options.hpp
   peers.hpp

@@ -1,5 +1,7 @@
 #include "synod/actors/role/check_invariant.hpp"
 
+#include "synod/actors/role/loop_activity.hpp"
+
 #include <cstdio>
 #include <tuple>
 #include <utility>
@@ -9,6 +11,9 @@
 namespace synod {
 
 namespace {
+
+/// Ends the role's handler. Not a `std::exception`, so that it never counts as a failed command.
+struct violated_invariant {};
 
 violation_handler& current_handler() {
   static violation_handler current;
@@ -24,6 +29,10 @@ violation_handler set_violation_handler(violation_handler handler) {
 void fail_invariant(std::string_view invariant, const std::string& details) {
   if (auto& handler = current_handler())
     handler(invariant, details);
+  if (auto* activity = loop_activity::current; loop_activity::running_role() && activity->fail) {
+    activity->fail(fmt::format("invariant {} is violated: {}", invariant, details));
+    throw violated_invariant{};
+  }
   auto text = fmt::format("invariant {} is violated: {}; stopping the process\n", invariant, details);
   std::ignore = ::write(STDERR_FILENO, text.data(), text.size()); // A failed write cannot be reported anywhere.
   ::_exit(1);

@@ -17,7 +17,7 @@ using violation_handler = std::function<void(std::string_view invariant, const s
 violation_handler set_violation_handler(violation_handler handler);
 
 /// Reports a violated invariant, which means a bug on this node or another one. Calls the violation handler, prints the violation
-/// to stderr, and exits with status 1.
+/// to stderr, and exits with status 1. In a node with its own handler for fatal errors, stops the node and throws instead.
 [[noreturn]] void fail_invariant(std::string_view invariant, const std::string& details);
 
 /// Calls `fail_invariant` if `holds` is false, because continuing could corrupt the replicated state. messages/protocol.md lists

@@ -1,5 +1,9 @@
 #include "synod/actors/role/command_table.hpp"
 
+#include "synod/messages/reserved_commands.hpp"
+
+#include <set>
+
 namespace synod {
 
 std::string lower_case(std::string_view text) {
@@ -21,6 +25,29 @@ std::string unknown_command_error(std::string_view name) {
 
 std::string wrong_arity_error(std::string_view name) {
   return "ERR wrong number of arguments for '" + lower_case(name) + "' command";
+}
+
+std::optional<std::string> check_commands(std::span<const command_spec> commands) {
+  std::set<std::string_view> names;
+  auto problem_of = [&](std::string_view name, const command_spec& command) -> const char* {
+    if (name.empty() || name.size() > command_table<>::max_name_bytes)
+      return "must have a name of 1 to 64 bytes";
+    if (name != lower_case(name))
+      return "must have a name in lower case; clients may still use any case";
+    if (name.starts_with(reserved::prefix))
+      return "must not start with 'synod.', which is reserved";
+    if (!names.insert(name).second)
+      return "is listed twice";
+    if (command.arity == 0)
+      return "has arity 0, but the arity includes the name";
+    return command.since == 0 ? "has since = 0, but versions start at 1" : nullptr;
+  };
+  for (auto& command : commands) {
+    std::string name = command.name ? command.name : "";
+    if (auto* problem = problem_of(command.name ? command.name : "", command))
+      return "the state machine's command '" + name + "' " + problem;
+  }
+  return std::nullopt;
 }
 
 } // namespace synod

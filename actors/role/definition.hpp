@@ -16,6 +16,8 @@
 
 namespace synod {
 
+class tenure;
+
 /// Identifies the cluster, node and incarnation in which a role runs.
 struct identity {
   std::shared_ptr<const cluster> config; ///< the whole cluster file
@@ -31,7 +33,9 @@ struct role_context {
   environment_ptr environment;
   /// True if the role stored data in this data directory in an earlier incarnation. `spawn` must fail if that data is missing.
   bool has_stored = false;
-  remote_actors actors{}; ///< looks up and spawns actors on any node
+  remote_actors actors{};                        ///< looks up and spawns actors on any node
+  std::string role = "role";                     ///< the role's name
+  std::shared_ptr<const synod::tenure> tenure{}; ///< set if the role runs as a singleton (library/singleton.hpp)
 };
 
 /// A result of verifying a data directory.
@@ -86,6 +90,9 @@ struct role_definition {
   bool explains = false;
   /// Optional. Writes the role's initial state for a restored cluster. May block. Without it, the role starts empty.
   std::function<caf::error(const restore_context&)> restore = {};
+  /// True if the role needs the other roles to finish its work. Before a clean stop, it then gets an exit message with the reason
+  /// `normal`, and must quit with `user_shutdown` within a few seconds.
+  bool drains = false;
 };
 
 /// Describes a state machine that a cluster file can select by `name`. Register the definition with `registry::add`.

@@ -69,6 +69,13 @@ public:
   /// Takes some system calls, so it is for status reports only.
   virtual process_usage usage() const { return {}; }
 
+  /// Replaces a message from another node of this process by the copy that a link between hosts would deliver. Returns its size
+  /// in bytes, or the error that such a link would report.
+  virtual caf::expected<size_t> copy_like_link(caf::message& content) {
+    (void) content;
+    return size_t{0};
+  }
+
   /// Creates an empty state machine of the type that the cluster file selects.
   virtual std::unique_ptr<state_machine> make_state_machine() = 0;
 
@@ -78,8 +85,8 @@ public:
   /// Receives an event from an `event_reporter`. By default, writes it to the debug log.
   virtual void report(const event& reported);
 
-  /// Logs `why` and exits the process without further sends or writes. Thread-safe. In the simulator this function returns, but
-  /// the role's later actions have no effect.
+  /// Logs `why` and stops the node, by default with its process. Thread-safe. In the simulator, and in a program with its own
+  /// handler for fatal errors, this function returns. The caller must then return too, and gets no further message.
   virtual void fatal(const std::string& why) = 0;
 };
 

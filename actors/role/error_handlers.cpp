@@ -2,7 +2,7 @@
 
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/hosted_flag.hpp"
-#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/internal/lost_messages.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -18,9 +18,17 @@ namespace {
 template <class Fatal>
 void stop_on_exception(caf::scheduled_actor& self, Fatal fatal) {
   self.set_exception_handler([fatal = std::move(fatal)](caf::scheduled_actor* by, std::exception_ptr& thrown) -> caf::error {
-    fatal(std::string{by->name()} + ": " + text_of(thrown));
+    fatal(std::string{is_hosted(*by) ? "role " : ""} + by->name() + ": " + text_of(thrown));
     return caf::sec::runtime_error;
   });
+}
+
+/// Returns a copy that is never freed, because another thread may read an actor's name after its end.
+const char* lasting_name(const std::string& name) {
+  static std::mutex mutex;
+  static auto* const all = new std::set<std::string>;
+  std::lock_guard guard{mutex};
+  return all->insert(name).first->c_str();
 }
 
 } // namespace
@@ -45,23 +53,55 @@ void install_error_handlers(caf::scheduled_actor& self, std::function<void(const
   stop_on_exception(self, std::move(fatal));
 }
 
-actor_host::actor_host(caf::scheduled_actor& self, environment_ptr environment) : host_environment_{std::move(environment)} {
+actor_host::actor_host(caf::scheduled_actor& self, environment_ptr environment, const std::string& name)
+  : host_environment_{std::move(environment)}, host_name_{lasting_name(name)} {
   self.setf(hosted_flag);
   self.set_exception_handler(
     [](caf::scheduled_actor*, std::exception_ptr& thrown) { return caf::make_error(caf::sec::runtime_error, text_of(thrown)); });
 }
 
-void actor_host::check_types(caf::mailbox_element& incoming) const {
-  auto* sender = incoming.sender ? dynamic_cast<actor_host*>(incoming.sender->get()) : nullptr;
+void actor_host::install_role_handlers(caf::scheduled_actor& self) {
+  install_error_handlers(self, host_environment_);
+  self.set_down_handler([this](caf::down_msg& down) {
+    host_environment_->log().warn("role {} has no down handler for an actor that has stopped: {}", host_name_,
+                                  text_of(down.reason));
+  });
+  // CAF would stop the role, and with it the node.
+  self.set_exit_handler([](caf::scheduled_actor* by, caf::exit_msg& exit_message) {
+    if (exit_message.source == by->address())
+      by->quit(exit_message.reason);
+    else if (exit_message.reason)
+      by->enqueue(nullptr, caf::make_message_id(), caf::make_message(caf::down_msg{exit_message.source, exit_message.reason}),
+                  by->context());
+  });
+}
+
+bool actor_host::is_stop(const caf::scheduled_actor& self, caf::mailbox_element& element) {
+  if (!element.content().match_elements<caf::exit_msg>())
+    return false;
+  auto& exit_message = element.content().get_as<caf::exit_msg>(0);
+  return exit_message.source == self.address() && exit_message.reason == caf::exit_reason::user_shutdown;
+}
+
+caf::mailbox_element_ptr actor_host::carry(caf::scheduled_actor& self, caf::mailbox_element_ptr incoming) {
+  auto* sender = incoming->sender ? dynamic_cast<actor_host*>(incoming->sender->get()) : nullptr;
   if (!sender || sender->host_environment_ == host_environment_)
-    return;
-  auto problem = check_sendable(host_environment_->system(), incoming.copy_content_to_message());
-  if (!problem)
-    return;
-  static std::mutex mutex;
-  static std::set<std::string> reported;
-  if (std::lock_guard guard{mutex}; reported.insert(text_of(problem)).second)
-    host_environment_->log().error("a message would be lost between hosts: {}", text_of(problem));
+    return incoming;
+  auto content = incoming->move_content_to_message();
+  auto is_signal =
+    content.match_elements<caf::down_msg>() || content.match_elements<caf::exit_msg>() || content.match_elements<caf::error>();
+  auto bytes = is_signal                                 ? size_t{0}
+               : host_carried_bytes_ >= max_unsent_bytes ? caf::expected<size_t>{link_full_error()}
+                                                         : host_environment_->copy_like_link(content);
+  if (bytes) {
+    host_carried_bytes_ += *bytes;
+  } else if (incoming->mid.is_response()) {
+    content = caf::make_message(bytes.error());
+  } else {
+    report_loss(incoming->sender, self, incoming->mid, bytes.error());
+    return nullptr;
+  }
+  return caf::make_mailbox_element(std::move(incoming->sender), incoming->mid, std::move(incoming->stages), std::move(content));
 }
 
 } // namespace synod

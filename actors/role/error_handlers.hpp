@@ -6,6 +6,7 @@
 
 #include <caf/all.hpp>
 
+#include <atomic>
 #include <functional>
 #include <string>
 #include <utility>
@@ -29,28 +30,41 @@ class actor_host {
 protected:
   /// An exception from a handler of `self` stops that actor, and its monitors receive the text. For roles,
   /// `install_error_handlers` replaces this.
-  actor_host(caf::scheduled_actor& self, environment_ptr environment);
+  actor_host(caf::scheduled_actor& self, environment_ptr environment, const std::string& name);
   ~actor_host() = default;
 
-  /// Logs an error, once for each type, if the message comes from another node of this process and could not travel between
-  /// hosts.
-  void check_types(caf::mailbox_element& incoming) const;
+  /// Treats a message from another node of this process as a link between hosts would. Returns null if the message is lost.
+  caf::mailbox_element_ptr carry(caf::scheduled_actor& self, caf::mailbox_element_ptr incoming);
+  /// Calls `install_error_handlers`, but passes the failure of a linked actor to the role's down handler.
+  void install_role_handlers(caf::scheduled_actor& self);
+  /// Returns whether the node stops the role with this message.
+  static bool is_stop(const caf::scheduled_actor& self, caf::mailbox_element& element);
 
   environment_ptr host_environment_;
+  const char* host_name_;                      // never freed
+  std::atomic<size_t> host_carried_bytes_ = 0; // since the actor last ran
 };
 
-/// A user's actor on a node. In synod-dev it reports unregistered message types, which would be lost between real hosts.
+/// A user's actor on a node. Between the nodes of one process, its messages meet the same checks and limits as between hosts.
 template <class Actor>
 class hosted_actor : public observed<Actor>, public actor_host {
 public:
+  /// `name` appears in the log.
   template <class... Ts>
-  hosted_actor(caf::actor_config& config, environment_ptr environment, Ts&&... args)
-    : observed<Actor>{config, std::forward<Ts>(args)...}, actor_host{*this, std::move(environment)} {}
+  hosted_actor(caf::actor_config& config, environment_ptr environment, const std::string& name, Ts&&... args)
+    : observed<Actor>{config, std::forward<Ts>(args)...}, actor_host{*this, std::move(environment), name} {}
+
+  const char* name() const override { return host_name_; }
 
   using observed<Actor>::enqueue;
   void enqueue(caf::mailbox_element_ptr incoming, caf::execution_unit* unit) override {
-    actor_host::check_types(*incoming);
-    observed<Actor>::enqueue(std::move(incoming), unit);
+    if (auto arrived = actor_host::carry(*this, std::move(incoming)))
+      observed<Actor>::enqueue(std::move(arrived), unit);
+  }
+
+  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override {
+    host_carried_bytes_ = 0;
+    return observed<Actor>::resume(unit, max_messages);
   }
 };
 
@@ -61,8 +75,16 @@ public:
   using hosted_actor<Role>::hosted_actor;
 
   typename Role::behavior_type make_behavior() override {
-    install_error_handlers(*this, this->host_environment_); // First, so that the role can replace these handlers.
+    actor_host::install_role_handlers(*this); // First, so that the role can replace these handlers.
     return Role::make_behavior();
+  }
+
+  caf::invoke_message_result consume(caf::mailbox_element& element) override {
+    auto stops = actor_host::is_stop(*this, element);
+    auto result = hosted_actor<Role>::consume(element);
+    if (stops) // The role's own exit handler may have ignored the message.
+      caf::scheduled_actor::quit(caf::exit_reason::user_shutdown);
+    return result;
   }
 };
 
@@ -70,7 +92,8 @@ public:
 /// `caf::actor_config&` and `args`.
 template <class Role, class... Ts>
 caf::expected<caf::actor> spawn_role(const role_context& context, Ts&&... args) {
-  auto spawned = context.environment->system().spawn<robust_role<Role>>(context.environment, std::forward<Ts>(args)...);
+  auto spawned =
+    context.environment->system().spawn<robust_role<Role>>(context.environment, context.role, std::forward<Ts>(args)...);
   return caf::actor_cast<caf::actor>(spawned);
 }
 

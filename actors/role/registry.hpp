@@ -19,9 +19,13 @@ public:
   /// Spawns an actor. Returns null if the arguments have the wrong types.
   using actor_factory = std::function<caf::strong_actor_ptr(const environment_ptr&, caf::message arguments)>;
 
-  /// Registers a definition, replacing an earlier one of the same name.
+  /// Registers a definition, replacing an earlier one of the same name, even a built-in one.
   void add(role_definition role) { roles_[role.name] = std::move(role); }
   void add(state_machine_definition machine) { machines_[machine.name] = std::move(machine); }
+
+  /// Selects the state machine of cluster files that name none. The default is "key-value".
+  void set_default_machine(std::string name) { default_machine_ = std::move(name); }
+  const std::string& default_machine() const { return default_machine_; }
 
   /// Lets the types of a `CAF_BEGIN_TYPE_ID_BLOCK` travel between hosts. The block's ids must start at
   /// `caf::id_block::synod::end` or later. Each type needs an `inspect` function, and must be registered on every node that sends
@@ -35,10 +39,10 @@ public:
   /// `caf::actor_config&`, optionally an `environment_ptr`, and then `Arguments`.
   template <class Actor, class... Arguments>
   void add_actor_type(const std::string& name) {
-    actor_types_[name] = [](const environment_ptr& environment, caf::message arguments) {
+    actor_types_[name] = [name](const environment_ptr& environment, caf::message arguments) {
       if (!arguments.match_elements<std::decay_t<Arguments>...>())
         return caf::strong_actor_ptr{};
-      return spawn_from<Actor, std::decay_t<Arguments>...>(environment, arguments, std::index_sequence_for<Arguments...>{});
+      return spawn_from<Actor, std::decay_t<Arguments>...>(environment, name, arguments, std::index_sequence_for<Arguments...>{});
     };
   }
 
@@ -66,10 +70,11 @@ public:
 
 private:
   template <class Actor, class... Ts, size_t... Is>
-  static caf::strong_actor_ptr spawn_from(const environment_ptr& environment, const caf::message& spawn_arguments,
-                                          std::index_sequence<Is...>) {
+  static caf::strong_actor_ptr spawn_from(const environment_ptr& environment, const std::string& name,
+                                          const caf::message& spawn_arguments, std::index_sequence<Is...>) {
     auto spawn = [&](auto&... first) {
-      auto actor = environment->system().spawn<hosted_actor<Actor>>(environment, first..., spawn_arguments.get_as<Ts>(Is)...);
+      auto actor =
+        environment->system().spawn<hosted_actor<Actor>>(environment, name, first..., spawn_arguments.get_as<Ts>(Is)...);
       return caf::actor_cast<caf::strong_actor_ptr>(actor);
     };
     if constexpr (std::is_constructible_v<Actor, caf::actor_config&, environment_ptr, Ts...>)
@@ -88,6 +93,7 @@ private:
   std::map<std::string, state_machine_definition> machines_;
   std::map<std::string, actor_factory> actor_types_;
   std::vector<void (*)(caf::actor_system_config&)> message_types_;
+  std::string default_machine_ = cluster{}.state_machine;
   bool accepts_unknown_ = false;
 };
 

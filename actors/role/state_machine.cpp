@@ -2,7 +2,10 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
+#include <cstring>
 #include <deque>
+#include <stdexcept>
 #include <utility>
 
 namespace synod {
@@ -14,14 +17,12 @@ class buffered_snapshot : public snapshot_source {
 public:
   explicit buffered_snapshot(const state_machine& machine) {
     XXH3_64bits_reset(hash_.get());
-    machine.snapshot([this](std::string_view chunk) {
-      if (!chunk.empty()) // An empty chunk would signal the end.
-        chunks_.emplace_back(chunk);
-    });
+    machine.snapshot([this](std::string_view chunk) { chunks_.emplace_back(chunk); });
   }
 
   std::string_view next() override {
-    if (chunks_.empty())
+    has_ended_ = chunks_.empty();
+    if (has_ended_)
       return {};
     current_ = std::move(chunks_.front());
     chunks_.pop_front();
@@ -29,11 +30,13 @@ public:
     return current_;
   }
 
+  bool is_empty_chunk() const override { return !has_ended_; }
   uint64_t digest() const override { return XXH3_64bits_digest(hash_.get()); }
 
 private:
   std::deque<std::string> chunks_;
   std::string current_;
+  bool has_ended_ = false;
   std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash_{XXH3_createState(), XXH3_freeState}; // ignores chunk boundaries
 };
 
@@ -52,6 +55,35 @@ version_range state_machine::supported_versions() const {
 
 std::unique_ptr<snapshot_source> state_machine::begin_snapshot() {
   return std::make_unique<buffered_snapshot>(*this);
+}
+
+position state_machine::emit(std::string_view content) {
+  if (content.size() > max_notification_bytes)
+    throw std::length_error{"a notification has " + std::to_string(content.size()) + " bytes; the limit is 1 MiB"};
+  return sink_ ? sink_->emit(content) : position{};
+}
+
+void aligned_arguments::align() {
+  constexpr auto word_bytes = sizeof(uint64_t);
+  auto needs_copy = [](std::string_view argument) {
+    return !argument.empty() && argument.size() % word_bytes == 0
+           && reinterpret_cast<uintptr_t>(argument.data()) % word_bytes != 0;
+  };
+  size_t bytes = 0;
+  for (auto argument : aligned_)
+    bytes += needs_copy(argument) ? argument.size() : 0;
+  if (bytes == 0)
+    return;
+  words_.resize(bytes / word_bytes);
+  views_.assign(aligned_.begin(), aligned_.end());
+  auto* free = reinterpret_cast<char*>(words_.data());
+  for (auto& argument : views_)
+    if (needs_copy(argument)) {
+      std::memcpy(free, argument.data(), argument.size());
+      argument = {free, argument.size()};
+      free += argument.size();
+    }
+  aligned_ = views_;
 }
 
 void reply::copy(schema::Reply::Reader other) {

@@ -4,6 +4,7 @@
 #include "synod/messages/client.capnp.h"
 #include "synod/messages/message.hpp"
 #include "synod/messages/operations.hpp"
+#include "synod/messages/position.hpp"
 #include "synod/messages/status.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -148,6 +149,8 @@ public:
   /// Returns the next chunk in the state machine's own format, or an empty view at the end. The view is valid until the next
   /// call. Aim for chunks of `snapshot_chunk_bytes`.
   virtual std::string_view next() = 0;
+  /// Returns whether the empty view that `next` has just returned is a chunk, not the end.
+  virtual bool is_empty_chunk() const { return false; }
   /// Returns the memory used to preserve data that has changed since the snapshot started. The replica abandons the snapshot if
   /// this grows too large.
   virtual size_t held_bytes() const { return 0; }
@@ -163,9 +166,19 @@ uint64_t hash_for_digest(std::string_view bytes, uint64_t seed = 0);
 /// The recommended size of a snapshot chunk. Commands wait while a chunk is produced.
 constexpr size_t snapshot_chunk_bytes = 256u << 10;
 
+/// Receives the notifications of a state machine, while a batch is performed.
+class notification_sink {
+public:
+  /// Copies `content`, and returns the notification's position.
+  virtual position emit(std::string_view content) = 0;
+
+protected:
+  ~notification_sink() = default;
+};
+
 /// The replicated application state. It must be deterministic: the outcome of `apply` may depend only on the state, the
 /// arguments, the log time and `version_in_use`. Clocks, addresses, hash table order and releases differ between hosts. One
-/// thread at a time uses the object.
+/// thread at a time uses the object. The whole state lives in memory: a node that starts restores a snapshot into a new object.
 ///
 /// Batches are atomic: queries and snapshots never see a partly performed batch.
 class state_machine {
@@ -205,6 +218,10 @@ public:
   /// therefore throw on all replicas or on none. `std::bad_alloc` and `std::system_error` stop the process.
   virtual void apply(arguments command, reply result) = 0;
 
+  /// Returns whether each argument whose size is a multiple of 8 must also start at such an address, as a Cap'n Proto message
+  /// must. The replica copies arguments to achieve that. Return false to save the copies.
+  virtual bool needs_aligned_arguments() const { return true; }
+
   /// Answers a command of kind `read` from the current state. Exceptions are handled as for `apply`.
   virtual void query(arguments command, reply result) const = 0;
 
@@ -219,6 +236,12 @@ public:
   /// Returns the next log time at which a batch is needed even without commands, such as an expiry, or `nullopt` if there is
   /// none.
   virtual std::optional<int64_t> next_deadline() const { return std::nullopt; }
+
+  /// Returns how many bytes of the latest notifications are part of the replicated state, so that subscribers can resume. Each
+  /// notification counts with 24 further bytes. The result may depend only on the state and on the state machine's options.
+  virtual size_t kept_notification_bytes() const { return 0; }
+  /// Sets the destination of `emit`, or null. A state machine that wraps another one must pass this call on.
+  virtual void emit_to(notification_sink* sink) { sink_ = sink; }
 
   /// Adds the state machine's own figures and problems to the status of its replica. They need not be equal on all replicas.
   /// Commands wait during the call.
@@ -244,13 +267,42 @@ public:
   /// they return the same number. Return a new number whenever equal states may get another digest than before.
   virtual uint32_t snapshot_format() const { return 1; }
 
-  /// Replaces the state with the output of `snapshot` or a `snapshot_source`. `read` returns the chunks in order, and an empty
-  /// string at the end. Returns an error message, or `nullopt` on success. May run in another thread, before the state machine is
+  /// Replaces the state with the output of `snapshot` or a `snapshot_source`. `read` returns the chunks in order, including empty
+  /// ones, and empty strings after the end. If this function takes an empty chunk for the end, it is called again without the
+  /// empty chunks. Returns an error message, or `nullopt` on success. May run in another thread, before the state machine is
   /// used.
   virtual std::optional<std::string> restore(const std::function<std::string()>& read) = 0;
 
+protected:
+  /// Sends a notification to the subscribers of every replica, and returns its position. Call it in `apply` or `begin_batch`. The
+  /// content must be deterministic. Throws `std::length_error` above `max_notification_bytes`. Does nothing in a cluster whose
+  /// rules are older than version 3.
+  position emit(std::string_view content);
+
 private:
   uint16_t version_in_use_ = 1;
+  notification_sink* sink_ = nullptr;
+};
+
+/// The arguments of a command, aligned as `state_machine::needs_aligned_arguments` describes.
+class aligned_arguments {
+public:
+  /// `command` must outlive this object.
+  aligned_arguments(arguments command, bool is_needed) : aligned_{command} {
+    if (is_needed)
+      align();
+  }
+  aligned_arguments(const aligned_arguments&) = delete;
+  aligned_arguments& operator=(const aligned_arguments&) = delete;
+
+  operator arguments() const { return aligned_; }
+
+private:
+  void align();
+
+  arguments aligned_;
+  std::vector<std::string_view> views_;
+  std::vector<uint64_t> words_;
 };
 
 } // namespace synod

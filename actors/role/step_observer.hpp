@@ -1,6 +1,8 @@
 // Lets one object per thread follow every step of the roles.
 #pragma once
 
+#include "synod/actors/role/loop_activity.hpp"
+
 #include <caf/mailbox_element.hpp>
 #include <caf/scheduled_actor.hpp>
 
@@ -28,8 +30,13 @@ protected:
   ~step_observer() = default;
 };
 
-/// Reports the steps of an actor to `step_observer::current`. `Base` is an event-based actor, such as `acceptor_actor::base`.
-/// Users' roles get this class from `spawn_role`, so they must not have a member named `initialize`.
+/// Fails the request if a role has sent it through a `caf::scoped_actor`, whose wait would never end. Returns whether it did.
+/// `response` is the id that the requester waits for.
+bool refuse_wait(caf::abstract_actor& requester, caf::message_id response);
+
+/// Reports the steps of an actor to `step_observer::current`, and its name to `loop_activity`. `Base` is an event-based actor,
+/// such as `acceptor_actor::base`. Users' roles get this class from `spawn_role`, so they must not have a member named
+/// `initialize`.
 template <class Base>
 class observed : public Base {
 public:
@@ -41,9 +48,17 @@ public:
 
   using Base::enqueue;
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
+    if (element->mid.is_request() && element->sender && refuse_wait(*element->sender->get(), element->mid.response_id()))
+      [[unlikely]]
+      return;
     if (auto* observer = step_observer::current) [[unlikely]]
       observer->on_enqueue(*this, *element);
     Base::enqueue(std::move(element), unit);
+  }
+
+  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override {
+    loop_activity::turn running{this->name()};
+    return Base::resume(unit, max_messages);
   }
 
   void initialize() override {

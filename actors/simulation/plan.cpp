@@ -122,6 +122,17 @@ void assign_role(random_stream random, const std::string& role, std::vector<std:
       node.push_back(role);
 }
 
+void assign_roles(const workload& user, uint64_t seed, std::vector<std::vector<std::string>>& nodes) {
+  auto built_in = nodes;
+  for (auto& role : user.roles) {
+    if (!user.places)
+      assign_role(random_stream{seed, "user's role " + role}, role, nodes);
+    for (size_t i = 0; i < nodes.size() && user.places; ++i)
+      if (user.places(role, {std::string(1, static_cast<char>('a' + i)), 0, {}, {}, built_in[i]}))
+        nodes[i].push_back(role);
+  }
+}
+
 std::string write_cluster(random_stream& random, const plan& plan, const std::vector<std::vector<std::string>>& nodes) {
   std::string text = "cluster = \"simulated\"\n";
   auto add_option = [&](const char* what, auto value, const char* unit = "") {
@@ -163,6 +174,11 @@ std::string write_cluster(random_stream& random, const plan& plan, const std::ve
     text += fmt::format("\n[state-machine]\nname = \"{}\"\n", user->machine);
     for (auto& [name, value] : user->options)
       text += fmt::format("{} = {}\n", name, value);
+    for (auto& [role, table] : user->role_options) {
+      text += fmt::format("\n[{}]\n", role);
+      for (auto& [name, value] : table)
+        text += fmt::format("{} = {}\n", name, value);
+    }
   }
   for (size_t i = 0; i < nodes.size(); ++i) {
     std::string roles;
@@ -253,13 +269,12 @@ plan draw(const run_options& options, const registry& known) {
     plan.first_release.emplace();
   plan.clones = plan.has(fault::clone) ? 3 : plan.has(fault::lost_majority) || plan.has(fault::volume_snapshots) ? 1 : 0;
   if (options.user_workload)
-    for (auto& role : options.user_workload->roles)
-      assign_role(random_stream{options.seed, "user's role " + role}, role, layout);
+    assign_roles(*options.user_workload, options.seed, layout);
   plan.cluster_file = write_cluster(shape, plan, layout);
   auto config = parse_cluster(plan.cluster_file, "simulated cluster", known);
   if (!config) { // The generated text or the user's options are invalid.
     std::fputs((text_of(config.error()) + "\n" + plan.cluster_file).c_str(), stderr);
-    std::abort();
+    std::_Exit(exit_status::bad_arguments);
   }
   random_stream load{options.seed, "load"};
   auto drawn_clients = static_cast<unsigned>(load.between(1, 12));

@@ -1,12 +1,14 @@
 #include "synod/actors/simulation/run.hpp"
 
 #include "synod/actors/simulation/checks/end_checks.hpp"
+#include "synod/actors/simulation/checks/user_roles.hpp"
 #include "synod/actors/simulation/faults/disasters.hpp"
 #include "synod/actors/simulation/faults/nemesis.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/workloads/resp_client.hpp"
 #include "synod/actors/simulation/workloads/session_client.hpp"
 #include "synod/actors/simulation/workloads/steady_client.hpp"
+#include "synod/actors/simulation/workloads/workload.hpp"
 #include "synod/actors/simulation/world/simulated_cluster.hpp"
 
 #include <numeric>
@@ -25,8 +27,10 @@ public:
   simulation(const run_options& options, const registry& known, tracing traced)
     : simulated_cluster{draw(options, known), known, traced}, histories_{drawn.groups} {
     auto& config = *drawn.config;
-    if (drawn.options.user_workload)
+    if (drawn.options.user_workload) {
       checks->expected().keep_replies();
+      checks->expected().digest_small_states();
+    }
     std::vector<participant*> all;
     std::vector<uint32_t> gateways;
     for (uint32_t i = 0; i < config.nodes.size(); ++i)
@@ -78,6 +82,7 @@ public:
     for (auto& client : clients_)
       client->send_final_operations();
     wait_until_idle("the last operations are still pending");
+    wait_for_user_roles();
     check_convergence();
     if (!checks->broken())
       check_histories(histories_, *checks, drawn.options.user_workload, undecided_);
@@ -154,6 +159,17 @@ private:
       }
     }
     nemesis_->start_all();
+  }
+
+  void wait_for_user_roles() {
+    if (!drawn.options.user_workload || !drawn.options.user_workload->check_roles)
+      return;
+    for (auto end = time.now() + liveness_limit; !checks->broken();
+         run_until(time.now() + milliseconds{100}, [] { return false; }))
+      if (auto problem = check_user_roles(context); !problem)
+        return;
+      else if (time.now() >= end)
+        checks->fail("workload", *problem);
   }
 
   slot_number slots_performed() const {

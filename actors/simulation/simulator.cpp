@@ -1,7 +1,9 @@
 #include "synod/actors/simulation/simulator.hpp"
 
 #include "synod/actors/http/page.hpp"
+#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/simulation/processes.hpp"
 #include "synod/actors/simulation/program_options.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
@@ -173,7 +175,16 @@ int run_simulator(const registry& known, const workload& user_workload, int argc
   for (auto& role : user_workload.roles)
     if (!known.role(role))
       return bad_arguments("the registry has no role '" + role + "'");
+  auto& machine = *known.machine(user_workload.machine);
+  if (auto made = machine.make(option_values{machine.options}, 0); auto problem = check_commands(made->commands()))
+    return bad_arguments(*problem);
   return simulate(known, options, argc, argv);
+}
+
+int run_simulator(const basic_machine& machine, const workload& user_workload, int argc, char** argv) {
+  auto known = built_in();
+  known.add(machine);
+  return run_simulator(known, user_workload, argc, argv);
 }
 
 } // namespace synod::simulation

@@ -13,4 +13,7 @@ int run_simulator(const registry& known, int argc, char** argv);
 /// Runs the simulator with a user's state machine, roles and commands.
 int run_simulator(const registry& known, const workload& user_workload, int argc, char** argv);
 
+/// Runs the simulator with a `machine` and the built-in roles, for example with `examples(machine, add{1}, value{})`.
+int run_simulator(const basic_machine& machine, const workload& user_workload, int argc, char** argv);
+
 } // namespace synod::simulation

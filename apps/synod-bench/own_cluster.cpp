@@ -3,6 +3,7 @@
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/status.hpp"
@@ -70,7 +71,7 @@ role_definition own_cluster::clients_role() {
 caf::error own_cluster::start() {
   known_ = built_in();
   known_.add(clients_role());
-  auto config = local_cluster(options_.nodes, 0, known_);
+  auto config = dev_cluster(options_.nodes, 0, known_);
   for (auto& node : config.nodes) {
     node.resp->port = 0;
     node.roles.push_back(clients_name);
@@ -84,7 +85,8 @@ caf::error own_cluster::start() {
       return runtime_failure("cannot make a temporary directory " + pattern);
     where = temporary_ = pattern;
   }
-  running_ = new process{known_, config_, {"warn", false, [this] { delete_temporary(); }}};
+  running_ = new process{
+    known_, config_, {[](auto& node) { return make_logger(node, "warn", false); }, [this](auto&) { delete_temporary(); }}};
   caf::error failure;
   for (auto& node : config_->nodes)
     if (!failure)

@@ -6,10 +6,10 @@ set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/synod)
 if(SYNOD_APPS)
   install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" --build \"${PROJECT_BINARY_DIR}\" --target installed-files COMMAND_ERROR_IS_FATAL ANY)")
   add_custom_target(installed-files)
-  add_dependencies(installed-files synod_messages synod synod_simulation synod-bench synod-ctl synod-dev synod-node synod-sim)
+  add_dependencies(installed-files synod_messages synod synod_control synod_simulation synod-bench synod-ctl synod-dev synod-node synod-sim)
 endif()
 
-install(TARGETS synod_messages synod synod_simulation EXPORT synod
+install(TARGETS synod_messages synod synod_control synod_simulation EXPORT synod
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
   FILE_SET api DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY messages DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod FILES_MATCHING PATTERN *.capnp)
@@ -17,6 +17,17 @@ install(EXPORT synod NAMESPACE synod:: FILE synod-targets.cmake DESTINATION ${pa
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmake COMPATIBILITY SameMinorVersion)
 install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cmake ${PROJECT_BINARY_DIR}/synod-config-version.cmake
   DESTINATION ${package_directory})
+
+# The target `reference` describes the installed headers in BUILD/reference/html. A warning makes it fail.
+set(headers "")
+foreach(library synod_messages synod synod_control synod_simulation)
+  get_target_property(own ${library} HEADER_SET_api)
+  list(APPEND headers ${own})
+endforeach()
+list(FILTER headers EXCLUDE REGEX "capnp\\.h$")
+list(JOIN headers "\" \"" headers)
+configure_file(config/cmake/Doxyfile ${PROJECT_BINARY_DIR}/Doxyfile @ONLY)
+add_custom_target(reference COMMAND doxygen Doxyfile WORKING_DIRECTORY ${PROJECT_BINARY_DIR} VERBATIM)
 
 if(SYNOD_APPS)
   set(programs synod-bench synod-ctl synod-dev synod-node synod-sim)
@@ -29,13 +40,13 @@ if(SYNOD_APPS)
   # The pages keep their folders, so that the links between them work.
   foreach(page README.md actors/README.md actors/http/README.md actors/http/page.png actors/records/README.md actors/redis/README.md
       apps/compare/README.md apps/compare/compare.svg
-      apps/example/README.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
+      apps/examples/README.md apps/examples/roles.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
       config/gateway-only.conf config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
   endforeach()
   install(DIRECTORY config/operations config/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
-  install(DIRECTORY apps/example DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN *.md EXCLUDE PATTERN build EXCLUDE)
+  install(DIRECTORY apps/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN *.md EXCLUDE PATTERN .clang-format EXCLUDE PATTERN build EXCLUDE)
 
   # Man pages are generated from --help.
   find_program(HELP2MAN help2man)

@@ -109,6 +109,8 @@ def main():
         check_offices(cluster, True)
         for name in "dabc":
             check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+        verified = subprocess.run([os.path.join(BANK, "bank-ctl"), "verify", cluster.data("a")], stdout=subprocess.PIPE, text=True)
+        check(verified.returncode == 0, "bank-ctl verify: " + verified.stdout)
         in_one_process(cluster)
     print("extension: a bank and its roles, as processes and in one process")
 

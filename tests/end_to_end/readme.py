@@ -13,10 +13,10 @@ import tempfile
 from cluster import BIN, CONFIG, Cluster, check
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/example/README.md"
+OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
-PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "actors/README.md", "actors/http/README.md",
+PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/http/README.md",
          "actors/records/README.md", "apps/compare/README.md", "tests/README.md",
          *(str(page.relative_to(ROOT)) for page in ROOT.glob("config/operations/*.md"))]
 
@@ -28,7 +28,10 @@ covered = {
     (BACKUP, "Restoring with the package"),  # tests/package/check-service
     (MEMBERS, "With the package"),  # tests/package/check-service
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
-    (EXAMPLE, "Copy, build and run"),  # tests/package/check and tests/end_to_end/installed
+    (EXAMPLE, "The counter"),  # tests/end_to_end/installed
+    (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
+    (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
+    (EXAMPLE, "The reference"),  # tests/end_to_end/installed
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
     ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
     ("tests/README.md", "Real processes"),  # the test end-to-end-soak, for one minute
@@ -156,6 +159,9 @@ def check_page(page):
                   "%s has a broken link: %s#%s" % (page, path, anchor))
 
 
+for page, title in ("README.md", "A replicated counter"), (EXAMPLE, "The counter"):
+    source = (ROOT / "apps/examples/counter/counter.cpp").read_text()
+    check(blocks(page, title, language="cpp")[0] == source and source.count("\n") <= 20, "%s shows the counter, in 20 lines" % page)
 for test in first_session, application_examples, backup_and_disaster, changing_members, secured_cluster, simulation:
     with tempfile.TemporaryDirectory() as scratch:
         shutil.copy(os.path.join(CONFIG, "three-nodes.conf"), scratch + "/cluster.conf")

@@ -70,7 +70,7 @@ def rolling_upgrade():
         cluster.kill("c")
         refused(cluster, "node c does not answer", "raise-version")
         cluster.start("c")
-        check(change(cluster, "raise-version").startswith("version 3 (rules 2) is in use"), "the version rises")
+        check(change(cluster, "raise-version").startswith("version 3 (rules 3) is in use"), "the version rises")
         check("already in use" in change(cluster, "raise-version"), "the command can be repeated")
         check(reply(cluster, "a", "ORDER", 7) == 7 and totals(cluster) == [7, 7, 7], "all replicas perform ORDER")
 

@@ -154,7 +154,7 @@ void require_progress(test::actor_world& world, const caf::actor& replica) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   FuzzedDataProvider input{data, size};
   set_violation_handler([](std::string_view, const std::string&) { throw std::runtime_error{broken_invariant}; });
-  auto config = std::make_shared<cluster>(local_cluster(3, 1, known));
+  auto config = std::make_shared<cluster>(dev_cluster(3, 1, known));
   config->role_options["acceptor"].set("segment-size", int64_t{64 << 10});
   config->role_options["leader"].set("lease", int64_t{input.ConsumeBool() ? 500 : 0});
   simulation::simulated_disk storage{1, 0};

@@ -5,7 +5,7 @@ synod_sources(find-mutants
 )
 add_subdirectory(mutants)
 target_include_directories(find-mutants PRIVATE ..)
-target_link_libraries(find-mutants PRIVATE synod_simulation)
+target_link_libraries(find-mutants PRIVATE example_jobs)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
 add_test(NAME simulation COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check $<TARGET_FILE:synod-sim>)

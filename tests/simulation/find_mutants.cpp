@@ -2,6 +2,7 @@
 // Usage: find-mutants [--seeds mutants.md] [NAME ...]
 //        find-mutants --table                   prints the content of mutants.md
 //        find-mutants --run NAME [OPTION ...]   runs synod-sim with that mutant
+#include "scheduler/workload.hpp"
 #include "simulation/mutants.hpp"
 
 #include "synod/actors/simulation/processes.hpp"
@@ -54,6 +55,8 @@ uint64_t recorded_seed(const std::string& table, const mutant& variant) {
 bool find(const mutant& variant, bool as_table, uint64_t first_seed) {
   auto known = registry_with(variant);
   simulation::run_options options;
+  auto workload = jobs::workload();
+  options.user_workload = variant.runs_scheduler ? &workload : nullptr;
   options.tamper = variant.tamper;
   options.tamper_with_restore = variant.tamper_with_restore;
   for (auto& story : simulation::scenarios())
@@ -99,6 +102,8 @@ int main(int argc, char** argv) {
       fmt::print(stderr, "error: --run supports only mutants of roles; run find-mutants {}\n", names[1]);
       return 2;
     }
+    if (variant && variant->runs_scheduler)
+      return simulation::run_simulator(registry_with(*variant), jobs::workload(), argc - 2, argv + 2);
     return variant ? simulation::run_simulator(registry_with(*variant), argc - 2, argv + 2) : unknown(names[1]);
   }
   std::string table; // A recorded seed usually finds its mutant again, which saves hundreds of runs.

@@ -1,5 +1,7 @@
 #include "simulation/mutants.hpp"
 
+#include "scheduler/jobs.hpp"
+#include "scheduler/roles.hpp"
 #include "synod/actors/simulation/faults/mutants.hpp"
 
 #include "synod/actors/node/process/built_in.hpp"
@@ -11,7 +13,8 @@ const std::vector<mutant>& mutants() {
     std::vector<mutant> found;
     for (auto& shown : simulation::mutant_roles())
       found.push_back({shown.name, shown.bug, shown.role});
-    for (auto part : {wrong_acceptors(), wrong_leaders(), wrong_replicas(), wrong_gateways(), wrong_nodes(), wrong_restores()})
+    for (auto part : {wrong_acceptors(), wrong_leaders(), wrong_replicas(), wrong_gateways(), wrong_nodes(), wrong_restores(),
+                      wrong_library()})
       found.insert(found.end(), part.begin(), part.end());
     return found;
   }();
@@ -19,7 +22,9 @@ const std::vector<mutant>& mutants() {
 }
 
 registry registry_with(const mutant& variant) {
-  auto known = built_in();
+  auto known = variant.runs_scheduler ? jobs::all_roles() : built_in();
+  if (variant.runs_scheduler)
+    known.add(jobs::machine);
   if (variant.role)
     known.add(variant.role());
   return known;

@@ -20,6 +20,7 @@ struct mutant {
   void (*tamper)(caf::message&) = nullptr;                  ///< instead of `role`: changes what node actors send to each other
   const char* scenario = nullptr;                           ///< runs instead of random faults; may be null
   void (*tamper_with_restore)(survivor_options&) = nullptr; ///< instead of `role`
+  bool runs_scheduler = false;                              ///< simulates the example in apps/examples/scheduler
 };
 
 const std::vector<mutant>& mutants();
@@ -31,6 +32,7 @@ std::vector<mutant> wrong_replicas();
 std::vector<mutant> wrong_gateways();
 std::vector<mutant> wrong_nodes();
 std::vector<mutant> wrong_restores();
+std::vector<mutant> wrong_library();
 
 /// Returns the built-in roles, with one replaced by the mutant.
 registry registry_with(const mutant& variant);

@@ -3,6 +3,9 @@ add_executable(log-benchmark log_benchmark.cpp)
 target_include_directories(log-benchmark PRIVATE ../unit)
 target_link_libraries(log-benchmark PRIVATE synod)
 target_precompile_headers(log-benchmark REUSE_FROM synod_messages)
+add_executable(calls-benchmark calls_benchmark.cpp)
+target_link_libraries(calls-benchmark PRIVATE synod)
+target_precompile_headers(calls-benchmark REUSE_FROM synod_messages)
 
 add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A script named `format` would shadow <format>.
 set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)

@@ -1,21 +1,24 @@
 find_package(doctest REQUIRED)
+find_package(nlohmann_json REQUIRED)
 
 add_executable(unit-tests main.cpp)
 synod_folders(node node simulation)
 synod_folders(replica replica redis)
+synod_folders(library library)
 synod_folders(leader leader acceptor client)
-synod_folders(role role messages bench ctl http records)
+synod_folders(role role messages bench control http records)
 set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG_DIRECTORY="${PROJECT_SOURCE_DIR}/config"
   SKIP_PRECOMPILE_HEADERS ON)
 target_include_directories(unit-tests PRIVATE . .. ${PROJECT_SOURCE_DIR}/apps)
-target_link_libraries(unit-tests PRIVATE synod_simulation synod_ctl synod_bench doctest::doctest)
+target_link_libraries(unit-tests PRIVATE synod_simulation synod_control nlohmann_json::nlohmann_json synod_bench doctest::doctest)
 # Optimizing the tests takes much longer than it saves. Because of -O0, they need their own precompiled header.
 target_compile_options(unit-tests PRIVATE -O0)
 target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp> <doctest/doctest.h>)
 target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS) # An exception in an assertion ends its test case.
-# Four parts that can run in parallel.
-add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*)
+# Five parts that can run in parallel.
+add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/* --source-file-exclude=*/embedding/*)
+add_test(NAME unit-embedding COMMAND unit-tests --source-file=*/embedding/*)
 add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/* --test-case-exclude=*seed*)
 add_test(NAME unit-seeds COMMAND unit-tests --source-file=*/simulation/* --test-case=*seed*)
 add_test(NAME unit-roles COMMAND unit-tests --source-file-exclude=*/node/*,*/simulation/*)
-set_tests_properties(unit-node unit-simulation unit-seeds unit-roles PROPERTIES TIMEOUT 900)
+set_tests_properties(unit-embedding unit-node unit-simulation unit-seeds unit-roles PROPERTIES TIMEOUT 900)

@@ -190,4 +190,10 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
   return std::nullopt;
 }
 
+std::string removed_node_error(const std::string& name, const std::filesystem::path& directory) {
+  return directory.string() + ": node '" + name
+         + "' was removed from the cluster and has left. To add this host again, start the node with an empty data directory and "
+           "--join";
+}
+
 } // namespace synod

@@ -104,4 +104,7 @@ bool contradict(const configurations& first, const configurations& second);
 /// dropped it. Ignores addresses, because each node takes the initial ones from its own cluster file.
 bool follows(const configurations& later, const configurations& earlier);
 
+/// Returns the reason why a node that has left cannot start.
+std::string removed_node_error(const std::string& name, const std::filesystem::path& directory);
+
 } // namespace synod

@@ -14,7 +14,7 @@ constexpr std::chrono::seconds refusal_lifetime{20}; // A refused node that stil
 
 } // namespace
 
-node::node(caf::actor_config& config, options opts)
+node_manager::node_manager(caf::actor_config& config, options opts)
   : node_actor::base{config},
     options_{std::move(opts)},
     events_{*options_.host, "node"},
@@ -26,7 +26,7 @@ node::node(caf::actor_config& config, options opts)
     update_links();
 }
 
-node::behavior_type node::make_behavior() {
+node_manager::behavior_type node_manager::make_behavior() {
   install_error_handlers(*this, options_.fatal);
   started_ = probed_at_ = majority_at_ = leader_at_ = clock().now();
   set_down_handler([this](const caf::down_msg& down) {
@@ -62,6 +62,8 @@ node::behavior_type node::make_behavior() {
     [this](const message<schema::Durable>& reported) { on_durable(reported); },
     [this](const message<schema::Change>& requested) { return on_change(requested); },
     [this](const message<schema::Query>& query) { forward_to_replica(caf::make_message(query)); },
+    [this](const message<schema::Request>& request) { forward_to_replica(caf::make_message(request)); },
+    [this](const message<schema::Subscribe>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::AskSnapshot>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::Compare>& request) { forward_to_replica(caf::make_message(request)); },
     [this](caf::get_atom) { return hello_.opening(); },
@@ -81,7 +83,7 @@ node::behavior_type node::make_behavior() {
   };
 }
 
-void node::on_exit() {
+void node_manager::on_exit() {
   for (auto& [other, link] : links_)
     if (link.connector)
       send_exit(link.connector, caf::exit_reason::user_shutdown);
@@ -92,14 +94,14 @@ void node::on_exit() {
 }
 
 /// Keeps the original sender, so that the replica replies directly.
-void node::forward_to_replica(caf::message content) {
+void node_manager::forward_to_replica(caf::message content) {
   if (auto to = role("replica"))
     caf::actor_cast<caf::strong_actor_ptr>(to)->enqueue(current_sender(), caf::make_message_id(), std::move(content), context());
   else
-    events_.ignored("query or snapshot request", "this node has no replica");
+    events_.ignored("message for a replica", "this node has no replica");
 }
 
-void node::on_peer_in_process(const peer& change) {
+void node_manager::on_peer_in_process(const peer& change) {
   if (options_.connects)
     return;
   in_process_.erase(change.node);
@@ -108,7 +110,7 @@ void node::on_peer_in_process(const peer& change) {
   notify_roles(change);
 }
 
-void node::notify_roles(const peer& change) {
+void node_manager::notify_roles(const peer& change) {
   for (auto& role : options_.roles)
     caf::anon_send(role.handle, change);
   probes_.on_peer(change);
@@ -118,7 +120,7 @@ void node::notify_roles(const peer& change) {
 // -- links --------------------------------------------------------------------
 
 /// Creates a link entry for a joiner if necessary. Returns false if there are too many joiners.
-bool node::ensure_link(node_id other, const schema::Hello::Reader& hello) {
+bool node_manager::ensure_link(node_id other, const schema::Hello::Reader& hello) {
   if (links_.contains(other))
     return true;
   if (links_.size() >= config_->nodes.size() + max_joiners)
@@ -130,7 +132,7 @@ bool node::ensure_link(node_id other, const schema::Hello::Reader& hello) {
 }
 
 /// Returns a completion that calls `then` on success. A disk error is fatal, except for a full disk if `when_full` is given.
-disk::completion node::when_stored(std::function<void()> then, std::function<void()> when_full) {
+disk::completion node_manager::when_stored(std::function<void()> then, std::function<void()> when_full) {
   return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
             if (when_full && is_disk_full(failure))
               when_full();
@@ -142,8 +144,8 @@ disk::completion node::when_stored(std::function<void()> then, std::function<voi
 }
 
 /// Passes the peer's role handles to the local roles. Returns false, and closes the connection, if the link cannot be used.
-bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello_of_other,
-                   const handles& roles) {
+bool node_manager::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello_of_other,
+                           const handles& roles) {
   if (options_.links.is_gone(actor) || is_voting_copy_ || is_second_process(hello_of_other)
       || !ensure_link(other, hello_of_other)) {
     events_.ignored("hello", "the connection is lost, another process was faster, or too many nodes are waiting to join",
@@ -176,7 +178,7 @@ bool node::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hel
   return true;
 }
 
-void node::link_down(node_id other, const std::string& why) {
+void node_manager::link_down(node_id other, const std::string& why) {
   auto& link = links_.at(other);
   options_.log->info("lost connection to node {0}: {1}; peer={0}", link.name, why);
   events_.changed("disconnected from a peer", why, {{"peer", node_ref{other}}});
@@ -194,7 +196,7 @@ void node::link_down(node_id other, const std::string& why) {
 
 /// Warns about peers that stay disconnected, which often means a wrong address. Refusals expire, because the peer may have been
 /// repaired since and may now just have a wrong address for this node.
-void node::on_tick() {
+void node_manager::on_tick() {
   delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
   if (options_.report_alive)
     options_.report_alive();
@@ -221,7 +223,7 @@ void node::on_tick() {
 
 /// Sends the last durable record of the acceptor's log to the other nodes. They store it to detect an older copy of this
 /// directory.
-void node::send_record() {
+void node_manager::send_record() {
   auto acceptor = role("acceptor");
   if (!acceptor)
     return;
@@ -242,7 +244,7 @@ void node::send_record() {
       [](const caf::error&) {}); // The next tick asks again.
 }
 
-void node::store_records() {
+void node_manager::store_records() {
   if (is_storing_records_ || !options_.known->has_changed())
     return;
   is_storing_records_ = true;

@@ -50,7 +50,7 @@ namespace synod {
 /// The node probes its own health (node_health.cpp), and combines the status of its roles (node_status.cpp).
 ///
 /// Bounds: one link for each member plus `max_joiners`; `max_strangers` names of refused non-members; one change at a time.
-class node : public node_actor::base {
+class node_manager : public node_actor::base {
 public:
   struct local_role {
     std::string name;
@@ -93,7 +93,7 @@ public:
 
   static constexpr const char* last_backup_file = "last-backup";
 
-  node(caf::actor_config& config, options opts);
+  node_manager(caf::actor_config& config, options opts);
 
   behavior_type make_behavior() override;
   void on_exit() override;

@@ -18,7 +18,7 @@ std::string another_was_decided(uint64_t number) {
 } // namespace
 
 /// synod-ctl polls by repeating its request with the same token. Each poll advances the change and returns its state.
-message<schema::ChangeState> node::on_change(const message<schema::Change>& requested) {
+message<schema::ChangeState> node_manager::on_change(const message<schema::Change>& requested) {
   auto now = clock().now();
   // A decided change blocks no other one, because its next poll resumes it by the number of its configuration.
   auto is_decided = change_ && change_->proposed && change_->proposed->number() <= options_.members.number();
@@ -44,7 +44,7 @@ message<schema::ChangeState> node::on_change(const message<schema::Change>& requ
   return state_of(*change_);
 }
 
-message<schema::ChangeState> node::state_of(const pending_change& pending) {
+message<schema::ChangeState> node_manager::state_of(const pending_change& pending) {
   builder<schema::ChangeState> state;
   state->setOutcome(pending.outcome);
   state->setText(pending.text);
@@ -53,12 +53,12 @@ message<schema::ChangeState> node::state_of(const pending_change& pending) {
 }
 
 /// Returns whether synod-ctl waits for the result of a change from this node.
-bool node::is_change_awaited() const {
+bool node_manager::is_change_awaited() const {
   return change_ && !change_->requested->isMoveLeader() && change_->outcome == schema::ChangeState::Outcome::WAITS
          && clock().now() - change_->polled_at < change_poll_timeout;
 }
 
-void node::advance(pending_change& pending) {
+void node_manager::advance(pending_change& pending) {
   if (pending.outcome != schema::ChangeState::Outcome::WAITS)
     return;
   if (pending.requested->isMoveLeader())
@@ -77,13 +77,13 @@ void node::advance(pending_change& pending) {
     events_.changed("done with an operator's request", pending.text);
 }
 
-caf::actor node::role(const std::string& name) const {
+caf::actor node_manager::role(const std::string& name) const {
   auto found = std::find_if(options_.roles.begin(), options_.roles.end(), [&](auto& role) { return role.name == name; });
   return found == options_.roles.end() ? caf::actor{} : found->handle;
 }
 
 /// Checks the change, and proposes it once all new replicas have caught up.
-void node::propose(pending_change& pending) {
+void node_manager::propose(pending_change& pending) {
   auto refuse = [&](std::string why) {
     pending.outcome = schema::ChangeState::Outcome::REFUSED;
     pending.text = std::move(why);
@@ -162,7 +162,7 @@ void node::propose(pending_change& pending) {
 }
 
 /// Returns why the current or the next configuration could not decide anything, or `nullopt` if both can.
-std::optional<std::string> node::quorum_problem(const configuration& next, const node_set& reachable) const {
+std::optional<std::string> node_manager::quorum_problem(const configuration& next, const node_set& reachable) const {
   if (auto why = missing_quorum(options_.members.all().latest(), reachable))
     return "the current members cannot decide the change: " + *why
            + "; start the missing nodes, or run synod-ctl restore if their disks are lost";
@@ -172,7 +172,7 @@ std::optional<std::string> node::quorum_problem(const configuration& next, const
 }
 
 /// A cluster without a secret may use only loopback addresses. Returns why a new address is refused, or `nullopt`.
-std::optional<std::string> node::exposed_address(const configuration& next) const {
+std::optional<std::string> node_manager::exposed_address(const configuration& next) const {
   if (!config_->secrets.empty())
     return std::nullopt;
   for (auto& entry : next.nodes())
@@ -183,7 +183,7 @@ std::optional<std::string> node::exposed_address(const configuration& next) cons
   return std::nullopt;
 }
 
-std::vector<member> node::joiners_named(const std::string& name) const {
+std::vector<member> node_manager::joiners_named(const std::string& name) const {
   std::vector<member> found;
   for (auto& [other, link] : links_)
     if (link.other && link.joiner && link.name == name && !options_.members.was_removed(other))
@@ -192,7 +192,7 @@ std::vector<member> node::joiners_named(const std::string& name) const {
 }
 
 /// Returns the configuration by which an earlier run of this command has removed the node, or `nullopt` if the command is new.
-std::optional<configuration> node::earlier_removal(const pending_change& pending) const {
+std::optional<configuration> node_manager::earlier_removal(const pending_change& pending) const {
   auto requested = *pending.requested;
   auto& members = options_.members.all();
   auto name = leaving_node(requested);
@@ -209,7 +209,7 @@ std::optional<configuration> node::earlier_removal(const pending_change& pending
 }
 
 /// Returns why the host of a removed node must not be destroyed, or `nullopt` if its data is no longer needed.
-std::optional<std::string> node::missing_snapshots() const {
+std::optional<std::string> node_manager::missing_snapshots() const {
   auto& members = options_.members;
   if (members.is_self_sufficient())
     return std::nullopt;
@@ -223,7 +223,7 @@ std::optional<std::string> node::missing_snapshots() const {
 }
 
 /// Returns a text that names a new replica that lags by more than WINDOW slots, or `nullopt`.
-std::optional<std::string> node::lagging_replica(const configuration& next) const {
+std::optional<std::string> node_manager::lagging_replica(const configuration& next) const {
   auto own = performed_.at(options_.self);
   if (own == 1) // A new replica cannot fetch a snapshot before the first slot is decided.
     return std::nullopt;
@@ -237,7 +237,7 @@ std::optional<std::string> node::lagging_replica(const configuration& next) cons
 }
 
 /// Returns why the change must not be proposed again now, or `nullopt`.
-std::optional<std::string> node::cannot_propose_now(const configuration& next) const {
+std::optional<std::string> node_manager::cannot_propose_now(const configuration& next) const {
   auto why = quorum_problem(next, reachable(clock().now() - change_grace_period));
   why = why ? why : outdated_replica(next);
   return why ? why : lagging_replica(next);
@@ -245,7 +245,7 @@ std::optional<std::string> node::cannot_propose_now(const configuration& next) c
 
 /// Repeats the proposal until a configuration of its number is decided, then waits until that configuration applies. After a
 /// removal, waits until the remaining members hold all data.
-void node::await_decision(pending_change& pending) {
+void node_manager::await_decision(pending_change& pending) {
   auto& members = options_.members.all();
   auto number = pending.proposed->number();
   if (members.latest().number() < number) {
@@ -291,7 +291,7 @@ void node::await_decision(pending_change& pending) {
 
 /// Asks the local leader to start an election; synod-ctl checks whether it wins. Waits while the local replica lags, because the
 /// leader would then transfer the leadership away again.
-void node::move_leader(pending_change& pending) {
+void node_manager::move_leader(pending_change& pending) {
   auto leader = role("leader");
   pending.outcome = leader ? schema::ChangeState::Outcome::DONE : schema::ChangeState::Outcome::REFUSED;
   pending.text = leader ? "the leader of this node is starting an election" : "this node has no leader";

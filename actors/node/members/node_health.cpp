@@ -10,7 +10,7 @@
 
 namespace synod {
 
-message<schema::Health> node::health() const {
+message<schema::Health> node_manager::health() const {
   auto now = clock().now();
   auto& members = options_.members.all().latest();
   auto linked = reachable(now - health_probes::lifetime);
@@ -19,7 +19,7 @@ message<schema::Health> node::health() const {
   return probes_.judge(members, linked, now);
 }
 
-void node::on_probe_timer() {
+void node_manager::on_probe_timer() {
   delayed_send(this, health_probes::interval, wake_atom_v);
   auto now = clock().now();
   // After a pause of this process, old answers say nothing about the other nodes.
@@ -31,12 +31,12 @@ void node::on_probe_timer() {
   report_health();
 }
 
-void node::send_probes() {
+void node_manager::send_probes() {
   for (auto& [to, content] : probes_.due(clock().now()))
     to->enqueue(ctrl(), caf::make_message_id(), std::move(content), context());
 }
 
-void node::on_probe_read(const message<schema::QueryReplies>& replies) {
+void node_manager::on_probe_read(const message<schema::QueryReplies>& replies) {
   if (!probes_.on_read(*replies))
     events_.ignored("answer to a probe", "a later probe is in flight, or the replica has disconnected");
   builder<schema::Received> received;
@@ -46,7 +46,7 @@ void node::on_probe_read(const message<schema::QueryReplies>& replies) {
 }
 
 /// Passes the health to the gateway, and logs when the majority is lost or back.
-void node::report_health() {
+void node_manager::report_health() {
   auto now = clock().now();
   auto judged = health();
   if (auto gateway = role("gateway"))
@@ -61,7 +61,7 @@ void node::report_health() {
     log_majority(judged->getHasMajority());
 }
 
-void node::log_majority(bool has_quorum) {
+void node_manager::log_majority(bool has_quorum) {
   if (std::exchange(has_majority_, has_quorum) == has_quorum)
     return;
   auto& members = options_.members.all().latest();
@@ -79,14 +79,14 @@ void node::log_majority(bool has_quorum) {
                         answering, members.acceptors().size());
 }
 
-void node::announce_stop() {
+void node_manager::announce_stop() {
   for (auto& [other, link] : links_)
     if (link.other)
       send(caf::actor_cast<node_actor>(link.other), stopping_atom_v, options_.self);
 }
 
 // The process announces its stop, or a peer passes such an announcement on.
-void node::on_stopping(node_id stopping) {
+void node_manager::on_stopping(node_id stopping) {
   auto from = links_.find(stopping);
   auto is_own = stopping == options_.self && !current_sender();
   if (!is_own && (from == links_.end() || !from->second.other || from->second.other != current_sender()))
@@ -100,7 +100,7 @@ void node::on_stopping(node_id stopping) {
 }
 
 /// The time is stored, because a rolling restart would otherwise raise a false alert. A failure to store it loses nothing else.
-void node::on_backup() {
+void node_manager::on_backup() {
   options_.last_backup_ms = options_.host->wall_clock_ms();
   builder<schema::LastBackup> stored;
   stored->setTime(options_.last_backup_ms);

@@ -22,7 +22,7 @@ std::string second_process_error(const std::string& name) {
 
 /// Returns the address for the next attempt, or `nullopt` if there is none now. Alternates between the cluster file's address and
 /// the stored one, because either may be out of date.
-std::optional<endpoint> node::next_address(node_id other) {
+std::optional<endpoint> node_manager::next_address(node_id other) {
   auto& link = links_.at(other);
   std::vector<endpoint> addresses;
   if (auto* listed = options_.file->find(link.name))
@@ -40,7 +40,7 @@ std::optional<endpoint> node::next_address(node_id other) {
   return link.uses_file_address ? addresses.front() : addresses.back();
 }
 
-void node::connect(node_id other) {
+void node_manager::connect(node_id other) {
   auto found = links_.find(other);
   if (found == links_.end() || !found->second.connector || found->second.other
       || std::exchange(found->second.is_connecting, true))
@@ -68,7 +68,7 @@ void node::connect(node_id other) {
 }
 
 /// Connects to a peer that normally connects to this node. This node may have been removed, or the peer may have a wrong address.
-void node::connect_instead(node_id other) {
+void node_manager::connect_instead(node_id other) {
   auto found = links_.find(other);
   if (found == links_.end() || found->second.connector || found->second.other || !options_.connects)
     return;
@@ -76,7 +76,7 @@ void node::connect_instead(node_id other) {
   connect(other);
 }
 
-void node::connect_later(node_id other) {
+void node_manager::connect_later(node_id other) {
   auto found = links_.find(other);
   if (found == links_.end())
     return; // The peer was removed.
@@ -88,7 +88,7 @@ void node::connect_later(node_id other) {
   link.retry_backoff.tried(clock().now());
 }
 
-void node::abandon_attempt(node_id other) {
+void node_manager::abandon_attempt(node_id other) {
   if (auto found = links_.find(other); found != links_.end() && found->second.is_connecting)
     connect_later(other);
 }
@@ -96,14 +96,14 @@ void node::abandon_attempt(node_id other) {
 // -- sending hellos -----------------------------------------------------------
 
 /// Step 1 of the hello. Nodes that are already connected skip step 2.
-void node::start_hello(node_id other, const node_actor& to) {
+void node_manager::start_hello(node_id other, const node_actor& to) {
   send_hello(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>&, const handles&) {
     store_identities([this, other, to] { exchange_roles(other, to); });
   });
 }
 
 /// Step 2 of the hello: exchanges the role handles.
-void node::exchange_roles(node_id other, const node_actor& to) {
+void node_manager::exchange_roles(node_id other, const node_actor& to) {
   auto found = links_.find(other);
   if (found == links_.end() || !found->second.is_connecting)
     return;
@@ -116,15 +116,15 @@ void node::exchange_roles(node_id other, const node_actor& to) {
 }
 
 /// Sends the current configurations and identities to all connected peers.
-void node::repeat_hellos() {
+void node_manager::repeat_hellos() {
   for (auto& [other, link] : links_)
     if (link.other)
       start_hello(other, caf::actor_cast<node_actor>(link.other));
 }
 
 /// Sends a hello, and calls `then` with the reply if neither node refuses the other.
-void node::send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
-                      std::function<void(const message<schema::Hello>&, const handles&)> then) {
+void node_manager::send_hello(node_id other, const node_actor& to, const message<schema::Hello>& hello, const handles& roles,
+                              std::function<void(const message<schema::Hello>&, const handles&)> then) {
   auto by = caf::actor_cast<caf::strong_actor_ptr>(to);
   request(to, hello_timeout, hello, roles)
     .then(
@@ -146,7 +146,8 @@ void node::send_hello(node_id other, const node_actor& to, const message<schema:
       });
 }
 
-std::optional<std::string> node::check_reply(node_id other, const caf::strong_actor_ptr& from, schema::Hello::Reader hello) {
+std::optional<std::string> node_manager::check_reply(node_id other, const caf::strong_actor_ptr& from,
+                                                     schema::Hello::Reader hello) {
   auto& link = links_.at(other);
   link.found_instead = hello.getId() == other ? 0 : hello.getId();
   if (hello.getId() != other) {
@@ -161,7 +162,7 @@ std::optional<std::string> node::check_reply(node_id other, const caf::strong_ac
 }
 
 /// Refuses the peer and closes the connection. Sends the reason first if `notify_peer` is set.
-void node::disconnect(node_id other, const node_actor& from, const std::string& why, bool notify_peer) {
+void node_manager::disconnect(node_id other, const node_actor& from, const std::string& why, bool notify_peer) {
   events_.refused("hello reply", why, {{"peer", node_ref{other}}});
   refuse(other, why);
   if (notify_peer)
@@ -175,7 +176,7 @@ void node::disconnect(node_id other, const node_actor& from, const std::string& 
 }
 
 /// Closes the connection after the peer has replied or the request has failed.
-void node::send_refusal(const node_actor& to, const std::string& why) {
+void node_manager::send_refusal(const node_actor& to, const std::string& why) {
   auto close = [this, link = caf::actor_cast<caf::strong_actor_ptr>(to)] { options_.links.close_of(link); };
   request(to, hello_timeout, hello_.refusing(why), handles{})
     .then([close](const message<schema::Hello>&, const handles&) { close(); }, [close](const caf::error&) { close(); });
@@ -183,7 +184,7 @@ void node::send_refusal(const node_actor& to, const std::string& why) {
 
 // -- receiving hellos ---------------------------------------------------------
 
-node::hello_promise node::on_hello(const message<schema::Hello>& hello, const handles& roles) {
+node_manager::hello_promise node_manager::on_hello(const message<schema::Hello>& hello, const handles& roles) {
   auto from = current_sender(); // Copy it now, because the promise moves it away.
   auto promise = make_response_promise<message<schema::Hello>, handles>();
   if (!is_second_process(*hello) || check(*hello)) {
@@ -206,8 +207,8 @@ node::hello_promise node::on_hello(const message<schema::Hello>& hello, const ha
   return promise;
 }
 
-void node::answer(const message<schema::Hello>& hello, const handles& roles, const caf::strong_actor_ptr& from,
-                  hello_promise promise) {
+void node_manager::answer(const message<schema::Hello>& hello, const handles& roles, const caf::strong_actor_ptr& from,
+                          hello_promise promise) {
   auto other = hello->getId();
   auto why = examine(*hello, from);
   if (!why && !ensure_link(other, *hello))
@@ -222,7 +223,8 @@ void node::answer(const message<schema::Hello>& hello, const handles& roles, con
   });
 }
 
-void node::reject(schema::Hello::Reader hello, const caf::strong_actor_ptr& from, const std::string& why, hello_promise promise) {
+void node_manager::reject(schema::Hello::Reader hello, const caf::strong_actor_ptr& from, const std::string& why,
+                          hello_promise promise) {
   events_.refused("hello", why, {{"peer", hello.getNode().cStr()}});
   promise.deliver(hello_.refusing(why, is_voting_copy_), handles{});
   if (auto* sender = hello_.sender_of(hello))
@@ -238,20 +240,20 @@ void node::reject(schema::Hello::Reader hello, const caf::strong_actor_ptr& from
 // -- examining hellos ---------------------------------------------------------
 
 /// Returns whether another process is connected under the sender's id.
-bool node::is_second_process(schema::Hello::Reader hello) const {
+bool node_manager::is_second_process(schema::Hello::Reader hello) const {
   auto link = links_.find(hello.getId());
   return link != links_.end() && link->second.other && link->second.start != start_of(hello)
          && !options_.links.is_gone(link->second.other);
 }
 
-std::optional<std::string> node::check_address(schema::Hello::Reader hello) const {
+std::optional<std::string> node_manager::check_address(schema::Hello::Reader hello) const {
   auto link = links_.find(hello.getId());
   auto is_trusted = link != links_.end() && link->second.trusted_start != 0 && link->second.trusted_start == start_of(hello);
   return is_trusted ? std::nullopt : hello_.check_address(hello, *options_.file);
 }
 
 /// Returns why this node refuses the sender, or `nullopt`. Changes nothing.
-std::optional<std::string> node::check(schema::Hello::Reader hello) const {
+std::optional<std::string> node_manager::check(schema::Hello::Reader hello) const {
   auto why = hello_.check(hello);
   if (!why)
     why = check_address(hello);
@@ -260,7 +262,7 @@ std::optional<std::string> node::check(schema::Hello::Reader hello) const {
 
 /// Returns why either node refuses the other, or `nullopt`. Believes the sender only after it has passed all checks: then this
 /// node exits if it is an older copy, and otherwise learns the sender's configurations and evidence.
-std::optional<std::string> node::examine(schema::Hello::Reader hello, const caf::strong_actor_ptr& from) {
+std::optional<std::string> node_manager::examine(schema::Hello::Reader hello, const caf::strong_actor_ptr& from) {
   if (is_voting_copy_)
     return older_copy_error(self().name);
   if (hello.getHasVotedAsCopy() && !check_address(hello) && !is_second_process(hello)) {
@@ -288,7 +290,8 @@ std::optional<std::string> node::examine(schema::Hello::Reader hello, const caf:
 }
 
 /// Only this process knows whether the copy has taken part. If so, it notifies its peers before it exits, for their status.
-void node::exit_as_older_copy(const std::string& witness, const caf::strong_actor_ptr& from, directory_history::start missing) {
+void node_manager::exit_as_older_copy(const std::string& witness, const caf::strong_actor_ptr& from,
+                                      directory_history::start missing) {
   auto text = fmt::format("{} (directory {}; node {} knows the later state)", older_copy_error(self().name),
                           options_.directory.string(), witness);
   if (!has_met_member_ && !options_.known->own.has_written_without(missing))
@@ -313,7 +316,7 @@ void node::exit_as_older_copy(const std::string& witness, const caf::strong_acto
 }
 
 /// Notes what an accepted hello says about data directories. A connected peer is asked to prove each start that is new here.
-void node::take_evidence(schema::Hello::Reader hello) {
+void node_manager::take_evidence(schema::Hello::Reader hello) {
   if (auto* sender = last_description(options_.members.all(), hello.getId()); sender && is_remembered(*sender)) {
     options_.known->accept(sender->id, sender->name, hello.getToken(), start_of(hello), address_of(hello));
     options_.known->note_record(sender->id, {start_of(hello), hello.getRecord()});
@@ -324,7 +327,7 @@ void node::take_evidence(schema::Hello::Reader hello) {
 }
 
 /// Calls `then` when the known identities are durable. Passes new ones on to all connected peers.
-void node::store_identities(std::function<void()> then) {
+void node_manager::store_identities(std::function<void()> then) {
   auto& known = *options_.known;
   if (known.is_durable())
     return then();
@@ -341,7 +344,7 @@ void node::store_identities(std::function<void()> then) {
 }
 
 /// Logs once for each name, not for each attempt.
-void node::log_stranger(const std::string& name, const std::string& why) {
+void node_manager::log_stranger(const std::string& name, const std::string& why) {
   if (strangers_.size() >= max_strangers)
     strangers_.clear();
   if (strangers_.insert(name).second)
@@ -349,7 +352,7 @@ void node::log_stranger(const std::string& name, const std::string& why) {
 }
 
 /// Records the reason for `status`, and logs it.
-void node::refuse(node_id other, const std::string& why) {
+void node_manager::refuse(node_id other, const std::string& why) {
   if (!links_.contains(other))
     return log_stranger(config_->find(other)->name, why); // There are no links if all nodes are in this process.
   auto& link = links_.at(other);
@@ -360,14 +363,14 @@ void node::refuse(node_id other, const std::string& why) {
     options_.log->error("cannot work with node {0} at {1}: {2}; peer={0}", link.name, to_string(link.address), why);
 }
 
-message<schema::Hello> node::accepting() const {
+message<schema::Hello> node_manager::accepting() const {
   std::vector<std::string> names;
   for (auto& role : options_.roles)
     names.push_back(role.name);
   return hello_.accepting(names);
 }
 
-node::handles node::role_handles() const {
+node_manager::handles node_manager::role_handles() const {
   handles all;
   for (auto& role : options_.roles)
     all.push_back(caf::actor_cast<caf::strong_actor_ptr>(role.handle));

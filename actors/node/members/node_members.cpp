@@ -20,7 +20,7 @@ constexpr std::chrono::minutes assumed_to_apply_after{1};
 // -- configurations -----------------------------------------------------------
 
 /// Adopts and stores these configurations if they are later than the known ones. Returns whether they were.
-bool node::learn(const configurations& reported) {
+bool node_manager::learn(const configurations& reported) {
   if (!options_.members.learn(reported))
     return false;
   learned_at_ = clock().now();
@@ -42,7 +42,7 @@ bool node::learn(const configurations& reported) {
 
 /// Stores the configurations, then passes them on to all peers. A full disk only postpones this: after a crash, the node would
 /// learn them again.
-void node::store_members() {
+void node_manager::store_members() {
   options_.files->submit(disk::lane::background, options_.members.remember(*options_.files, options_.directory),
                          when_stored(
                            [this] {
@@ -57,7 +57,7 @@ void node::store_members() {
 }
 
 /// Creates a link entry for every member, and a connector where this node is the connecting side.
-void node::update_links() {
+void node_manager::update_links() {
   if (!options_.connects)
     return;
   for (auto& peer_node : options_.members.all().latest().nodes()) {
@@ -79,7 +79,7 @@ void node::update_links() {
   }
 }
 
-bool node::connects_to(const member& other) const {
+bool node_manager::connects_to(const member& other) const {
   auto* own = options_.members.all().latest().find(options_.self);
   if (!own)
     return true;
@@ -87,7 +87,7 @@ bool node::connects_to(const member& other) const {
 }
 
 /// A removed node is needed until the next configuration applies, because its acceptor still votes on the earlier slots.
-bool node::is_needed(node_id other) const {
+bool node_manager::is_needed(node_id other) const {
   auto& members = options_.members;
   auto performed = performed_.find(options_.self);
   auto applies = performed != performed_.end() ? performed->second >= members.all().latest_from()
@@ -95,7 +95,7 @@ bool node::is_needed(node_id other) const {
   return members.is_member(other) || (!applies && members.was_removed(other));
 }
 
-void node::forget_links() {
+void node_manager::forget_links() {
   std::erase_if(links_, [this](auto& entry) {
     auto& [other, link] = entry;
     if (link.other || is_needed(other))
@@ -107,7 +107,7 @@ void node::forget_links() {
 }
 
 /// Records the peer's identity. For a joiner, also records the description with which it can be added as a member.
-void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
+void node_manager::note_hello(node_id other, const schema::Hello::Reader& hello) {
   auto& link = links_.at(other);
   link.token = hello.getToken();
   link.start = link.trusted_start = start_of(hello);
@@ -126,7 +126,7 @@ void node::note_hello(node_id other, const schema::Hello::Reader& hello) {
 
 /// Returns this node and the connected peers that have sent something since the given time. A frozen process stays connected for
 /// a while, so a connection alone proves little.
-node_set node::reachable(caf::actor_clock::time_point active_since) const {
+node_set node_manager::reachable(caf::actor_clock::time_point active_since) const {
   auto within = clock().now() - active_since;
   node_set found{options_.self};
   for (auto& [other, link] : links_)
@@ -139,7 +139,7 @@ node_set node::reachable(caf::actor_clock::time_point active_since) const {
 
 // Performed comes from the local replica, with the decided configurations, from a joiner that reports its progress,
 // or from another replica in reply to a probe.
-void node::on_performed(const message<schema::Performed>& reported) {
+void node_manager::on_performed(const message<schema::Performed>& reported) {
   auto from = reported->getNode();
   probes_.on_report(reported);
   if (from != options_.self) {
@@ -162,7 +162,7 @@ void node::on_performed(const message<schema::Performed>& reported) {
 
 // Durable has three uses. A peer reports the last durable record of its log. The local replica reports a snapshot, which is
 // forwarded to the peers. From these reports, every node knows whether the data of removed nodes is still needed.
-void node::on_durable(const message<schema::Durable>& reported) {
+void node_manager::on_durable(const message<schema::Durable>& reported) {
   auto& members = options_.members;
   if (reported->getRecord() > 0) {
     if (auto link = links_.find(reported->getNode()); link != links_.end() && link->second.other == current_sender())
@@ -179,7 +179,7 @@ void node::on_durable(const message<schema::Durable>& reported) {
   leave_if_not_needed();
 }
 
-void node::leave_if_not_needed() {
+void node_manager::leave_if_not_needed() {
   auto& members = options_.members;
   if (is_leaving_ || !members.may_leave(options_.self) || is_change_awaited())
     return;

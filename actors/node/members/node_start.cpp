@@ -135,7 +135,7 @@ caf::error node_start::open(disk& files, uint64_t random_token) {
     return problem;
   if (auto problem = known_->open(files, path_, members_.all()))
     return problem;
-  if (auto stored = read_message<schema::LastBackup>(files, path_ / node::last_backup_file)) // The file is optional.
+  if (auto stored = read_message<schema::LastBackup>(files, path_ / node_manager::last_backup_file)) // The file is optional.
     last_backup_ms_ = (*stored)->getTime();
   return members_.needs_storing() ? members_.remember(files, path_)() : caf::error{};
 }
@@ -149,8 +149,8 @@ caf::error node_start::seal(disk& files, uint64_t random, uint64_t record) {
   return caf::none;
 }
 
-node::options node_start::node_options() const {
-  node::options options;
+node_manager::options node_start::node_options() const {
+  node_manager::options options;
   options.file = file_;
   options.members = members_;
   options.directory = path_;

@@ -35,7 +35,7 @@ public:
   caf::error seal(disk& files, uint64_t random, uint64_t record);
 
   /// Returns the options that follow from this start. The caller adds the roles, the transport and the environment.
-  node::options node_options() const;
+  node_manager::options node_options() const;
 
   /// Returns the differences between the cluster file and the data directory, for the log.
   std::vector<std::string> warnings() const;

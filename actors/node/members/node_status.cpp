@@ -33,7 +33,7 @@ void collect_problems(schema::NodeStatus::Builder status) {
 } // namespace
 
 /// Asks the roles for their status, or for their data about a slot, and combines the replies that arrive in time.
-node::status_promise node::ask_roles(std::optional<slot_number> explained) {
+node_manager::status_promise node_manager::ask_roles(std::optional<slot_number> explained) {
   struct gathered {
     role_replies replies;
     size_t missing = 1; // this call itself
@@ -45,7 +45,7 @@ node::status_promise node::ask_roles(std::optional<slot_number> explained) {
       promise.deliver(write_status(all->replies));
   };
   for (auto& role : options_.roles) {
-    if (explained ? !role.explains : role.name == actor_directory_name)
+    if (explained ? !role.explains : role.name == actor_directory_name || role.name == embedded_client_name)
       continue;
     ++all->missing;
     auto on_reply = [all, finish_one](const message<schema::RoleStatus>& status) mutable {
@@ -65,7 +65,7 @@ node::status_promise node::ask_roles(std::optional<slot_number> explained) {
   return promise;
 }
 
-message<schema::NodeStatus> node::write_status(const role_replies& replies) const {
+message<schema::NodeStatus> node_manager::write_status(const role_replies& replies) const {
   builder<schema::NodeStatus> built{32u << 10};
   built->setNode(self().name);
   built->setId(options_.self);
@@ -90,7 +90,7 @@ message<schema::NodeStatus> node::write_status(const role_replies& replies) cons
   return built.finish();
 }
 
-node::handles node::connected_members() const {
+node_manager::handles node_manager::connected_members() const {
   handles all;
   for (auto& [other, link] : links_)
     if (link.other && options_.members.is_member(other))
@@ -98,7 +98,7 @@ node::handles node::connected_members() const {
   return all;
 }
 
-void node::write_connections(schema::NodeStatus::Builder to) const {
+void node_manager::write_connections(schema::NodeStatus::Builder to) const {
   std::vector<node_id> shown;
   for (auto& [other, link] : links_)
     if (link.other || options_.members.is_member(other))
@@ -114,7 +114,7 @@ void node::write_connections(schema::NodeStatus::Builder to) const {
   }
 }
 
-status_entries node::own_entries(schema::Health::Reader health) const {
+status_entries node_manager::own_entries(schema::Health::Reader health) const {
   auto& members = options_.members.all().latest();
   auto now = clock().now();
   status_entries all;
@@ -135,7 +135,7 @@ status_entries node::own_entries(schema::Health::Reader health) const {
 }
 
 /// Declares each code at least once, so that its series exists.
-void node::add_problems(status_entries& to, const role_replies& replies) const {
+void node_manager::add_problems(status_entries& to, const role_replies& replies) const {
   auto now = clock().now();
   auto judged = health();
   to.problem("no-majority", !judged->getHasMajority() && now - majority_at_ >= absence_warning_delay,

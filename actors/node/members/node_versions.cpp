@@ -9,12 +9,12 @@
 namespace synod {
 
 /// Returns the version in use, as far as the local replica has performed the log.
-cluster_version node::version_in_use() const {
+cluster_version node_manager::version_in_use() const {
   return last_report_ ? cluster_version::of(*last_report_) : cluster_version{};
 }
 
 /// Returns a text that names a new replica whose release cannot perform the version in use, or `nullopt`.
-std::optional<std::string> node::outdated_replica(const configuration& next) const {
+std::optional<std::string> node_manager::outdated_replica(const configuration& next) const {
   for (auto& [other, link] : links_)
     if (link.other && next.replicas().contains(other) && !options_.members.is_member(other)
         && !link.newest.includes(version_in_use()))
@@ -25,7 +25,7 @@ std::optional<std::string> node::outdated_replica(const configuration& next) con
 
 /// Raises the version to the newest one that all replicas support. Joining replicas count too, because they may be added at any
 /// moment. Every poll repeats the checks, so that a replica that goes back meanwhile stops further proposals.
-void node::raise_version(pending_change& pending) {
+void node_manager::raise_version(pending_change& pending) {
   using outcome = schema::ChangeState::Outcome;
   auto finish = [&](outcome result, std::string text) {
     pending.outcome = result;

@@ -15,6 +15,7 @@ namespace {
 
 // Data directories store these lines and peers compare them, so their wording must never change.
 constexpr std::string_view option_line_begin = "state machine's ";
+constexpr std::string_view machine_line_begin = "state machine ";
 constexpr std::string_view member_line_begin = "node ";
 constexpr std::string_view window_line_begin = "WINDOW ";
 constexpr std::string_view origin_line_begin = "restored from ";
@@ -40,6 +41,13 @@ std::set<std::string> lines_of(const std::string& text) {
   return all;
 }
 
+std::string rest_of_line(const std::string& text, std::string_view begin) {
+  for (auto& line : lines_of(text))
+    if (line.starts_with(begin))
+      return line.substr(begin.size());
+  return {};
+}
+
 /// Returns the first line of `all` that `others` lacks, or a placeholder.
 std::string first_extra_line(const std::set<std::string>& all, const std::set<std::string>& others) {
   auto found = std::find_if(all.begin(), all.end(), [&](auto& line) { return !others.contains(line); });
@@ -50,7 +58,7 @@ std::set<std::string> all_lines(const cluster& config) {
   std::set<std::string> lines{
     "cluster '" + config.name + "'",
     std::string{window_line_begin} + std::to_string(config.options_of("replica").number("window")),
-    "state machine " + config.state_machine,
+    std::string{machine_line_begin} + config.state_machine,
     "session-lifetime " + std::to_string(config.options_of("replica").duration("session-lifetime").count()) + " ms",
   };
   auto& leader = config.options_of("leader");
@@ -121,10 +129,11 @@ std::vector<member> members_in(const std::string& shared_settings) {
 }
 
 std::string origin_in(const std::string& shared_settings) {
-  for (auto& line : lines_of(shared_settings))
-    if (line.starts_with(origin_line_begin))
-      return line.substr(origin_line_begin.size());
-  return {};
+  return rest_of_line(shared_settings, origin_line_begin);
+}
+
+std::string machine_in(const std::string& shared_settings) {
+  return rest_of_line(shared_settings, machine_line_begin);
 }
 
 void adopt_first_values(cluster& file, const std::string& shared_settings) {

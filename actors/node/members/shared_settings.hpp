@@ -27,6 +27,8 @@ std::vector<member> members_in(const std::string& shared_settings);
 
 /// Returns the origin (`cluster::origin`) in these settings, or an empty string if the cluster was not restored.
 std::string origin_in(const std::string& shared_settings);
+/// Returns the name of the state machine.
+std::string machine_in(const std::string& shared_settings);
 
 /// Gives the state machine's options with `option_spec::is_first_value` the values in these settings. Every replica must start
 /// the log with the same value, whatever its cluster file says now.

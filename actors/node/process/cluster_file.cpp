@@ -31,7 +31,9 @@ bool is_name(const std::string& text) {
 class reader {
 public:
   reader(std::string file, const registry& known, std::filesystem::path secret_file)
-    : file_{std::move(file)}, known_{known}, secret_file_{std::move(secret_file)} {}
+    : file_{std::move(file)}, known_{known}, secret_file_{std::move(secret_file)} {
+    result_.state_machine = known.default_machine();
+  }
 
   caf::expected<cluster> read(std::string_view text) {
     try {
@@ -470,9 +472,10 @@ caf::expected<cluster> read_cluster(const std::filesystem::path& file, const reg
   return reader{file.string(), known, secret_file}.read(*text);
 }
 
-cluster local_cluster(size_t count, uint16_t first_port, const registry& known) {
+cluster dev_cluster(size_t count, uint16_t first_port, const registry& known) {
   cluster result;
   result.name = "dev";
+  result.state_machine = known.default_machine();
   for (size_t i = 0; i < count; ++i)
     result.nodes.push_back({std::string(1, static_cast<char>('a' + i)),
                             static_cast<node_id>(i + 1),

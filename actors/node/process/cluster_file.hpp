@@ -17,6 +17,6 @@ caf::expected<cluster> read_cluster(const std::filesystem::path& file, const reg
 caf::expected<cluster> parse_cluster(std::string_view text, const std::string& name, const registry& known);
 
 /// Returns synod-dev's default cluster: `count` nodes with all built-in roles and consecutive RESP ports from `first_port`.
-cluster local_cluster(size_t count, uint16_t first_port, const registry& known);
+cluster dev_cluster(size_t count, uint16_t first_port, const registry& known);
 
 } // namespace synod

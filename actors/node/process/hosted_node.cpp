@@ -1,15 +1,20 @@
 #include "synod/actors/node/process/hosted_node.hpp"
 
 #include "synod/actors/leader/leader.hpp"
+#include "synod/actors/library/singleton_threads.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/transport/actor_directory.hpp"
+#include "synod/actors/node/transport/bounded_reader.hpp"
 #include "synod/actors/node/transport/link_handshake.hpp"
+#include "synod/actors/node/transport/message_writer.hpp"
 #include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/node/transport/socket_server.hpp"
 #include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/message_types.hpp"
 #include "synod/messages/status.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -18,13 +23,11 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <chrono>
 #include <fstream>
 #include <future>
 #include <mutex>
 #include <random>
-#include <system_error>
 
 namespace synod {
 
@@ -71,6 +74,25 @@ void run_in_loop(caf::actor_system& system, std::function<void()> work) {
   done.get();
 }
 
+/// Serializes the message, and replaces it by the copy that is read back. Returns its size.
+caf::expected<size_t> copy_through_bytes(caf::actor_system& system, caf::message& content) try {
+  if (auto problem = check_sendable(system, content))
+    return problem;
+  std::vector<char> bytes;
+  caf::scoped_execution_unit unit{&system};
+  caf::binary_serializer sink{&unit, bytes};
+  message_writer writer{sink};
+  if (auto problem = content.save(writer))
+    return problem;
+  if (bytes.size() > message_limit_bytes)
+    return invalid_input(fmt::format("the message is larger than {} MiB", message_limit_bytes >> 20));
+  if (auto problem = bounded_reader{&unit, {bytes.data(), bytes.size()}}.read(content))
+    return problem;
+  return bytes.size();
+} catch (...) { // From a user's `inspect`.
+  return runtime_failure(text_of(std::current_exception()));
+}
+
 process_usage usage_of_process() {
   uint64_t all_pages = 0, resident_pages = 0;
   std::ifstream{"/proc/self/statm"} >> all_pages >> resident_pages;
@@ -108,12 +130,7 @@ public:
     return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
   }
 
-  std::chrono::nanoseconds boot_clock() const override {
-    timespec now{};
-    if (::clock_gettime(CLOCK_BOOTTIME, &now) != 0) // With a frozen clock, a lease would never expire.
-      throw std::system_error{errno, std::generic_category(), "the clock that leases need (CLOCK_BOOTTIME) cannot be read"};
-    return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
-  }
+  std::chrono::nanoseconds boot_clock() const override { return real_boot_clock(); }
 
   /// Thread-safe.
   uint64_t random() override {
@@ -146,6 +163,14 @@ public:
 
   process_usage usage() const override { return usage_of_process(); }
 
+  caf::expected<size_t> copy_like_link(caf::message& content) override {
+    auto bytes = copy_through_bytes(options_.system, content);
+    if (auto text = bytes ? "" : text_of(bytes.error()); !bytes)
+      if (std::lock_guard guard{lost_mutex_}; std::exchange(last_loss_, text) != text)
+        log_->warn("a message for another node is dropped: {}", text);
+    return bytes;
+  }
+
   std::unique_ptr<state_machine> make_state_machine() override {
     return options_.known.machine(start.config()->state_machine)->make(start.config()->machine_options, random());
   }
@@ -176,6 +201,8 @@ private:
   options options_;
   const node_description& self_ = start.self();
   std::shared_ptr<spdlog::logger> log_ = options_.log;
+  std::mutex lost_mutex_;
+  std::string last_loss_;
   std::mutex random_mutex_;
   std::mt19937_64 random_{(uint64_t{std::random_device{}()} << 32) | std::random_device{}()};
   std::optional<directory_lock> lock_{std::in_place};
@@ -210,13 +237,14 @@ void hosted_node::record(std::function<void(records::recorder&)> use) const {
 caf::error hosted_node::start() {
   auto& start = environment_->start;
   auto& loop = loop_scheduler::of(options_.system);
-  loop.post(
-    loop_task{[&loop, log = options_.log] { loop.on_warning([log](const std::string& what) { log->warn("{}", what); }); }});
+  loop.on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
+  if (auto machine = environment_->make_state_machine(); auto problem = check_commands(machine->commands()))
+    return invalid_input(*problem);
   if (auto problem = environment_->open())
     return problem;
   record([own = self()](auto& recorder) { recorder.on_start(own.name, own.roles); });
   identity who{start.config(), self().id, start.directory().incarnation()};
-  roles_.push_back({actor_directory_name, spawn_actor_directory(options_.known, environment_, self().id)});
+  add_role({actor_directory_name, spawn_actor_directory(options_.known, environment_, self().id)});
   remote_actors actors{roles_.back().handle, self().id};
   for (auto& name : self().roles)
     if (auto problem = start_role(name, who, actors))
@@ -232,6 +260,8 @@ caf::error hosted_node::start() {
   }});
   for (auto& warning : start.warnings())
     log().warn("{}", warning);
+  if (options_.spawn_client)
+    add_role({embedded_client_name, options_.spawn_client({who, {}, environment_})});
   spawn_node();
   return caf::none;
 }
@@ -241,13 +271,13 @@ caf::error hosted_node::start_role(const std::string& name, const identity& own_
   caf::expected<caf::actor> spawned{caf::sec::runtime_error};
   try {
     spawned = options_.known.role(name)->spawn({own_identity, environment_->start.config()->options_of(name), environment_,
-                                                environment_->start.directory().has_stored(name), actors});
+                                                environment_->start.directory().has_stored(name), actors, name});
   } catch (...) {
     return caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
   }
   if (!spawned)
     return spawned.error();
-  roles_.push_back({name, *spawned, options_.known.role(name)->explains});
+  add_role({name, *spawned, options_.known.role(name)->explains});
   record([role = *spawned, name, node = self().name](auto& recorder) { recorder.adopt(role, {node, name}); });
   caf::scoped_actor asker{options_.system};
   asker->monitor(*spawned);
@@ -261,6 +291,11 @@ caf::error hosted_node::start_role(const std::string& name, const identity& own_
   if (problem)
     problem = caf::make_error(caf::sec::runtime_error, "the actor stopped or does not respond: " + text_of(problem));
   return problem;
+}
+
+void hosted_node::add_role(node_manager::local_role role) {
+  options_.on_spawned(role.handle);
+  roles_.push_back(std::move(role));
 }
 
 void hosted_node::spawn_node() {
@@ -289,7 +324,8 @@ void hosted_node::spawn_node() {
   };
   options.fatal = [exit = options_.exit](const std::string& why) { exit(why, exit_status::failed); };
   options.refuse_directory = [exit = options_.exit](const std::string& why) { exit(why, exit_status::bad_arguments); };
-  actor_ = caf::actor_cast<caf::actor>(options_.system.spawn<node>(options));
+  actor_ = caf::actor_cast<caf::actor>(options_.system.spawn<node_manager>(options));
+  options_.on_spawned(actor_);
 }
 
 caf::error hosted_node::publish() {
@@ -365,6 +401,14 @@ void hosted_node::hand_over() {
   if (caf::scoped_actor asker{options_.system}; role("leader"))
     asker->request(caf::actor_cast<leader_actor>(role("leader")), leader::max_handover_time, caf::close_atom::value)
       .receive([](caf::ok_atom) {}, warn);
+}
+
+std::vector<caf::actor> hosted_node::draining_roles() const {
+  std::vector<caf::actor> found;
+  for (auto& role : roles_)
+    if (auto* defined = options_.known.role(role.name); defined ? defined->drains : role.name == embedded_client_name)
+      found.push_back(role.handle);
+  return found;
 }
 
 void hosted_node::ask_to_stop() {

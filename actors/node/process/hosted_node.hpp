@@ -28,10 +28,12 @@ public:
     uint64_t open_files;                                          ///< this node's share of the limit
     records::recorder* recorder;                                  ///< may be null
     std::function<caf::error()> open_http;                        ///< called when the node has locked its directory
-    std::function<void(const std::string& why, int status)> exit; ///< after a fatal error; must not return
-    std::function<void(const std::string& text)> report_status;   ///< for these three functions, see `node::options`
+    std::function<void(const std::string& why, int status)> exit; ///< after a fatal error
+    std::function<void(const std::string& text)> report_status;   ///< for these three functions, see `node_manager::options`
     std::function<void()> leave;
     std::function<void()> report_alive;
+    std::function<caf::actor(const role_context&)> spawn_client; ///< may be empty; the actor gets `peer` messages and drains
+    std::function<void(const caf::actor&)> on_spawned;           ///< called for each role and for the node actor
   };
 
   hosted_node(node_start prepared, options opts);
@@ -52,6 +54,8 @@ public:
   void announce_stop();
   /// Lets another node lead. Otherwise the other nodes would have to treat the stop as a crash.
   void hand_over();
+  /// Returns the roles that must finish their work before the others stop.
+  std::vector<caf::actor> draining_roles() const;
   /// Starts to stop the actors, so that several nodes can stop together.
   void ask_to_stop();
   /// Waits until the roles and the node actor have stopped. Their children may still use the disk.
@@ -72,12 +76,13 @@ private:
   class local_environment;
 
   caf::error start_role(const std::string& name, const identity& own_identity, const remote_actors& actors);
+  void add_role(node_manager::local_role role);
   void spawn_node();
   void record(std::function<void(records::recorder&)> use) const;
 
   options options_;
   std::shared_ptr<local_environment> environment_;
-  std::vector<node::local_role> roles_;
+  std::vector<node_manager::local_role> roles_;
   caf::actor actor_;
   uint64_t record_ = 0;                     // last durable record of the acceptor's log at the start
   std::unique_ptr<listener> peer_listener_; // null if the node has no peer port

@@ -1,7 +1,6 @@
 #include "synod/actors/node/process/process.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
 #include <caf/all.hpp>
@@ -9,6 +8,8 @@
 
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include <thread>
 
 namespace synod {
 
@@ -22,16 +23,61 @@ uint64_t max_open_files() {
 } // namespace
 
 process::process(const registry& known, std::shared_ptr<const cluster> config, options opts)
-  : known_{known}, config_{std::move(config)}, options_{std::move(opts)} {}
+  : known_{known}, config_{std::move(config)}, options_{std::move(opts)} {
+  system_.await_actors_before_shutdown(false); // `stop` waits, but with a limit.
+  if (auto& loop = loop_scheduler::of(system_); options_.on_fatal)
+    loop.post(loop_task{[this, &loop] {
+      loop.activity().fail = [this](const std::string& why) {
+        fail(*options_.make_log(config_->name), why, exit_status::failed);
+      };
+    }});
+}
 
 process::~process() = default;
 
 /// Exits without cleanup, so that nothing is sent or written after the failure.
-void process::exit_now(spdlog::logger& log, const std::string& why, int status) const {
-  log.critical("{}; exiting", why);
-  if (options_.before_exit)
-    options_.before_exit();
-  ::_exit(status);
+void process::fail(spdlog::logger& log, const std::string& why, int status) {
+  if (!options_.on_fatal) {
+    log.critical("{}; exiting", why);
+    if (options_.before_exit)
+      options_.before_exit(why);
+    ::_exit(status);
+  }
+  if (std::lock_guard guard{halt_mutex_}; std::exchange(has_failed_, true))
+    return;
+  log.critical("{}; stopping all roles", why);
+  auto& loop = loop_scheduler::of(system_);
+  loop.in_loop() ? halt(why) : loop.post(loop_task{[this, why] { halt(why); }});
+}
+
+/// Stops the roles before they handle another message. An exit message alone would wait in their mailboxes.
+void process::halt(const std::string& why) {
+  auto& loop = loop_scheduler::of(system_);
+  std::unique_lock guard{halt_mutex_};
+  auto all = std::exchange(spawned_, {});
+  guard.unlock();
+  for (auto& weak : all)
+    if (auto handle = caf::actor_cast<caf::actor>(weak.lock())) {
+      auto* role = dynamic_cast<caf::scheduled_actor*>(caf::actor_cast<caf::abstract_actor*>(handle));
+      if (!role || role->getf(caf::abstract_actor::is_detached_flag) || !role->has_behavior()) {
+        caf::anon_send_exit(handle, caf::exit_reason::kill);
+        continue;
+      }
+      role->quit(caf::exit_reason::kill);
+      loop.post(loop_task{[&loop, handle, role] { // CAF would never resume the role. A handler of the role may be running now.
+        role->context(&loop.unit());
+        role->finalize();
+      }});
+    }
+  options_.on_fatal(why);
+}
+
+void process::note_spawned(const caf::actor& spawned) {
+  std::lock_guard guard{halt_mutex_};
+  if (has_failed_)
+    caf::anon_send_exit(spawned, caf::exit_reason::kill);
+  std::erase_if(spawned_, [](auto& weak) { return !weak.lock(); });
+  spawned_.emplace_back(caf::actor_cast<caf::actor_control_block*>(spawned));
 }
 
 uint64_t process::open_files_of_node(bool connects) const {
@@ -49,7 +95,7 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
     needs_users |= hosted.has("gateway") || (hosted.http && !is_loopback(hosted.http->host) && !config_->metrics_open);
     needs_certificate |= hosted.has("gateway") || (hosted.http && config_->http_tls);
   }
-  credentials_.emplace(config_, make_logger(node, options_.log_level, options_.log_json));
+  credentials_.emplace(config_, options_.make_log(node));
   if (auto problem = credentials_->load(needs_users, needs_certificate)) {
     credentials_.reset();
     return invalid_input(text_of(problem));
@@ -65,8 +111,8 @@ caf::expected<endpoint> process::open_http(const endpoint& where, const std::vec
       return port.bound;
   if (auto problem = load_credentials(nodes.front(), connects))
     return problem;
-  auto log = make_logger(nodes.front(), options_.log_level, options_.log_json);
-  auto fatal = [this, log](const std::string& why) { exit_now(*log, why, exit_status::failed); };
+  auto log = options_.make_log(nodes.front());
+  auto fatal = [this, log](const std::string& why) { fail(*log, why, exit_status::failed); };
   if (!page)
     page = std::make_shared<health_page>(config_);
   auto port = open_http_port(system_, *config_, *credentials_, {where, nodes, open_files_of_node(connects), log, fatal, page});
@@ -91,7 +137,7 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port) {
   if (!bound)
     return bound;
   dev_page_ = page;
-  auto log = make_logger("steps", options_.log_level, options_.log_json);
+  auto log = options_.make_log("steps");
   std::function print = [log](const std::string& line) { log->trace("{}", line); };
   page->start(log->should_log(spdlog::level::trace) ? print : nullptr);
   return bound;
@@ -101,7 +147,7 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port) {
 
 std::unique_ptr<hosted_node> process::make_node(node_start prepared, bool connects) {
   auto self = prepared.self();
-  auto log = make_logger(self.name, options_.log_level, options_.log_json);
+  auto log = options_.make_log(self.name);
   auto open_own_http = [this, self, connects]() -> caf::error {
     auto bound = self.http ? open_http(*self.http, {self.name}, connects) : endpoint{};
     return bound ? caf::error{} : with_context("node " + self.name, bound.error());
@@ -109,8 +155,9 @@ std::unique_ptr<hosted_node> process::make_node(node_start prepared, bool connec
   return std::make_unique<hosted_node>(
     std::move(prepared), hosted_node::options{known_, system_, *credentials_, log, connects, open_files_of_node(connects),
                                               dev_page_ ? &dev_page_->recorder() : nullptr, open_own_http,
-                                              [this, log](const std::string& why, int status) { exit_now(*log, why, status); },
-                                              options_.report_status, options_.leave, options_.report_alive});
+                                              [this, log](const std::string& why, int status) { fail(*log, why, status); },
+                                              options_.report_status, options_.leave, options_.report_alive,
+                                              options_.spawn_client, [this](auto& spawned) { note_spawned(spawned); }});
 }
 
 caf::error process::start(node_start prepared, bool connects) {
@@ -174,6 +221,18 @@ std::optional<endpoint> process::clients_at(const std::string& node) const {
   return std::nullopt;
 }
 
+message<schema::ChangeState> process::ask(const std::string& name, const message<schema::Change>& change) {
+  std::lock_guard guard{mutex_};
+  message<schema::ChangeState> reply;
+  for (auto& node : nodes_)
+    if (node->self().name == name && node->actor())
+      caf::scoped_actor {
+        system_
+        } -> request(caf::actor_cast<node_actor>(node->actor()), std::chrono::seconds{5}, change)
+          .receive([&](const message<schema::ChangeState>& state) { reply = state; }, [](const caf::error&) {});
+  return reply;
+}
+
 void process::reload_credentials() {
   nodes_.front()->log().info("reloading credentials: SIGHUP was received; a changed cluster file needs a restart");
   credentials_->request_reload();
@@ -188,7 +247,7 @@ caf::error process::set_running(const std::string& name, bool runs) {
   if (runs == static_cast<bool>(node->actor()))
     return caf::none;
   if (!runs) {
-    node->log().info("stopping at once: the page has asked for it");
+    node->log().info("stopping at once, as if the node had crashed");
     stop_alone(*node);
     return caf::none;
   }
@@ -235,37 +294,51 @@ void process::announce_stop(std::chrono::milliseconds drain_time) {
   }
 }
 
-/// Gateways stop first and gracefully, because they need the other roles to finish their clients' commands.
-void process::stop_gateways() {
-  std::vector<caf::actor> gateways;
+/// Gateways and singletons stop first and gracefully, because they need the other roles to finish their commands.
+void process::drain_roles() {
+  std::vector<caf::actor> all;
   for (auto& node : nodes_)
-    if (auto gateway = node->role("gateway"))
-      gateways.push_back(gateway);
-  for (auto& gateway : gateways)
-    caf::anon_send_exit(gateway, caf::exit_reason::normal);
+    for (auto& role : node->draining_roles()) {
+      caf::anon_send_exit(role, caf::exit_reason::normal);
+      all.push_back(role);
+    }
   caf::scoped_actor waiter{system_};
-  waiter->wait_for(gateways);
+  waiter->wait_for(all);
 }
 
-void process::stop() {
+/// Polls, because CAF can only wait without a limit.
+bool process::await_other_actors() {
+  auto deadline = std::chrono::steady_clock::now() + max_leftover_time;
+  while (system_.registry().running() > 0 && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+  auto left = system_.registry().running();
+  if (left > 0)
+    options_.make_log(config_->name)
+      ->warn("{} actors still run after their roles have stopped; spawn them with caf::linked, or stop them in on_exit", left);
+  return left == 0;
+}
+
+bool process::stop() {
   std::lock_guard guard{mutex_};
   is_running_ = false;
+  auto is_running = !nodes_.empty() && nodes_.front()->actor();
   for (auto& node : nodes_)
     if (node->actor())
       node->log().info("shutting down");
-  if (nodes_.size() == 1)
+  if (nodes_.size() == 1 && is_running)
     nodes_.front()->hand_over();
-  stop_gateways();
+  drain_roles();
   for (auto& [address, port] : std::exchange(http_ports_, {}))
     caf::anon_send_exit(port.actor, caf::exit_reason::user_shutdown);
   for (auto& node : nodes_)
     node->ask_to_stop();
   for (auto& node : nodes_)
     node->stop_actors();
-  system_.await_all_actors_done();
+  auto is_clean = await_other_actors();
   for (auto& node : nodes_)
     node->stop();
   nodes_.clear();
+  return is_clean;
 }
 
 } // namespace synod

@@ -17,17 +17,20 @@
 
 namespace synod {
 
-/// Owns the actor system, starts nodes with a real environment, and shuts them down. A program has one instance.
+/// Owns the actor system, starts nodes with a real environment, and shuts them down. Instances share nothing.
 ///
 /// Call `start` for each node, `introduce` if there are several, then `publish`. `report_error` turns their errors into the
 /// exit status.
 class process {
 public:
   struct options {
-    std::string log_level = "info";
-    bool log_json = false;
-    std::function<void()> before_exit{}; ///< called before a fatal exit, possibly from several threads at once
-    std::function<void(const std::string& text)> report_status{}; ///< for the service manager
+    std::function<std::shared_ptr<spdlog::logger>(const std::string& node)> make_log;
+    /// Called before a fatal exit, possibly from several threads at once.
+    std::function<void(const std::string& why)> before_exit{};
+    /// If set, a fatal error stops all roles and calls this function once, in the loop. The process then does not exit.
+    std::function<void(const std::string& why)> on_fatal{};
+    std::function<caf::actor(const role_context&)> spawn_client{}; ///< see `hosted_node::options`
+    std::function<void(const std::string& text)> report_status{};  ///< for the service manager
     std::function<void()> leave{};        ///< called when a removed node may leave; should shut the process down
     std::function<void()> report_alive{}; ///< called from the loop every second, unless all nodes are in this process
   };
@@ -61,24 +64,34 @@ public:
   /// Makes the nodes unready. They keep serving until `stop`, which the caller delays by `drain_time`. Safe from any thread after
   /// the start.
   void announce_stop(std::chrono::milliseconds drain_time);
-  /// Stops all roles, gateways first, and waits for them and their disk jobs.
-  void stop();
+  /// Sends a request of synod-ctl to a node. Returns null if the node does not run or does not answer.
+  message<schema::ChangeState> ask(const std::string& node, const message<schema::Change>& change);
+  /// Stops all roles, the draining ones first, and waits for them and their disk jobs. Returns false if actors that the roles
+  /// have spawned are still running after `max_leftover_time`. This object must then never be destroyed.
+  bool stop();
+  static constexpr std::chrono::seconds max_leftover_time{3};
 
 private:
   caf::error load_credentials(const std::string& node, bool connects);
   uint64_t open_files_of_node(bool connects) const;
-  [[noreturn]] void exit_now(spdlog::logger& log, const std::string& why, int status) const;
+  void fail(spdlog::logger& log, const std::string& why, int status);
+  void halt(const std::string& why);
+  void note_spawned(const caf::actor& spawned);
   std::unique_ptr<hosted_node> make_node(node_start prepared, bool connects);
   void announce_to_http(const hosted_node& changed);
   caf::error introduce(const std::function<bool(const hosted_node&)>& is_new);
   void stop_alone(hosted_node& stopping);
-  void stop_gateways();
+  void drain_roles();
+  bool await_other_actors();
 
   const registry& known_;
   std::shared_ptr<const cluster> config_;
   options options_;
-  std::optional<credentials> credentials_; // loaded when the first node or HTTP port starts
-  std::shared_ptr<dev_page> dev_page_;     // may be null
+  std::optional<credentials> credentials_;   // loaded when the first node or HTTP port starts
+  std::shared_ptr<dev_page> dev_page_;       // may be null
+  std::mutex halt_mutex_;                    // for the next two members
+  std::vector<caf::weak_actor_ptr> spawned_; // roles and node actors
+  bool has_failed_ = false;
   system_config system_config_{known_};
   caf::actor_system system_{system_config_};
   mutable std::timed_mutex mutex_; // for the members below

@@ -5,11 +5,13 @@
 
 #include <CLI/CLI.hpp>
 
+#include <filesystem>
+
 namespace synod {
 
 namespace {
 
-void add_common(CLI::App& app, common_program_options& options) {
+void add_log_options(CLI::App& app, common_program_options& options) {
   app
     .add_option(
       "--log-level", options.log_level,
@@ -18,9 +20,24 @@ void add_common(CLI::App& app, common_program_options& options) {
     ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
     ->capture_default_str();
   app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
+}
+
+void add_common(CLI::App& app, common_program_options& options) {
+  add_log_options(app, options);
   app.add_flag("--core-dumps", options.allows_core_dumps,
                "Allow core dumps, which contain the secret, private keys and the data");
   app.set_version_flag("--version", release_version);
+}
+
+void add_node_options(CLI::App& app, node_program_options& options) {
+  app.add_option("--config-file", options.config_file, "The cluster file");
+  app.add_option("--node", options.node, "This node's name in the cluster file");
+  app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
+  app.add_option("--secret-file", options.secret_file,
+                 "Overrides secret-file of the cluster file, unless the given file has no content");
+  app.add_flag("--join", options.joins,
+               "Join a running cluster as a new node. The cluster file must list at least one running member. The node "
+               "becomes a member after synod-ctl add-node or replace-node. Ignored if the data directory is already in use");
 }
 
 } // namespace
@@ -29,16 +46,20 @@ caf::error parse_options(node_program_options& options, const std::string& foote
   CLI::App app{"Runs one node of a Synod cluster until SIGTERM or SIGINT. SIGHUP reloads the secret, the users and the "
                "certificates.",
                "synod-node"};
-  app.add_option("--config-file", options.config_file, "The cluster file")->required();
-  app.add_option("--node", options.node, "This node's name in the cluster file")->required();
-  app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
-  app.add_option("--secret-file", options.secret_file,
-                 "Overrides secret-file of the cluster file, unless the given file has no content");
-  app.add_flag("--join", options.joins,
-               "Join a running cluster as a new node. The cluster file must list at least one running member. The node "
-               "becomes a member after synod-ctl add-node or replace-node. Ignored if the data directory is already in use");
+  add_node_options(app, options);
+  for (auto* name : {"--config-file", "--node"})
+    app.get_option(name)->required();
   add_common(app, options);
   app.footer(footer);
+  return parse_command_line(app, argc, argv);
+}
+
+caf::error parse_embedding_options(node_program_options& options, int argc, char** argv) {
+  CLI::App app{"Runs one node of a replicated state machine.", argc > 0 ? std::filesystem::path{argv[0]}.filename() : "program"};
+  add_node_options(app, options);
+  app.get_option("--config-file")->description("The cluster file (default: a cluster of one node)")->needs("--node");
+  options.log_level.clear();
+  add_log_options(app, options);
   return parse_command_line(app, argc, argv);
 }
 

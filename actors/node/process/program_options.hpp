@@ -34,5 +34,7 @@ struct dev_program_options : common_program_options {
 /// --help prints `footer` after the options.
 caf::error parse_options(node_program_options& options, const std::string& footer, int argc, char** argv);
 caf::error parse_options(dev_program_options& options, int argc, char** argv);
+/// The same for a program that embeds a node. Leaves `log_level` empty unless it is given.
+caf::error parse_embedding_options(node_program_options& options, int argc, char** argv);
 
 } // namespace synod

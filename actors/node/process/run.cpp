@@ -1,8 +1,8 @@
 #include "synod/actors/node/process/run.hpp"
 
-#include "synod/actors/node/members/join.hpp"
+#include "synod/actors/node/embedding/embedded_process.hpp"
+#include "synod/actors/node/embedding/local_cluster.hpp"
 #include "synod/actors/node/members/membership.hpp"
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
@@ -30,7 +30,6 @@
 #include <exception>
 #include <filesystem>
 #include <iostream>
-#include <map>
 #include <mutex>
 #include <thread>
 
@@ -42,7 +41,6 @@ namespace {
 
 constexpr std::chrono::seconds max_shutdown_time{8};  // after the drain time
 constexpr std::chrono::seconds default_drain_time{2}; // for a node with an HTTP port
-constexpr std::chrono::seconds join_warning_interval{10};
 constexpr int removal_tries = 5;
 
 // Set before the second thread starts.
@@ -270,45 +268,9 @@ std::optional<endpoint> open_dev_http(process& running, const cluster& config, s
   return bound ? std::optional{*bound} : std::nullopt;
 }
 
-/// Sets the origin and the first values of options from the nodes' data directories. Returns an error text if their origins
-/// differ, or `nullopt`.
-std::optional<std::string> read_stored_settings(cluster& config, const fs::path& all) {
-  local_disk files;
-  const node_description* first = nullptr;
-  for (auto& node : config.nodes) {
-    auto settings = data_directory::shared_settings_in(files, all / node.name);
-    adopt_first_values(config, settings);
-    auto origin = origin_in(settings);
-    if (first && origin != config.origin)
-      return fmt::format("{}: node '{}' was restored from {}, node '{}' from {}: all nodes must be restored from the same backup",
-                         all.string(), first->name, config.origin.empty() ? "nothing" : config.origin, node.name,
-                         origin.empty() ? "nothing" : origin);
-    first = &node;
-    config.origin = origin;
-  }
-  return std::nullopt;
-}
-
-/// Waits until a member answers. Meanwhile the service counts as started, because the boot would otherwise wait too.
-caf::expected<message<schema::Hello>> wait_to_join(const cluster& file, const std::string& name) {
-  std::map<std::string, std::chrono::steady_clock::time_point> next_warnings; // by member
-  return wait_for_hello(file, name, [&](const node_description& member, const std::string& why) {
-    auto text = fmt::format("waiting to join: cannot reach node {} at {}: {}", member.name, to_string(member.address), why);
-    notify_service_manager("READY=1\nSTATUS=" + text);
-    feed_watchdog();
-    if (auto now = std::chrono::steady_clock::now(); now >= next_warnings[member.name]) {
-      next_warnings[member.name] = now + join_warning_interval;
-      print_warning(text + "; peer=" + member.name);
-    }
-  });
-}
-
 /// Reports that a removed node cannot start. Returns the exit status. A service that stays enabled must not fail at each boot.
 int report_removed(const std::string& name, const fs::path& directory) {
-  auto text =
-    fmt::format("{}: node '{}' was removed from the cluster and has left. To add this host again, start the node with an "
-                "empty data directory and --join",
-                directory.string(), name);
+  auto text = removed_node_error(name, directory);
   if (!has_service_manager())
     return bad_arguments(text);
   print_warning(text + ". This service can be disabled");
@@ -316,18 +278,29 @@ int report_removed(const std::string& name, const fs::path& directory) {
   return exit_status::clean;
 }
 
-/// Reads the data directory. A node that joins then waits for a member.
-caf::error prepare(node_start& start, const node_program_options& options) {
-  local_disk files;
-  if (auto problem = start.load(files, options.joins); problem || !start.must_join())
-    return problem;
-  auto hello = wait_to_join(*start.config(), options.node);
-  return hello ? start.join(**hello, std::random_device{}()) : hello.error();
+/// Exits after a failed start. Skips the shutdown, which would only delay the report.
+[[noreturn]] void exit_after(const std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const start_error& why) {
+    flush_and_exit(why.is_bad_input() ? bad_arguments(why.what()) : failure(why.what()));
+  } catch (...) {
+    flush_and_exit(failure(error_prefix + text_of(thrown)));
+  }
+}
+
+program_hooks hooks_for(const common_program_options& options) {
+  program_hooks hooks;
+  hooks.process_options.make_log = [options](auto& node) { return make_logger(node, options.log_level, options.log_json); };
+  hooks.process_options.before_exit = [](auto&) { remove_temporary_directory(); };
+  hooks.warn = print_warning;
+  hooks.on_failure = exit_after;
+  return hooks;
 }
 
 } // namespace
 
-int run_node(const registry& known, int argc, char** argv) {
+int run_node(const registry& known, int argc, char** argv) try {
   hold_standard_descriptors();
   choose_error_format(argc, argv);
   report_uncaught_exceptions();
@@ -336,7 +309,8 @@ int run_node(const registry& known, int argc, char** argv) {
     return report_error(problem);
   auto& name = options.node;
   error_prefix = "node " + name + ": ";
-  auto& signal = *new signal_waiter{block_signals(on_hangup::reload), on_hangup::reload}; // Never freed, like `running` below.
+  auto& signal =
+    *new signal_waiter{block_signals(on_hangup::reload), on_hangup::reload}; // Never freed, because its thread never ends.
   if (!options.allows_core_dumps)
     forbid_core_dumps();
 
@@ -345,49 +319,38 @@ int run_node(const registry& known, int argc, char** argv) {
     return bad_arguments(text_of(problem));
   if (stored.has_left()) // The cluster file may no longer name this node.
     return report_removed(name, options.data_directory);
-  auto config = read_cluster(options.config_file, known, options.secret_file);
-  if (!config)
-    return bad_arguments(text_of(config.error()));
-  if (!config->find(name)) {
-    std::string names;
-    for (auto& node : config->nodes)
-      names += (names.empty() ? "" : ", ") + node.name;
-    return bad_arguments("unknown node '" + name + "': " + options.config_file + " has " + names);
-  }
-  raise_descriptor_limit(*config, 1, config->find(name)->has("gateway"), config->find(name)->http.has_value());
-  node_start start{std::make_shared<const cluster>(std::move(*config)), name, options.data_directory};
-  auto& running = *new process{known,
-                               start.config(),
-                               {options.log_level,
-                                options.log_json,
-                                {},
-                                [](const std::string& text) { notify_service_manager("STATUS=" + text); },
-                                [] { ::kill(::getpid(), SIGTERM); },
-                                feed_watchdog}};
-  // `start` tries again and reports a failure, after it has checked that no other process runs as this node.
-  if (auto where = start.self().http)
-    std::ignore = running.open_http(*where, {name}, true);
-  if (auto problem = prepare(start, options))
-    flush_and_exit(bad_arguments(text_of(problem)));
-  auto shared = start.config();
-  auto& self = start.self();
-  auto problem = running.start(std::move(start), true);
-  if (!problem)
-    problem = running.publish();
-  if (problem)
-    flush_and_exit(report_error(problem)); // Skip the shutdown: a role that failed to start may have left actors that never stop.
-  signal.mark_started(running, shared->drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0}));
-  std::cout << "ready node=" << self.name;
-  if (auto clients = running.clients_at(name))
+  process* running = nullptr;
+  std::chrono::milliseconds drain_time{0};
+  auto hooks = hooks_for(options);
+  hooks.process_options.report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); };
+  hooks.process_options.leave = [] { ::kill(::getpid(), SIGTERM); };
+  hooks.process_options.report_alive = feed_watchdog;
+  hooks.adjust = [&](cluster& config) {
+    auto& self = *config.find(name);
+    drain_time = config.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});
+    raise_descriptor_limit(config, 1, self.has("gateway"), self.http.has_value());
+  };
+  hooks.before_start = [&](process& created, const cluster&) { running = &created; };
+  hooks.on_waiting = [](const std::string& text) { // The service counts as started, because the boot would otherwise wait too.
+    notify_service_manager("READY=1\nSTATUS=" + text);
+    feed_watchdog();
+  };
+  basic_node node{
+    &known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file, options.joins}, &hooks};
+  signal.mark_started(*running, drain_time);
+  std::cout << "ready node=" << name;
+  if (auto clients = running->clients_at(name))
     std::cout << " resp=" << to_string(*clients);
   std::cout << std::endl;
   notify_service_manager("READY=1");
   signal.wait();
-  running.stop();
+  node.stop();
   flush_and_exit(exit_status::clean);
+} catch (...) {
+  exit_after(std::current_exception());
 }
 
-int run_dev(const registry& known, int argc, char** argv) {
+int run_dev(const registry& known, int argc, char** argv) try {
   hold_standard_descriptors();
   choose_error_format(argc, argv);
   report_uncaught_exceptions();
@@ -397,7 +360,7 @@ int run_dev(const registry& known, int argc, char** argv) {
   if (!options.allows_core_dumps && !options.config_file.empty()) // The default cluster has no secrets.
     forbid_core_dumps();
 
-  auto config = options.config_file.empty() ? local_cluster(options.nodes, options.first_port, known)
+  auto config = options.config_file.empty() ? dev_cluster(options.nodes, options.first_port, known)
                                             : read_cluster(options.config_file, known);
   if (!config)
     return bad_arguments(text_of(config.error()));
@@ -405,33 +368,25 @@ int run_dev(const registry& known, int argc, char** argv) {
   auto http_ports = std::count_if(config->nodes.begin(), config->nodes.end(), [](auto& node) { return node.http.has_value(); });
   raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size(),
                          1 + static_cast<size_t>(http_ports));
-  if (options.data_directory.empty()) {
-    std::error_code missing;
-    std::string pattern = (fs::temp_directory_path(missing) / "synod-dev-XXXXXX").string();
-    if (missing || !::mkdtemp(pattern.data()))
-      return failure("cannot create a temporary directory " + pattern);
-    options.data_directory = temporary_directory = pattern;
-  }
-  auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, like `running` below.
-  if (auto wrong = read_stored_settings(*config, options.data_directory))
-    return bad_arguments(*wrong);
-  auto shared = std::make_shared<const cluster>(std::move(*config));
-  auto& running = *new process{known, shared, {options.log_level, options.log_json, remove_temporary_directory}};
-  auto http = open_dev_http(running, *shared, options.http_port);
-  caf::error problem;
-  for (uint32_t i = 0; i < shared->nodes.size() && !problem; ++i)
-    problem = running.start({shared, shared->nodes[i].name, fs::path{options.data_directory} / shared->nodes[i].name}, false);
-  if (!problem)
-    problem = running.introduce();
-  if (!problem)
-    problem = running.publish();
-  if (problem)
-    flush_and_exit(report_error(problem)); // Skip the shutdown, as in `run_node`.
-  signal.mark_started(running, {});        // All nodes stop together, so clients have nowhere else to go.
-  print_dev_banner(running, *shared, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"), http);
+  if (options.data_directory.empty())
+    options.data_directory = temporary_directory = make_temporary_directory("synod-dev");
+  auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, because its thread never ends.
+  process* running = nullptr;
+  std::optional<endpoint> http;
+  auto hooks = hooks_for(options);
+  hooks.config = *config;
+  hooks.before_start = [&](process& created, const cluster& all) {
+    running = &created;
+    http = open_dev_http(created, all, options.http_port);
+  };
+  basic_local_cluster nodes{&known, nullptr, 0, {{}, options.data_directory}, &hooks};
+  signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
+  print_dev_banner(*running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"), http);
   signal.wait();
-  running.stop();
+  nodes.shut_down();
   flush_and_exit(exit_status::clean);
+} catch (...) {
+  exit_after(std::current_exception());
 }
 
 } // namespace synod

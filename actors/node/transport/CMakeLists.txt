@@ -13,6 +13,7 @@ synod_sources(synod
   listener.cpp
   loop_clock.cpp
   loop_scheduler.cpp
+  loop_watchdog.cpp
   socket_server.cpp
   socket_server_trust.cpp
   system_config.cpp

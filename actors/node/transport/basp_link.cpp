@@ -45,11 +45,7 @@ void basp_link::connected(const caf::strong_actor_ptr& other) {
 // -- sending --------------------------------------------------------------------------
 
 caf::error basp_link::check_capacity() const {
-  if (!bulk_.is_full())
-    return {};
-  return caf::make_error(caf::sec::runtime_error,
-                         "the link has " + std::to_string(bulk_queue::max_bytes >> 20)
-                           + " MiB of unsent messages from users' roles; send less, or wait for responses");
+  return bulk_.is_full() ? link_full_error() : caf::error{};
 }
 
 bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& element) {

@@ -1,6 +1,8 @@
 // Reads messages of other processes without trusting their sizes.
 #pragma once
 
+#include "synod/actors/role/internal/error_text.hpp"
+
 #include <caf/all.hpp>
 #include <caf/binary_deserializer.hpp>
 
@@ -23,13 +25,15 @@ public:
   bounded_reader(caf::execution_unit* unit, std::string_view bytes) : deserializer{unit}, in_{unit, bytes.data(), bytes.size()} {}
 
   /// Reads a message. Unlike CAF's `operator()`, it also returns the errors of messages within other values.
-  caf::error read(caf::message& content) {
+  caf::error read(caf::message& content) try {
     auto problem = content.load(*this);
     if (problem == caf::sec::unknown_type && problem.context().match_elements<std::string>())
       return caf::make_error(caf::sec::unknown_type, "the type "
                                                        + problem.context().get_as<std::string>(0).substr(0, max_name_bytes)
                                                        + " is not registered on the receiving node");
     return !problem && (failed_ || depth_ != 0) ? caf::sec::invalid_argument : problem;
+  } catch (...) { // From a user's `inspect`, or there is no memory for the value.
+    return runtime_failure(text_of(std::current_exception()));
   }
 
   caf::error begin_object(uint16_t& type, std::string& name) override {

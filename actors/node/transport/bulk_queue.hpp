@@ -1,6 +1,8 @@
 // The low-priority send queue of a link.
 #pragma once
 
+#include "synod/actors/role/internal/lost_messages.hpp"
+
 #include <absl/container/flat_hash_set.h>
 #include <caf/fwd.hpp>
 
@@ -15,10 +17,10 @@ namespace synod {
 /// for seconds on a slow network and cause an election. The link sends this queue in chunks, and Paxos messages pass between two
 /// chunks.
 ///
-/// Bound: while `is_full`, a request of a user's role fails, and any other message of such a role is dropped and logged.
+/// Bound: while `is_full`, messages of users' roles are dropped, and `report_loss` notifies their senders.
 class bulk_queue {
 public:
-  static constexpr size_t max_bytes = 16u << 20;
+  static constexpr size_t max_bytes = max_unsent_bytes;
   static constexpr size_t chunk_bytes = 64u << 10;
 
   /// Whole frames are appended here.

@@ -3,6 +3,10 @@
 #include "synod/actors/node/transport/bounded_reader.hpp"
 #include "synod/actors/node/transport/message_writer.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/hosted_flag.hpp"
+#include "synod/actors/role/internal/lost_messages.hpp"
+#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/step_observer.hpp"
 #include "synod/messages/recent_blocks.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -75,10 +79,10 @@ public:
   }
 
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
-    if (loop_.in_loop() && unit && unit != &loop_.unit() && element->mid.is_request() && is_blocking(element->sender))
-      refuse(element->sender, element->mid,
-             caf::make_error(caf::sec::runtime_error, "a role must not wait for another node; use request(...).then(...)"));
-    else if (loop_.in_loop())
+    if (unit && unit != &loop_.unit() && element->mid.is_request() && element->sender
+        && refuse_wait(*element->sender->get(), element->mid.response_id()))
+      return;
+    if (loop_.in_loop())
       send(*element);
     else
       loop_.post(loop_task{[self = caf::strong_actor_ptr{ctrl()}, element = std::move(element)] {
@@ -247,6 +251,8 @@ void link_broker::send(proxy& to, caf::mailbox_element& element) {
   log_lost("a message for another node is dropped: " + text_of(problem));
   if (element.mid.is_response()) // The other process waits for it.
     route->send(to, element, caf::make_message(problem));
+  else if (element.sender && (is_hosted(*element.sender->get()) || !is_protocol_message(content)))
+    report_loss(element.sender, to, element.mid, problem);
   else
     refuse(element.sender, element.mid, problem);
 }
@@ -405,7 +411,8 @@ void link_broker::deliver(link& from, const header& frame, caf::strong_actor_ptr
   if (problem) {
     log_lost("a message from another node cannot be read: " + text_of(problem));
     if (!number.is_response())
-      return refuse(sender, number, problem);
+      return is_hosted(*receiver->get()) ? report_loss(sender, *receiver->get(), number, problem)
+                                         : refuse(sender, number, problem);
     content = caf::make_message(problem); // The receiver waits for it.
   }
   if (!apply_link_message(content, receiver->get()))

@@ -1,5 +1,7 @@
 #include "synod/actors/node/transport/loop_clock.hpp"
 
+#include "synod/actors/role/step_observer.hpp"
+
 #include <utility>
 
 namespace synod {
@@ -25,6 +27,8 @@ void loop_clock::set_ordinary_timeout(time_point when, caf::abstract_actor* owne
 }
 
 void loop_clock::set_request_timeout(time_point when, caf::abstract_actor* owner, caf::message_id id) {
+  if (refuse_wait(*owner, id)) // The receiver may be an actor that does not check this itself.
+    return;
   in_loop([=, this, kept = caf::strong_actor_ptr{owner->ctrl()}] { base::set_request_timeout(when, kept->get(), id); });
 }
 

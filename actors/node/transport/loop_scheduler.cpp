@@ -101,6 +101,8 @@ loop_scheduler::~loop_scheduler() {
 }
 
 void loop_scheduler::start() {
+  activity_.warn = [this](const std::string& warning) { warn(warning); };
+  watchdog_.emplace(activity_);
   thread_ = std::thread{[this] {
     ::pthread_setname_np(::pthread_self(), "synod.loop");
     run();
@@ -113,6 +115,7 @@ void loop_scheduler::stop() {
   stop_actors();
   post(loop_task{[this] { ended_ = true; }});
   thread_.join();
+  watchdog_.reset();
   clock_.stop();
   auto left = std::exchange(ready_, {});
   // Destroyed outside the lock: a task may hold the last reference to an actor, whose down messages need the lock.
@@ -130,6 +133,7 @@ void loop_scheduler::stop() {
 
 void loop_scheduler::run() {
   loop_of_this_thread = this;
+  loop_activity::current = &activity_;
   sigset_t broken_pipe; // A write to a closed socket then returns EPIPE.
   sigemptyset(&broken_pipe);
   sigaddset(&broken_pipe, SIGPIPE);
@@ -214,6 +218,19 @@ void loop_scheduler::enqueue(caf::resumable* actor) {
 
 void loop_scheduler::post(loop_task task) {
   queue_and_wake([&] { posted_.push_back(std::move(task)); });
+}
+
+void loop_scheduler::on_warning(std::function<void(const std::string&)> sink) {
+  std::lock_guard guard{mutex_};
+  warning_sink_ = std::move(sink);
+}
+
+void loop_scheduler::warn(const std::string& warning) {
+  std::unique_lock guard{mutex_};
+  auto sink = warning_sink_;
+  guard.unlock();
+  if (sink)
+    sink(warning);
 }
 
 /// Runs `add` under the lock, and wakes the loop unless a wake-up is pending.

@@ -3,6 +3,7 @@
 
 #include "synod/actors/node/storage/disk_ring.hpp"
 #include "synod/actors/node/transport/loop_clock.hpp"
+#include "synod/actors/node/transport/loop_watchdog.hpp"
 #include "synod/messages/status.hpp"
 
 #include <caf/all.hpp>
@@ -13,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -60,9 +62,13 @@ public:
   bool in_loop() const;
   /// Runs `task` in the loop soon. The task is dropped if the loop has stopped.
   void post(loop_task task);
+  /// Sets the receiver of warnings, which must be thread-safe. Earlier warnings are dropped.
+  void on_warning(std::function<void(const std::string& warning)> sink);
+  void warn(const std::string& warning);
 
   // In the loop:
   uv_loop_t& loop() { return loop_; }
+  loop_activity& activity() { return activity_; }
   disk_ring& ring() { return *ring_; }
   caf::execution_unit& unit();
   /// Returns whether any actor is ready to run.
@@ -75,12 +81,6 @@ public:
   void add_handler(std::shared_ptr<loop_handler> handler) { handlers_.push_back(std::move(handler)); }
   /// Call this from the close callback of the handler's last libuv handle.
   void remove_handler(const loop_handler& handler);
-  /// Sets the receiver of the transport's warnings. Earlier warnings are dropped.
-  void on_warning(std::function<void(const std::string& warning)> sink) { warning_sink_ = std::move(sink); }
-  void warn(const std::string& warning) const {
-    if (warning_sink_)
-      warning_sink_(warning);
-  }
 
 private:
   static constexpr size_t short_turn_actors = 2;
@@ -110,6 +110,8 @@ private:
   uv_poll_t alarm_;
   int alarm_fd_;        // a timerfd for the clock
   uv_poll_t ring_poll_; // used only if io_uring is available
+  loop_activity activity_;
+  std::optional<loop_watchdog> watchdog_;
   std::thread thread_;
 
   // used only by the loop's thread
@@ -117,13 +119,13 @@ private:
   std::vector<caf::resumable*> ready_;
   std::vector<caf::resumable*> running_;
   std::vector<std::shared_ptr<loop_handler>> handlers_;
-  std::function<void(const std::string& warning)> warning_sink_;
   latency_histogram pauses_;
   bool is_overloaded_ = false;
   bool ended_ = false;
 
   // from other threads
   std::mutex mutex_;
+  std::function<void(const std::string& warning)> warning_sink_;
   std::vector<caf::resumable*> arrived_;
   std::vector<loop_task> posted_;
   bool wake_pending_ = false; // the eventfd was signalled

@@ -38,9 +38,13 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
 }
 
 caf::error shadowed_command(const state_machine& machine) {
+  // The gateway adds the reply of such an INFO to its own.
+  auto extends_info = [](const gateway_command& own, const command_spec& command) {
+    return own.how == gateway_command::kind::info && command.arity == own.spec.arity && command.access == own.spec.access;
+  };
   for (auto& own : local_commands())
     for (auto& command : machine.commands())
-      if (own.how != gateway_command::kind::info && std::string_view{own.spec.name} == command.name)
+      if (!extends_info(own, command) && std::string_view{own.spec.name} == command.name)
         return caf::make_error(
           caf::sec::invalid_argument,
           fmt::format("the state machine's command '{}' has the same name as a command of the gateway; rename it", command.name));
@@ -67,20 +71,23 @@ std::optional<std::string> check_gateway_limits(const cluster& config) {
 
 role_definition gateway_role() {
   using kind = option_spec::kind;
-  return {"gateway",
-          "lets Redis clients use the state machine",
-          {{"command-limit", kind::bytes, "9MiB", "maximum size of all arguments of one command or transaction", 1024, 33 << 20},
-           {"max-clients", kind::number, "10000", "maximum number of client connections", 1, 1'000'000},
-           {"outstanding-limit", kind::bytes, "32MiB", "maximum size of the commands in flight; further commands wait", 1 << 20},
-           {"unread-limit", kind::bytes, "512MiB",
-            "maximum size of all unread replies; above it, the client with the most is disconnected", 64 << 20},
-           {"unread-timeout", kind::duration, "60s",
-            "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
-           {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
-           {"slowlog-threshold", kind::duration, "10ms", "a command that takes at least this time gets an entry in SLOWLOG"},
-           {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
-          spawn_gateway<gateway>,
-          check_gateway_limits};
+  role_definition role{
+    "gateway",
+    "lets Redis clients use the state machine",
+    {{"command-limit", kind::bytes, "9MiB", "maximum size of all arguments of one command or transaction", 1024, 33 << 20},
+     {"max-clients", kind::number, "10000", "maximum number of client connections", 1, 1'000'000},
+     {"outstanding-limit", kind::bytes, "32MiB", "maximum size of the commands in flight; further commands wait", 1 << 20},
+     {"unread-limit", kind::bytes, "512MiB",
+      "maximum size of all unread replies; above it, the client with the most is disconnected", 64 << 20},
+     {"unread-timeout", kind::duration, "60s",
+      "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
+     {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
+     {"slowlog-threshold", kind::duration, "10ms", "a command that takes at least this time gets an entry in SLOWLOG"},
+     {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
+    spawn_gateway<gateway>,
+    check_gateway_limits};
+  role.drains = true;
+  return role;
 }
 
 } // namespace synod

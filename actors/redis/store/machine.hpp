@@ -27,6 +27,7 @@ public:
   void begin_batch(int64_t now, uint64_t sequence) override;
   void prefetch(std::span<const arguments> commands) const override;
   void apply(arguments command, reply result) override;
+  bool needs_aligned_arguments() const override { return false; }
   void query(arguments command, reply result) const override;
   uint64_t version(std::string_view key) const override;
   std::optional<int64_t> next_deadline() const override { return data_.next_deadline(); }

@@ -77,6 +77,9 @@ public:
       if (into->members.empty())
         return wrong("the header has no configuration");
       into->sessions.restore_clock(head->getSessionsExpiredAt());
+      into->singletons.restore(*head);
+      if (head->hasLastDropped())
+        into->notifications.restore_last_dropped(position::of(head->getLastDropped()));
       if (auto version = cluster_version::of(*head); version.is_set()) {
         if (auto obstacle = into->cannot_use(version)) // The file is intact, so the caller must not discard it.
           return runtime_failure(path_.string() + ": " + *obstacle);
@@ -122,26 +125,29 @@ bool restore_sessions(schema::SnapshotSessions::Reader body, session_table& into
 /// Validates the records after the header, and loads them into a state unless `into` is null.
 class snapshot_loader {
 public:
-  snapshot_loader(snapshot_reader& records, replicated_state* into) : records_{records}, into_{into} {}
+  snapshot_loader(snapshot_reader& records, replicated_state* into, bool skips_empty_chunks)
+    : records_{records}, into_{into}, skips_empty_chunks_{skips_empty_chunks} {}
 
   caf::error run() {
     std::optional<std::string> problem;
     if (into_)
       problem = into_->machine->restore([this] { return next_chunk(); });
-    else
-      while (!next_chunk().empty()) {
-      }
+    has_stopped_at_empty_chunk_ = into_ && is_chunk_empty_;
     if (problem && !failure_) // A read error takes precedence, because it may have caused the problem.
       failure_ = records_.wrong(*problem);
-    else if (!failure_ && !ended_ && !next_chunk().empty()) // The state machine need not read past its last chunk.
-      failure_ = records_.wrong("the state machine did not read all of its data");
+    while (!failure_ && !ended_) // The state machine need not read past its last chunk.
+      if (!next_chunk().empty() && into_)
+        failure_ = records_.wrong("the state machine did not read all of its data");
     return failure_;
   }
+
+  bool has_stopped_at_empty_chunk() const { return has_stopped_at_empty_chunk_; }
 
 private:
   /// Returns the state machine's next chunk, or an empty string at the end or after an error.
   std::string next_chunk() {
     std::string chunk;
+    is_chunk_empty_ = false;
     for (auto continues = false; !failure_ && !ended_;) {
       auto found = records_.next();
       if (!found)
@@ -152,8 +158,10 @@ private:
         borrowed<schema::SnapshotState> part{(*found)->content};
         chunk += view(part->getBytes());
         continues = part->getContinues();
-        if (!continues)
-          return chunk;
+        if (continues || (chunk.empty() && skips_empty_chunks_))
+          continue;
+        is_chunk_empty_ = chunk.empty();
+        return chunk;
       } else if (continues || !take(**found)) {
         failure_ = records_.wrong("unexpected record");
       }
@@ -167,6 +175,9 @@ private:
       sessions_ += body->getSessions().size();
       return !into_ || restore_sessions(*body, into_->sessions);
     }
+    if (found.kind == record_kind::snapshot_notifications)
+      return !into_
+             || into_->notifications.restore(view(borrowed<schema::SnapshotNotifications> { found.content } -> getPacked()));
     if (found.kind != record_kind::snapshot_end)
       return false;
     borrowed<schema::SnapshotEnd> body{found.content};
@@ -176,13 +187,16 @@ private:
 
   snapshot_reader& records_;
   replicated_state* into_;
+  bool skips_empty_chunks_;
+  bool is_chunk_empty_ = false; // the last one that `next_chunk` has returned
+  bool has_stopped_at_empty_chunk_ = false;
   uint64_t sessions_ = 0;
   bool ended_ = false;
   caf::error failure_;
 };
 
 caf::expected<snapshot_info> read(disk& files, const fs::path& path, const snapshot_origin& origin, replicated_state* into,
-                                  const progress& on_progress) {
+                                  const progress& on_progress, bool skips_empty_chunks = false) {
   auto file = files.open(path);
   if (!file)
     return file.error();
@@ -190,9 +204,14 @@ caf::expected<snapshot_info> read(disk& files, const fs::path& path, const snaps
   auto found = records.begin(origin, into);
   if (!found)
     return found;
-  if (auto failure = snapshot_loader{records, into}.run())
-    return failure;
-  return found;
+  snapshot_loader loader{records, into, skips_empty_chunks};
+  auto failure = loader.run();
+  if (failure && loader.has_stopped_at_empty_chunk()) { // The state machine reads until the first empty string.
+    into->sessions.clear();
+    into->notifications = {};
+    return read(files, path, origin, into, on_progress, true);
+  }
+  return failure ? caf::expected<snapshot_info>{failure} : found;
 }
 
 } // namespace
@@ -238,28 +257,14 @@ caf::expected<snapshot_info> restore_snapshot(disk& files, const fs::path& path,
 
 namespace {
 
-struct head_content {
-  const snapshot_origin& origin;
-  log_token token;
-  slot_number slot_out;
-  int64_t log_time;
-  int64_t sessions_expired_at;
-  const configurations& members;
-  uint64_t commands_failed;
-  cluster_version version;
-};
-
-void write_head(schema::SnapshotHead::Builder head, const head_content& content) {
-  head.setFormatVersion(snapshot_format_version);
-  head.setCluster(content.origin.cluster);
-  head.setStateMachine(content.origin.machine);
-  head.setToken(content.token);
-  head.setSlotOut(content.slot_out);
-  head.setLogTime(content.log_time);
-  head.setSessionsExpiredAt(content.sessions_expired_at);
-  write(content.members, head.initConfigurations());
-  head.setCommandsFailed(content.commands_failed);
-  content.version.write(head);
+/// Writes the fields that a restore changes.
+void write_identity(schema::SnapshotHead::Builder head, const snapshot_origin& origin, const snapshot_info& what,
+                    const configurations& members) {
+  head.setCluster(origin.cluster);
+  head.setStateMachine(origin.machine);
+  head.setToken(what.token);
+  head.setSlotOut(what.slot_out);
+  write(members, head.initConfigurations());
 }
 
 } // namespace
@@ -305,8 +310,8 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
   snapshot_info what{slot_out, token, 0};
   unfinished_file to{files, snapshot_path(directory, what.slot_out)};
   builder<schema::SnapshotHead> head;
-  write_head(*head, {origin, token, what.slot_out, records.head().getLogTime(), records.head().getSessionsExpiredAt(), members,
-                     records.head().getCommandsFailed(), cluster_version::of(records.head())});
+  head.setRoot(records.head());
+  write_identity(head.getRoot<schema::SnapshotHead>(), origin, what, members);
   auto failure = append(to, what, 1, record_kind::snapshot_head, head.finish().content());
   if (!failure)
     failure = copy_rest(records, to, what);
@@ -325,9 +330,17 @@ state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& o
     token_{token},
     format_{uint64_t{snapshot_format_version} << 32 | state.machine->snapshot_format()},
     machine_{state.machine->begin_snapshot()},
-    sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)} {
-  write_head(*head_, {origin, token_, slot_out_, state.log_time, state.sessions.expired_at(), state.members,
-                      state.commands_failed, state.version});
+    sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)},
+    notifications_{state.notifications.kept()},
+    others_digest_{state.notifications.digest() + state.singletons.digest()} {
+  write_identity(*head_, origin, {slot_out_, token_}, state.members);
+  head_->setFormatVersion(snapshot_format_version);
+  head_->setLogTime(state.log_time);
+  head_->setSessionsExpiredAt(state.sessions.expired_at());
+  head_->setCommandsFailed(state.commands_failed);
+  state.version.write(*head_);
+  state.singletons.write(*head_);
+  state.notifications.last_dropped().write(head_->initLastDropped());
 }
 
 template <class S>
@@ -344,6 +357,11 @@ std::vector<snapshot_record> state_snapshot::next() {
     case part::sessions:
       if (auto records = next_sessions(); !records.empty())
         return records;
+      next_ = part::notifications;
+      [[fallthrough]];
+    case part::notifications:
+      if (!notifications_.empty())
+        return next_notifications();
       next_ = part::chunks;
       [[fallthrough]];
     case part::chunks:
@@ -392,10 +410,19 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
   return {record(record_kind::snapshot_sessions, body)};
 }
 
+std::vector<snapshot_record> state_snapshot::next_notifications() {
+  std::string packed;
+  for (; !notifications_.empty() && packed.size() < snapshot_chunk_bytes; notifications_.pop_front())
+    packed += notifications_.front().packed();
+  builder<schema::SnapshotNotifications> body{packed.size() + 64};
+  body->setPacked(as_data(packed));
+  return {record(record_kind::snapshot_notifications, body)};
+}
+
 std::vector<snapshot_record> state_snapshot::next_chunks() {
   auto chunk = machine_->next();
   std::vector<snapshot_record> records;
-  while (!chunk.empty()) {
+  for (auto is_chunk = !chunk.empty() || machine_->is_empty_chunk(); is_chunk; is_chunk = !chunk.empty()) {
     auto part = chunk.substr(0, max_chunk_bytes);
     chunk.remove_prefix(part.size());
     builder<schema::SnapshotState> next{part.size() + 64};

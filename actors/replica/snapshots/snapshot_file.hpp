@@ -29,7 +29,8 @@ struct snapshot_info {
 };
 
 /// A snapshot is a file `SLOT.snapshot`, where SLOT is its zero-padded slot_out. Its records (role/internal/record.hpp) are a
-/// header, the sessions, the chunks that the state machine wrote, and an end marker (messages/snapshot.capnp).
+/// header, the sessions, the kept notifications, the chunks that the state machine wrote, and an end marker
+/// (messages/snapshot.capnp).
 constexpr uint32_t snapshot_format_version = 1;
 std::filesystem::path snapshot_path(const std::filesystem::path& directory, slot_number slot_out);
 /// Returns the slot in a snapshot's file name, or `nullopt` if `name` is not such a name.
@@ -82,17 +83,19 @@ public:
   log_token token() const { return token_; }
   /// Returns the memory that the state machine retains only for this snapshot.
   size_t held_bytes() const { return machine_->held_bytes(); }
-  /// Returns the digest of the state machine and of each session's next cid. Valid after `next` has reached the end.
-  state_digest digest() const { return {slot_out_, format_, machine_->digest() + sessions_digest_}; }
+  /// Returns the digest of the state machine, the notifications, the singletons and each session's next cid. Valid after `next`
+  /// has reached the end.
+  state_digest digest() const { return {slot_out_, format_, machine_->digest() + sessions_digest_ + others_digest_}; }
 
 private:
   template <class S>
   snapshot_record record(record_kind kind, builder<S>& content);
   std::vector<snapshot_record> next_sessions();
+  std::vector<snapshot_record> next_notifications();
   std::vector<snapshot_record> next_chunks();
   std::vector<snapshot_record> end();
 
-  enum class part : uint8_t { head, sessions, chunks, end, nothing };
+  enum class part : uint8_t { head, sessions, notifications, chunks, end, nothing };
 
   slot_number slot_out_;
   log_token token_;
@@ -100,6 +103,8 @@ private:
   builder<schema::SnapshotHead> head_;
   std::unique_ptr<snapshot_source> machine_;
   std::unique_ptr<session_table::snapshot_view> sessions_;
+  std::deque<notification_log::part> notifications_;
+  uint64_t others_digest_; // 0 without notifications and singletons, as in releases that have neither
   part next_ = part::head;
   record_number sequence_ = 0;
   uint64_t sessions_written_ = 0;

@@ -2,6 +2,7 @@ synod_sources(synod
   digest.cpp
   durable_message.cpp
   error_text.cpp
+  lost_messages.cpp
   message_types.cpp
   record.cpp
   record_window.cpp

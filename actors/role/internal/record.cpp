@@ -31,7 +31,7 @@ const capnp::StructSchema* schema_of(record_kind kind) {
     capnp::Schema::from<schema::Promise>(),          capnp::Schema::from<schema::SegmentStart>(),
     capnp::Schema::from<schema::Truncation>(),       capnp::Schema::from<schema::SnapshotHead>(),
     capnp::Schema::from<schema::SnapshotSessions>(), capnp::Schema::from<schema::SnapshotState>(),
-    capnp::Schema::from<schema::SnapshotEnd>()};
+    capnp::Schema::from<schema::SnapshotEnd>(),      capnp::Schema::from<schema::SnapshotNotifications>()};
   auto index = static_cast<uint32_t>(kind) - 1;
   return index < std::size(schemas) ? &schemas[index] : nullptr;
 }

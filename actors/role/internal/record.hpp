@@ -17,10 +17,11 @@ enum class record_kind : uint32_t {
   closed = 4,        ///< schema::SegmentStart; marks a clean shutdown: all earlier records are durable
   truncation = 5,    ///< schema::Truncation; records a log truncation
   // The records of a snapshot, in this order:
-  snapshot_head = 6,     ///< schema::SnapshotHead
-  snapshot_sessions = 7, ///< schema::SnapshotSessions, any number of them
-  snapshot_chunk = 8,    ///< schema::SnapshotState, any number of them
-  snapshot_end = 9,      ///< schema::SnapshotEnd
+  snapshot_head = 6,           ///< schema::SnapshotHead
+  snapshot_sessions = 7,       ///< schema::SnapshotSessions, any number of them
+  snapshot_chunk = 8,          ///< schema::SnapshotState, any number of them
+  snapshot_end = 9,            ///< schema::SnapshotEnd
+  snapshot_notifications = 10, ///< schema::SnapshotNotifications, any number of them, before the chunks
 };
 
 /// Returns the schema of the record's content, or null if `kind` is unknown.

@@ -7,4 +7,5 @@ synod_sources(synod_simulation
   model.cpp
   reference.cpp
   restore_checks.cpp
+  user_roles.cpp
 )

@@ -34,10 +34,8 @@ public:
     if (slot != view.next_slot && view.next_slot != 0)
       checks_.fail(
         "R2", fmt::format("replica {} performed slot {}, but the next slot is {}", checks_.name(node_), slot, view.next_slot));
-    if (slot % reference::digest_every == 0 && view.machine && checks_.reference_.slot_out() > slot
-        && digest(*view.machine) != checks_.reference_.digest_at(slot))
-      checks_.fail("one state",
-                   fmt::format("replica {}: the state before slot {} differs from the reference", checks_.name(node_), slot));
+    if (auto expected = checks_.reference_.digest_at(slot); expected && view.machine)
+      checks_.compare_state(node_, slot, *expected);
     view.next_slot = slot + 1;
     view.current_slot = performed_slot{slot, now, 0, 0};
   }
@@ -51,7 +49,7 @@ public:
   void on_restore() override {
     auto& view = checks_.replicas_[node_];
     if (view.machine_id == machine_id_)
-      view.next_slot = 0;
+      view.next_slot = view.equal_before = 0;
   }
 
 private:
@@ -178,6 +176,7 @@ void invariants::switch_to_restored(uint32_t node, slot_number slot) {
   view.machine_id = std::exchange(view.restored_id, 0);
   view.machine = std::exchange(view.restored, nullptr);
   view.next_slot = slot;
+  view.equal_before = 0;
   view.current_slot.reset();
   trace_.record(timeline_.now(), "replica {} continues from a snapshot at slot {}", name(node), slot);
 }
@@ -206,6 +205,8 @@ void invariants::on_send(uint32_t from, const caf::message& content) {
       on_vote(from, vote.getSlot(), ballot_of(vote.getBallot()));
   } else if (auto* highest = as<schema::Highest>(content)) {
     on_highest(from, (*highest)->getSlot());
+  } else if (auto* notifications = as<schema::Notifications>(content)) {
+    on_notifications(from, **notifications);
   } else if (auto* leased = as<schema::Leased>(content)) {
     on_leased(from, *leased);
   } else if (auto* pvalue = as<schema::Pvalue>(content, 1)) {

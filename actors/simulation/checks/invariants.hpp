@@ -36,6 +36,8 @@ struct violation {
 /// - "identities": a wiped or copied data directory never takes part, and a node with its latest directory is never stopped.
 /// - "log time": log time follows the true time.
 /// - "one state": all replicas reach the same state.
+/// - "notifications": a replica sends exactly the notifications between two positions, and keeps as many as it should.
+/// - "singleton": at most one node holds a singleton (user_roles.hpp).
 /// - "bounds": queues stay within their limits.
 class invariants {
 public:
@@ -119,6 +121,7 @@ private:
     const replica* role = nullptr;
     uint64_t machine_id = 0; // distinguishes the state machine from the node's earlier ones
     slot_number slot_out = 1;
+    slot_number equal_before = 0; // the last slot before which the state was compared; 0: none since the start
     const observed_machine* machine = nullptr;
     std::optional<performed_slot> current_slot;
     slot_number next_slot = 1; // 0: unknown, because a snapshot was just restored
@@ -158,6 +161,8 @@ private:
   bool check_entry(uint32_t node, slot_number slot, bool restarted);
   void check_leader(uint32_t node);
   void check_replica(uint32_t node);
+  void compare_state(uint32_t node, slot_number slot_out, uint64_t expected);
+  void on_notifications(uint32_t from, schema::Notifications::Reader sent);
   void check_gateway(uint32_t node);
   void switch_to_restored(uint32_t node, slot_number slot);
   void check_truncation(uint32_t node, slot_number first_kept);

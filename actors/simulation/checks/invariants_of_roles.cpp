@@ -210,6 +210,40 @@ void invariants::check_performed_slot(uint32_t node) {
                            name(node), current_slot->commands, current_slot->slot, wanted.commands));
 }
 
+void invariants::compare_state(uint32_t node, slot_number slot_out, uint64_t expected) {
+  auto& view = replicas_[node];
+  auto equal_before = std::exchange(view.equal_before, slot_out);
+  if (digest(*view.machine) == expected)
+    return;
+  auto last = slot_out - 1;
+  auto where =
+    last == 0           ? "before the first slot: a new state machine is not always the same"
+    : equal_before == 0 ? fmt::format("after slot {}, the first comparison since it has restored a snapshot; check that "
+                                      "the snapshot contains the whole state",
+                                      last)
+    : equal_before == last
+      ? fmt::format("first after slot {}: {}", last, describe(*slots_[last - 1].values[slots_[last - 1].chosen].pvalue))
+      : fmt::format("first after one of the slots {} to {}", equal_before, last);
+  fail("one state", fmt::format("the state of replica {} differs from the reference {}", name(node), where));
+}
+
+void invariants::on_notifications(uint32_t from, schema::Notifications::Reader sent) {
+  using outcome = schema::Notifications::Outcome;
+  auto after = position::of(sent.getAfter()), next = position::of(sent.getNext());
+  auto report = [&](const std::string& what) {
+    fail("notifications", fmt::format("replica {} has answered a subscriber at {} {}", name(from), to_string(after), what));
+  };
+  if (sent.getOutcome() == outcome::UNKNOWN || (sent.getOutcome() == outcome::TRUNCATED && !reference_.may_be_truncated(after)))
+    return report(fmt::format("with a false error: {}", sent.getReason().cStr()));
+  auto& all = reference_.notifications();
+  std::string expected;
+  for (auto each = std::partition_point(all.begin(), all.end(), [&](auto& entry) { return entry.first <= after; });
+       each != all.end() && each->first <= next; ++each)
+    packed_notification{each->first, each->second}.append_to(expected);
+  if (next < after || next > position{reference_.slot_out()} || expected != view(sent.getPacked()))
+    report("with other notifications than those up to " + to_string(next));
+}
+
 void invariants::check_end() {
   constexpr int64_t max_lag_ms = 2'000; // A log clock that lags more jumps forward.
   if (auto lag_ms = last_proposed_ms_ - latest_time_; lag_ms > max_lag_ms)
@@ -222,9 +256,9 @@ void invariants::check_end() {
     if (view.role->slot_out() != reference_.slot_out())
       fail("liveness", fmt::format("replica {} finished with slot_out {}, but the slots below {} are chosen", name(node),
                                    view.role->slot_out(), reference_.slot_out()));
-    else if (view.machine && digest(*view.machine) != digest(reference_.machine()))
-      fail("one state", fmt::format("the final state of replica {} differs from the reference", name(node)));
-    else if (view.role->performed().sessions().size() != reference_.sessions())
+    else if (view.machine)
+      compare_state(node, reference_.slot_out(), digest(reference_.machine()));
+    if (view.role->performed().sessions().size() != reference_.sessions())
       fail("one state", fmt::format("replica {} finished with {} sessions, expected {}", name(node),
                                     view.role->performed().sessions().size(), reference_.sessions()));
     else if (auto count = view.role->performed().state().commands_failed; count != reference_.commands_failed())

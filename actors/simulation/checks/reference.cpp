@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/checks/reference.hpp"
 
 #include "synod/actors/simulation/checks/history.hpp"
+#include "synod/messages/reserved_commands.hpp"
 
 #include <xxhash.h>
 
@@ -19,9 +20,13 @@ void performed_slot::add(arguments command) {
   sum = add_to_sum(sum, command);
 }
 
-uint64_t digest(const state_machine& machine) {
+uint64_t digest(const state_machine& machine, size_t* bytes) {
   uint64_t sum = 0;
-  machine.snapshot([&](std::string_view chunk) { sum = XXH3_64bits_withSeed(chunk.data(), chunk.size(), sum); });
+  machine.snapshot([&](std::string_view chunk) {
+    sum = XXH3_64bits_withSeed(chunk.data(), chunk.size(), sum);
+    if (bytes)
+      *bytes += chunk.size();
+  });
   return sum;
 }
 
@@ -56,8 +61,10 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   version_ = cluster_version::higher(version_, cluster_version::of(batch));
   if (version_.machine > machine_->version_in_use())
     machine_->use_version(version_.machine);
-  if (slot % digest_every == 0) // Replicas are compared at the same point: after the conversion to the batch's version.
-    digests_[slot] = digest(*machine_);
+  // Replicas are compared at the same point: after the conversion to the batch's version.
+  if (slot % digest_every == 0 || state_bytes_ < max_small_bytes_)
+    digests_[slot] = digest(*machine_, &(state_bytes_ = 0));
+  machine_->emit_to(version_.rules >= rules_with_notifications ? this : nullptr);
   machine_->begin_batch(log_time_, slot);
   evaluate_open_reads();
   expire_sessions();
@@ -71,7 +78,39 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
     else
       reconfigure(request.getConfiguration());
   }
+  machine_->emit_to(nullptr);
   performed_.push_back(current_);
+}
+
+std::optional<uint64_t> reference::digest_at(slot_number slot) const {
+  auto found = digests_.find(slot);
+  return found == digests_.end() ? std::nullopt : std::optional{found->second};
+}
+
+/// A state machine may store the result, so the checksum must equal that of the replicas.
+position reference::emit(std::string_view content) {
+  if (notifications_.empty() || notifications_.back().first.slot != current_.slot)
+    checksums_.begin_batch(current_.slot);
+  auto index =
+    !notifications_.empty() && notifications_.back().first.slot == current_.slot ? notifications_.back().first.index : 0;
+  return notifications_.emplace_back(position{current_.slot, index + 1, checksums_.emit(content).checksum}, content).first;
+}
+
+bool reference::may_be_truncated(const position& after) const {
+  size_t bytes = 0;
+  for (auto later = notifications_.rbegin(); later != notifications_.rend() && later->first > after; ++later)
+    bytes += packed_notification::header_bytes + later->second.size();
+  return bytes > machine_->kept_notification_bytes();
+}
+
+void reference::apply_to_singleton(arguments command) {
+  auto& known = singletons_[std::string{command[1]}];
+  if (command.size() < 3 || command[2] != known.token)
+    return;
+  if (command[0] == reserved::acquire && command[3] == std::to_string(known.renewals))
+    known = {std::string{command[4]}, 0, true};
+  known.renewals += command[0] == reserved::renew && known.is_held;
+  known.is_held &= command[0] != reserved::release;
 }
 
 void reference::begin_read(uint64_t number, std::vector<std::string> command) {
@@ -93,7 +132,12 @@ void reference::evaluate_open_reads() {
 
 void reference::evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const {
   builder<schema::Reply> output;
-  machine_->query(std::vector<std::string_view>(command.begin(), command.end()), reply{*output});
+  const std::vector<std::string_view> words{command.begin(), command.end()};
+  try {
+    machine_->query(aligned_arguments{words, machine_->needs_aligned_arguments()}, reply{*output});
+  } catch (const std::exception&) {
+    reply{*output}.error(command_failed_error);
+  }
   reports.insert(reply_text(output->asReader()));
 }
 
@@ -157,13 +201,21 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
 }
 
 void reference::apply(arguments command, reply result, uint64_t& sum) {
+  if (reserved::includes(command) && command.size() > 1) {
+    sum = add_to_sum(sum, command); // No client has sent this, so it must not count as one of their commands.
+    if (command[0] != reserved::fenced)
+      return apply_to_singleton(command);
+    if (auto& known = singletons_[std::string{command[1]}]; !known.is_held || command[2] != known.token)
+      return result.error(reserved::stale_error);
+    command = command.subspan(reserved::fence_words);
+  }
   if (auto* spec = commands_.find(command[0]); spec && spec->since > machine_->version_in_use())
     return result.error(unknown_command_error(command[0]));
   current_.add(command);
   sum = add_to_sum(sum, command);
   auto taken = result.taken();
   try {
-    machine_->apply(command, result);
+    machine_->apply(aligned_arguments{command, machine_->needs_aligned_arguments()}, result);
   } catch (const std::exception&) {
     result.replace_by_error(command_failed_error, taken);
     ++commands_failed_;

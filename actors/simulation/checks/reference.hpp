@@ -1,6 +1,7 @@
 // An independent computation of the replicated state from the chosen values.
 #pragma once
 
+#include "synod/actors/replica/notifications/notification_log.hpp"
 #include "synod/actors/replica/sessions.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/state_machine.hpp"
@@ -59,6 +60,9 @@ public:
     observer_->on_apply(command);
     inner_->apply(command, result);
   }
+  bool needs_aligned_arguments() const override { return inner_->needs_aligned_arguments(); }
+  size_t kept_notification_bytes() const override { return inner_->kept_notification_bytes(); }
+  void emit_to(notification_sink* sink) override { inner_->emit_to(sink); }
   void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
   void query(arguments command, reply result) const override { inner_->query(command, result); }
   uint64_t version(std::string_view key) const override { return inner_->version(key); }
@@ -81,14 +85,15 @@ private:
   std::shared_ptr<observer> observer_;
 };
 
-/// Returns a hash of the state machine's whole state.
-uint64_t digest(const state_machine& machine);
+/// Returns a hash of the state machine's whole state. Adds the state's size to `bytes`.
+uint64_t digest(const state_machine& machine, size_t* bytes = nullptr);
 /// Returns a hash of a replica's sessions, including their stored results.
 uint64_t digest(const session_table& sessions);
 
 /// Performs the chosen values slot by slot on its own state machine. Replicas are compared with the result. Implements the
-/// session rules independently of the replica: exactly once, in cid order, with expiry by log time.
-class reference {
+/// session rules independently of the replica: exactly once, in cid order, with expiry by log time. Likewise for singletons and
+/// notifications.
+class reference final : private notification_sink {
 public:
   static constexpr slot_number digest_every = 64; ///< slots
 
@@ -102,8 +107,15 @@ public:
   int64_t log_time() const { return log_time_; }
   /// Returns the summary of a slot below `slot_out()`.
   const performed_slot& at(slot_number slot) const { return performed_[slot - 1]; }
-  /// Returns the digest of the state before `slot`, which must be a multiple of `digest_every`.
-  uint64_t digest_at(slot_number slot) const { return digests_.at(slot); }
+  /// Returns the digest of the state before `slot`, or `nullopt`. Multiples of `digest_every` have one once they are performed.
+  std::optional<uint64_t> digest_at(slot_number slot) const;
+  /// Also takes a digest before every other slot while the state is small, so that a report can name the slot of a difference.
+  void digest_small_states() { max_small_bytes_ = 16u << 10; }
+
+  /// Returns all notifications so far, in order.
+  const std::vector<std::pair<position, std::string>>& notifications() const { return notifications_; }
+  /// Returns whether a replica may report the notifications after this position as truncated.
+  bool may_be_truncated(const position& after) const;
 
   struct occurrence {
     uint64_t position = 0; ///< of the first execution among all performed operations, from 1
@@ -148,6 +160,14 @@ private:
     int64_t used = 0;
   };
 
+  struct singleton {
+    std::string token = "0";
+    int64_t renewals = 0;
+    bool is_held = false;
+  };
+
+  position emit(std::string_view content) override;
+  void apply_to_singleton(arguments command);
   void reconfigure(schema::Configuration::Reader members);
   void open(schema::Open::Reader opening, uint64_t id);
   void perform(schema::Commands::Reader commands);
@@ -175,6 +195,11 @@ private:
   uint64_t operations_ = 0;
   std::unordered_map<uint64_t, occurrence> occurrences_; // by sum
   bool keeps_replies_ = false;
+  size_t max_small_bytes_ = 0;
+  size_t state_bytes_ = 0; // at the last digest
+  std::map<std::string, singleton> singletons_;
+  notification_log checksums_;
+  std::vector<std::pair<position, std::string>> notifications_;
   struct open_read {
     std::vector<std::string> command;
     std::set<std::string> replies;

@@ -2,6 +2,7 @@
 
 #include "synod/actors/acceptor/log/salvage.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/messages/reserved_commands.hpp"
 
 #include <spdlog/fmt/ranges.h>
 
@@ -79,7 +80,10 @@ void restore_checks::add_operations(const message<schema::Pvalue>& pvalue, schem
     known.commands.clear();
     for (size_t i = 0; i < (all->what() == kind::command ? 1 : all->commands()); ++i) {
       auto command = all->what() == kind::command ? all->texts() : all->command(i);
-      known.commands.push_back(add_to_sum(0, command));
+      if (!reserved::includes(command))
+        known.commands.push_back(add_to_sum(0, command));
+      else if (command[0] == reserved::fenced)
+        known.commands.push_back(add_to_sum(0, command.subspan(reserved::fence_words)));
       sum = add_to_sum(sum, command);
       known.text = fmt::format("'{:.60}' (session {}, cid {}, slot {})", fmt::format("{}", fmt::join(command, " ")),
                                commands.getSession(), cid, pvalue->getSlot());

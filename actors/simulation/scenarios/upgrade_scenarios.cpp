@@ -110,7 +110,7 @@ void old_release_joins(scripted_cluster& cluster) {
   constexpr node d = 3;
   cluster.host(d).installed = earlier;
   cluster.join();
-  cluster.ctl_fails("add-node d", "node d supports up to version 2 (rules 2), but version 3 (rules 2) is in use");
+  cluster.ctl_fails("add-node d", "node d supports up to version 2 (rules 3), but version 3 (rules 3) is in use");
   install(cluster, later, {d});
   cluster.ctl("add-node d");
   cluster.expect(d, "TOTAL", "7");

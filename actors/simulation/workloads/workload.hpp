@@ -1,6 +1,9 @@
 // The commands and checks with which a user's state machine is simulated.
 #pragma once
 
+#include "synod/actors/library/machine.hpp"
+#include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/disk.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/actors/simulation/random.hpp"
 
@@ -22,6 +25,16 @@ struct issued_command {
   std::optional<std::string> reply; ///< `nil`, `OK`, `5`, `"bytes"`, `[1 2]`, `ERR ...`; `nullopt`: unknown
 };
 
+/// A user's role on a simulated node. Valid only during the call that gets it.
+struct running_role {
+  const std::string& node;
+  const std::string& role;
+  const caf::abstract_actor& actor;          ///< for a `dynamic_cast` to the role's class
+  std::map<std::string, std::string> status; ///< the role's entries, by name; only for `workload::check_roles`
+  disk& files;                               ///< the node's disk, to read the role's files
+  const std::filesystem::path& data_directory;
+};
+
 /// The user's part of a simulation. The cluster, faults and clients are drawn as for the built-in state machine. The clients send
 /// the commands that `next` generates.
 ///
@@ -33,7 +46,7 @@ struct issued_command {
 struct workload {
   std::string machine;                        ///< the state machine's name in the registry
   std::map<std::string, std::string> options; ///< the table [state-machine]; values use the cluster file's syntax
-  std::vector<std::string> roles;             ///< names of the user's roles; each runs on at least one node
+  std::vector<std::string> roles;             ///< names of the user's roles; see `places`
 
   /// Returns the next command of a client. Use only `random` for choices, so that the same seed gives the same run. The command
   /// must match the state machine's command table and have at most `max_command_bytes`.
@@ -43,6 +56,35 @@ struct workload {
   /// An optional check at the end of a run. `state` results from the decided commands. `all` has the clients' commands in the
   /// order of their calls. Returns a description of the problem, or `nullopt` if there is none.
   std::function<std::optional<std::string>(const state_machine& state, std::span<const issued_command> all)> check;
+
+  /// The tables of the user's roles, by role and option. Values use the cluster file's syntax.
+  std::map<std::string, std::map<std::string, std::string>> role_options{};
+  /// Returns whether a node gets a role. `node.roles` has its built-in roles. Without this function, each role runs on random
+  /// nodes, and on at least one.
+  std::function<bool(const std::string& role, const node_description& node)> places{};
+  /// An optional check after each step of a node, with that node's roles. Returns a description of the problem, or `nullopt`.
+  std::function<std::optional<std::string>(std::span<const running_role> roles)> check_step{};
+  /// An optional check at the end of a run, with the roles of all running nodes. The faults have then ended. While the function
+  /// reports a problem, it is called again for up to 30 virtual seconds, so that roles can finish their work.
+  std::function<std::optional<std::string>(const state_machine& state, std::span<const running_role> roles)> check_roles{};
 };
+
+/// Returns a workload whose clients send random ones of these commands of a `machine`.
+template <class... Commands>
+workload examples(const basic_machine& machine, const Commands&... commands) {
+  static_assert(sizeof...(Commands) > 0, "A workload needs at least one command.");
+  std::vector<std::vector<std::string>> all{encoding::to_words(machine.name_of(typeid(Commands)), commands)...};
+  return {machine.name(), {}, {}, [all](random_stream& random, uint32_t) { return all[random.below(all.size())]; }, {}};
+}
+
+/// Answers a read from the state that a check gets.
+reply_value query_words(const state_machine& state, const std::vector<std::string>& words);
+
+/// The same for a read of a `machine`. Throws `command_error` like a client.
+template <class State, class Command>
+result_of<State, Command> query(const machine<State>& machine, const state_machine& state, const Command& command) {
+  return encoding::from_reply<result_of<State, Command>>(
+    query_words(state, encoding::to_words(machine.name_of(typeid(Command)), command)));
+}
 
 } // namespace synod::simulation

@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/world/simulated_cluster.hpp"
 
 #include "synod/actors/node/page/page_json.hpp"
+#include "synod/actors/simulation/checks/user_roles.hpp"
 
 #include <stdexcept>
 
@@ -100,8 +101,11 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   };
   time.on_step([this](strand& on) {
     for (uint32_t i = 0; i < hosts.size(); ++i)
-      if (hosts[i]->runs_on(on) && hosts[i]->alive())
+      if (hosts[i]->runs_on(on) && hosts[i]->alive()) {
         checks->check_roles(i);
+        if (drawn.options.user_workload)
+          check_user_step(context, *hosts[i]);
+      }
   });
 }
 

@@ -149,7 +149,8 @@ caf::expected<caf::actor> simulated_host::spawn(const std::string& role_name) {
                                                 start_->config()->options_of(role_name),
                                                 environment_,
                                                 start_->directory().has_stored(role_name),
-                                                actors_});
+                                                actors_,
+                                                role_name});
 }
 
 void simulated_host::start(std::optional<uint64_t> operations) {
@@ -230,11 +231,10 @@ uint64_t simulated_host::durable_record() {
   auto record = std::make_shared<uint64_t>(0);
   for (auto& role : roles_)
     if (role.name == "acceptor")
-      ask(role.handle, caf::make_message(record_atom_v), [record](const caf::message& reply) {
+      ask_now(role.handle, caf::make_message(record_atom_v), [record](const caf::message& reply) {
         if (reply.match_elements<uint64_t>())
           *record = reply.get_as<uint64_t>(0);
       });
-  context_.time.settle({&main_});
   return *record;
 }
 
@@ -256,11 +256,11 @@ void simulated_host::spawn_node() {
   };
   options.leave = [this] { leave(); };
   context_.time.as(main_, [&] {
-    auto actor = caf::actor_cast<caf::actor>(context_.time.system().spawn<node>(std::move(options)));
+    auto actor = caf::actor_cast<caf::actor>(context_.time.system().spawn<node_manager>(std::move(options)));
     context_.time.pin(actor, main_);
     roles_.push_back({"node", actor, &main_});
   });
-  node_ = find<node>();
+  node_ = find<node_manager>();
 }
 
 void simulated_host::ask(caf::message request, std::function<void(const caf::message&)> on_reply) {
@@ -273,6 +273,11 @@ void simulated_host::ask(const caf::actor& to, caf::message request, std::functi
   context_.time.as(main_, [&] {
     to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(asker), caf::make_message_id(), std::move(request), nullptr);
   });
+}
+
+void simulated_host::ask_now(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply) {
+  ask(to, std::move(request), std::move(on_reply));
+  context_.time.settle({&main_});
 }
 
 const peer_identities::entry* simulated_host::evidence_of(const simulated_host& other) const {
@@ -490,6 +495,9 @@ void simulated_host::stop_gateway() {
 
 std::shared_ptr<const bool> simulated_host::retire() {
   announce_stop();
+  for (auto& role : roles_)
+    if (auto* defined = context_.known.role(role.name); defined && defined->drains && role.name != "gateway")
+      context_.time.as(main_, [&] { caf::anon_send_exit(role.handle, caf::exit_reason::normal); });
   auto has_replied = std::make_shared<bool>(true);
   for (auto& role : roles_)
     if (role.name == "leader")

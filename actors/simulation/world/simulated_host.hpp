@@ -93,8 +93,8 @@ public:
   void announce_stop();
   /// Lets the gateway answer the commands that it has read, and exit.
   void stop_gateway();
-  /// Announces the stop and asks the local leader to hand over, as a process does before a clean stop. The result becomes true
-  /// when it has replied.
+  /// Announces the stop, and asks the local leader and the user's singletons to hand over, as a process does before a clean stop.
+  /// The result becomes true when it has replied.
   std::shared_ptr<const bool> retire();
   /// Pauses or resumes the process.
   void pause(bool on);
@@ -121,6 +121,11 @@ public:
 
   /// Sends a request to the node actor as synod-ctl does, but without a network. A process that stops does not reply.
   void ask(caf::message request, std::function<void(const caf::message&)> on_reply);
+
+  /// Sends a request to a role, and runs the process until it is idle.
+  void ask_now(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply);
+  /// Requires a running process.
+  environment& process_environment() const { return *environment_; }
 
   /// Returns what this node durably knows about the data directory of `other`, or null.
   const peer_identities::entry* evidence_of(const simulated_host& other) const;
@@ -218,7 +223,7 @@ private:
   random_stream random_;
   std::shared_ptr<spdlog::logger> log_;
   std::optional<node_start> start_; // of the latest process
-  const node* node_ = nullptr;
+  const node_manager* node_ = nullptr;
   membership last_members_;
   uint64_t start_number_ = 0;
   std::string exit_reason_;

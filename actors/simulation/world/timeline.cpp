@@ -15,9 +15,12 @@ timeline::settings::settings(const registry& known) {
 timeline::timeline(uint64_t seed, const registry& known)
   : actors_{std::make_unique<actors>(known)},
     coordinator_{dynamic_cast<caf::scheduler::test_coordinator&>(actors_->system.scheduler())},
-    random_{seed, "schedule"} {}
+    random_{seed, "schedule"} {
+  loop_activity::current = &activity_;
+}
 
 timeline::~timeline() {
+  loop_activity::current = nullptr;
   // The actor system's destructor would wait forever for leftover actors, so leak it. The run has already failed in this case.
   if (running() > 0)
     static_cast<void>(actors_.release());

@@ -1,6 +1,7 @@
 // Virtual time and the deterministic scheduler.
 #pragma once
 
+#include "synod/actors/role/loop_activity.hpp"
 #include "synod/actors/simulation/random.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -121,6 +122,7 @@ private:
   strand* current_ = nullptr;
   std::function<void(strand&)> on_step_;
   uint64_t steps_ = 0;
+  loop_activity activity_; // makes a wait in a role fail, as in a real process
 };
 
 } // namespace synod::simulation

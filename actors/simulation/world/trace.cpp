@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/world/trace.hpp"
 
 #include "synod/actors/records/message_facts.hpp"
+#include "synod/messages/position.hpp"
 
 #include <functional>
 
@@ -152,6 +153,13 @@ std::string describe(const caf::message& content) {
             [](QueryReplies::Reader replies) {
               return fmt::format("answers to query {}: {}{}", replies.getNumber(), replies.getReplyCount(),
                                  replies.getRefused() ? ", refused" : "");
+            })
+      || is(std::type_identity<Subscribe>{},
+            [](Subscribe::Reader request) { return "subscribe after " + to_string(position::of(request.getAfter())); })
+      || is(std::type_identity<Notifications>{},
+            [](Notifications::Reader sent) {
+              return fmt::format("notifications: {} bytes up to {} {}", sent.getPacked().size(),
+                                 to_string(position::of(sent.getNext())), sent.getReason().cStr());
             })
       || is(std::type_identity<AskHighest>{},
             [](AskHighest::Reader request) { return fmt::format("request highest slot, round {}", request.getRound()); })

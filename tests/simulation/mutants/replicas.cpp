@@ -1,4 +1,5 @@
 // Mutants of the replica.
+#include "scheduler/roles.hpp"
 #include "simulation/mutants.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
@@ -382,7 +383,60 @@ struct takes_any_round {
   void operator()(replica& self, schema::Highest::Builder report) { report.setRound(self.reads().round()); }
 };
 
+struct ignores_fences : execution {
+  ignores_fences(replicated_state state, const role_context&) : execution{std::move(state)} {}
+  bool passes_fence(arguments) const override { return true; }
+};
+
+struct forgets_singletons : execution {
+  forgets_singletons(replicated_state restored, const role_context&) : execution{std::move(restored)} { state().singletons = {}; }
+};
+
+struct forgets_notifications : execution {
+  forgets_notifications(replicated_state restored, const role_context&) : execution{std::move(restored)} {
+    state().notifications.keep(0);
+  }
+};
+
+struct skips_notifications {
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* request = part<message<schema::Subscribe>>(content);
+    if (!request || ++count % 64 != 0)
+      return content;
+    builder<schema::Subscribe> later;
+    later->setNumber((*request)->getNumber());
+    position{(*request)->getAfter().getSlot() + 1}.write(later->initAfter());
+    return caf::make_message(later.finish());
+  }
+  unsigned count = 0;
+};
+
+/// A negative drift makes a tenure twice as long as the ttl allows.
+role_definition holds_too_long() {
+  auto role = singleton(jobs::scheduler_role());
+  role.spawn = [spawn = role.spawn](const role_context& context) {
+    auto config = *context.self.config;
+    config.role_options.at("leader").set("lease-clock-drift", int64_t{-400'000});
+    const identity self{std::make_shared<const cluster>(config), context.self.node, context.self.incarnation};
+    return spawn({self, context.options, context.environment, context.has_stored, context.actors, context.role});
+  };
+  return role;
+}
+
 } // namespace
+
+std::vector<mutant> wrong_library() {
+  std::vector<mutant> all{
+    {"performs-stale-commands", "a replica performs a command with a stale fencing token", execution_variant<ignores_fences>},
+    {"forgets-singletons", "a replica forgets the singletons on restart", execution_variant<forgets_singletons>},
+    {"forgets-notifications", "a replica forgets the kept notifications on restart", execution_variant<forgets_notifications>},
+    {"skips-notifications", "a replica skips a slot for a subscriber", filtered<skips_notifications>},
+    {"tenure-too-long", "a singleton's holder continues beyond its ttl", holds_too_long},
+  };
+  for (auto& each : all)
+    each.runs_scheduler = true;
+  return all;
+}
 
 std::vector<mutant> wrong_replicas() {
   constexpr size_t all = SIZE_MAX;

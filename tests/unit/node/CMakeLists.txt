@@ -1,3 +1,4 @@
+synod_folders(embedding embedding)
 add_subdirectory(health)
 add_subdirectory(members)
 add_subdirectory(process)

@@ -6,6 +6,7 @@ synod_sources(unit-tests
   followers_test.cpp
   held_reads_test.cpp
   log_clock_test.cpp
+  notification_log_test.cpp
   proposer_test.cpp
   read_rounds_test.cpp
   replica_lease_test.cpp

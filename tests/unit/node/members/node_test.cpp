@@ -33,7 +33,7 @@ struct fixture {
       jobs.push_back([work = std::move(work), done = std::move(done)] { done.notify(work()); });
     });
     REQUIRE(!tokens->open(*files, "/c"));
-    node::options options;
+    node_manager::options options;
     options.file = config;
     options.members.begin(*config);
     options.self = config->find("c")->id;
@@ -53,7 +53,7 @@ struct fixture {
     options.host = &host.emplace(in.system);
     options.log = std::make_shared<spdlog::logger>("c", std::make_shared<spdlog::sinks::ostream_sink_mt>(logged));
     options.fatal = options.refuse_directory = [this](const std::string& why) { ended = why; };
-    subject = in.spawn<node>(options);
+    subject = in.spawn<node_manager>(options);
     in.run();
   }
 

@@ -5,6 +5,7 @@
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/logging.hpp"
 
 #include <doctest/doctest.h>
 
@@ -31,7 +32,7 @@ roles = ["replica", "leader", "acceptor", "broken"]
     REQUIRE(config);
     config->nodes[0].address.port = 0; // No peer connects.
     auto shared = std::make_shared<const cluster>(*config);
-    process subject{known, shared, {"off", false}};
+    process subject{known, shared, {[](auto& node) { return make_logger(node, "off", false); }}};
     auto* before = std::cerr.rdbuf(errors.rdbuf());
     auto status = report_error(subject.start({shared, "a", directory.path() / "a"}, false));
     std::cerr.rdbuf(before);

@@ -27,7 +27,7 @@ struct fixture {
     auto found = describe_snapshot(*files, backup);
     REQUIRE(found);
     what = *found;
-    config = local_cluster(3, 7101, built_in());
+    config = dev_cluster(3, 7101, built_in());
     config.name = "new";
     config.role_options.at("acceptor")
       .set("segment-size", int64_t{64 << 10}); // Small, because the test writes one for every simulated crash.

@@ -69,7 +69,7 @@ struct fixture {
   registry known = built_in();
   uint64_t random = 1;
   restore_tools tools{known, *files, [this] { return random += 8; }};
-  cluster config = local_cluster(3, 7101, known);
+  cluster config = dev_cluster(3, 7101, known);
   survivor_report report;
 };
 

@@ -134,18 +134,4 @@ TEST_CASE_FIXTURE(fixture, "blocking calls from a role fail at once") {
   CHECK(error_of(spawned).ends_with("use synod::remote_actors"));
 }
 
-TEST_CASE("an unregistered type is reported when it passes between two nodes of one process") {
-  test_process process;
-  auto here = std::make_shared<test_environment>(process.system), there = std::make_shared<test_environment>(process.system);
-  auto on = [&](auto& node) { return caf::actor_cast<caf::actor>(process.system.spawn<robust_role<divider>>(node, 0)); };
-  auto receiver = on(here), neighbour = on(here), remote = on(there);
-  caf::send_as(neighbour, receiver, secret{});
-  caf::send_as(remote, receiver, job{});
-  CHECK(here->logged() == "");
-  caf::send_as(remote, receiver, secret{});
-  CHECK(here->logged().find("the type synod::test::secret cannot be sent") != std::string::npos);
-  for (auto& each : {receiver, neighbour, remote})
-    end(each);
-}
-
 } // namespace synod::actor_directory_test

@@ -97,6 +97,8 @@ TEST_CASE("a command of the state machine that a local command hides is reported
   CHECK(text_of(shadowed_command(subject)).find("command 'echo'") != std::string::npos);
   subject.all.pop_back();
   CHECK_FALSE(shadowed_command(subject));
+  subject.all = {{"info", 2, command_spec::read}};
+  CHECK(shadowed_command(subject));
 }
 
 TEST_CASE("INFO is a local command if the state machine has no INFO") {

@@ -201,6 +201,36 @@ TEST_CASE_FIXTURE(fixture, "a state machine must read all its chunks, but need n
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "empty chunks are restored, unless the state machine reads until the first one") {
+  struct with_gaps : state_machine {
+    std::span<const command_spec> commands() const override { return {}; }
+    void apply(arguments, reply) override {}
+    void query(arguments, reply) const override {}
+    void snapshot(const std::function<void(std::string_view)>& write) const override { write(""), write("7"), write(""); }
+    std::optional<std::string> restore(const std::function<std::string()>& read) override {
+      restored.clear();
+      if (counts)
+        restored = {read(), read()};
+      else
+        for (auto chunk = read(); !chunk.empty(); chunk = read())
+          restored.push_back(chunk);
+      return std::nullopt;
+    }
+    bool counts = true;
+    std::vector<std::string> restored;
+  };
+  state.machine = std::make_unique<with_gaps>();
+  write();
+  CHECK(check_snapshot(*files, path, origin));
+  for (auto counts : {true, false}) {
+    auto into = fresh();
+    auto& machine = static_cast<with_gaps&>(*(into.machine = std::make_unique<with_gaps>()));
+    machine.counts = counts;
+    CHECK(restore_snapshot(*files, path, origin, into));
+    CHECK(machine.restored == (counts ? std::vector<std::string>{"", "7"} : std::vector<std::string>{"7"}));
+  }
+}
+
 TEST_CASE("a snapshot's file name encodes its slot") {
   CHECK(snapshot_path("/s", 7).filename() == "00000000000000000007.snapshot");
   CHECK(snapshot_slot("00000000000000000007.snapshot") == 7);

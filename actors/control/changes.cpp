@@ -1,0 +1,181 @@
+#include "synod/actors/control/changes.hpp"
+
+#include "synod/actors/control/node_connection.hpp"
+#include "synod/actors/control/status_request.hpp"
+
+#include "synod/actors/node/members/change.hpp"
+#include "synod/actors/node/members/join.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <nlohmann/json.hpp>
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <csignal>
+#include <iostream>
+#include <optional>
+
+namespace synod::ctl {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using clock = std::chrono::steady_clock;
+
+constexpr seconds change_silence_limit{30}; // between two replies of the node that makes the change
+constexpr milliseconds change_poll_interval{200};
+constexpr seconds leader_limit{15};
+
+int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text, bool json) {
+  auto done = outcome == schema::ChangeState::Outcome::DONE;
+  if (json)
+    std::cout << nlohmann::json{{"done", done}, {"text", text}}.dump(2) << std::endl;
+  else if (done)
+    std::cout << text << std::endl;
+  else
+    std::cerr << "error: " << text << std::endl;
+  return done ? exit_status::clean : exit_status::failed;
+}
+
+/// Returns whether the node's leader is active and a majority answers it.
+bool leads_with_majority(node_connection& node) {
+  node_report reported{{}, node.status(), {}};
+  return text_of(reported, "leader", "state") == "active" && text_of(reported, "leader", "majority") != "does not answer";
+}
+
+volatile std::sig_atomic_t interrupted = 0;
+
+/// The first SIGINT or SIGTERM sets `interrupted`. Repeating the signal terminates the process.
+void note_interruption() {
+  for (auto signal_number : {SIGINT, SIGTERM})
+    std::signal(signal_number, [](int number) {
+      interrupted = 1;
+      std::signal(number, SIG_DFL);
+    });
+}
+
+/// Reports why the command stops waiting, and whether the change may still be decided. `missed`: a reply was lost.
+int stop_waiting(std::string why, uint64_t configuration, bool missed, bool json) {
+  why +=
+    configuration > 0 ? fmt::format(
+      "; the change was proposed as configuration {}, and may still be decided; repeat the command to wait for it", configuration)
+    : missed ? "; the change may have been proposed, and may still be decided; check synod-ctl status"
+             : "; nothing was proposed";
+  return print_outcome(schema::ChangeState::Outcome::WAITS, why, json);
+}
+
+/// Returns the address of a reachable member with a replica, or `nullopt` if there is none. Prefers a node other than `leaving`.
+std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& file, const std::string& only,
+                                      const std::string& leaving) {
+  std::optional<endpoint> last;
+  for (auto& described : file.nodes) {
+    if (!only.empty() && described.name != only)
+      continue;
+    auto hello = request_hello(self, file, described.address);
+    if (!hello)
+      continue;
+    auto members = configurations_of((*hello)->getConfigurations());
+    auto* node = members.empty() ? nullptr : members.latest().find((*hello)->getId());
+    if (!only.empty())
+      return described.address; // If this node cannot propose, its refusal explains why.
+    if (!node || !node->has("replica"))
+      continue;
+    // A quarantined replica may lag for good, and would never see the change.
+    if (text_of({{}, node_connection{self, file, described.address}.status(), {}}, "replica", "quarantined") == "yes")
+      continue;
+    last = described.address;
+    if (node->name != leaving)
+      return last;
+  }
+  return last;
+}
+
+/// Repeats the request until the change is done or refused. Returns the exit status. Once the change is proposed, any member can
+/// report its progress.
+int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, builder<schema::Change>& change, bool json) {
+  std::string shown;
+  auto last_reply = clock::now();
+  note_interruption();
+  auto missed = false;
+  std::optional<node_connection> to{std::in_place, self, file, where};
+  auto ask = [&] {
+    builder<schema::Change> what{1024};
+    what.setRoot(change->asReader());
+    return to->ask(what.finish());
+  };
+  while (clock::now() - last_reply < change_silence_limit) {
+    if (interrupted != 0)
+      return stop_waiting("interrupted", change->getConfiguration(), missed || change->isRaiseVersion(), json);
+    if (auto state = to->problem() ? message<schema::ChangeState>{} : ask()) {
+      last_reply = clock::now();
+      change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));
+      std::string reply_text = state->getText().cStr();
+      if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED && change->getConfiguration() == 0)
+        reply_text += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
+      if (state->getOutcome() != schema::ChangeState::Outcome::WAITS)
+        return print_outcome(state->getOutcome(), reply_text, json);
+      if (std::string text = state->getText().cStr(); std::exchange(shown, text) != text)
+        std::cerr << text << std::endl;
+    } else {
+      missed = true;
+      if (change->getConfiguration() > 0)
+        where = find_proposer(self, file, "", leaving_node(change->asReader())).value_or(where);
+      to.emplace(self, file, where);
+    }
+    self->receive([] {}, caf::after(change_poll_interval) >> [] {});
+  }
+  return stop_waiting("node at " + to_string(where) + " does not answer", change->getConfiguration(), missed, json);
+}
+
+} // namespace
+
+int change_members(const cluster& file, const std::string& only, builder<schema::Change>& what, bool json) {
+  system_config settings;
+  caf::actor_system system{settings};
+  caf::scoped_actor self{system};
+  auto where = find_proposer(self, file, only, leaving_node(what->asReader()));
+  if (!where)
+    return print_outcome(schema::ChangeState::Outcome::REFUSED,
+                         only.empty() ? "no member with a replica is reachable; check the addresses in the cluster file"
+                                      : "node " + only + " is unreachable",
+                         json);
+  what->setToken(random_number());
+  return await_change(self, file, *where, what, json);
+}
+
+int move_leader(const cluster& file, const std::string& to, bool json) {
+  system_config settings;
+  caf::actor_system system{settings};
+  caf::scoped_actor self{system};
+  auto found = ask_nodes(file, to);
+  if (found.empty())
+    return bad_arguments("unknown node '" + to + "'");
+  if (!found.front().status)
+    return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + found.front().problem, json);
+  node_connection node{self, file, found.front().node.address};
+  auto started = clock::now();
+  std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
+  while (!node.problem() && !leads_with_majority(node)) {
+    if (clock::now() - started > leader_limit)
+      return print_outcome(schema::ChangeState::Outcome::REFUSED,
+                           "the leader of node " + to + " did not become active: " + waits_for, json);
+    builder<schema::Change> what;
+    what->setToken(random_number());
+    what->setMoveLeader();
+    auto state = node.ask(what.finish());
+    if (state && state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
+      return print_outcome(state->getOutcome(), state->getText().cStr(), json);
+    if (state && state->getOutcome() == schema::ChangeState::Outcome::WAITS)
+      waits_for = state->getText().cStr();
+    self->receive([] {}, caf::after(change_poll_interval) >> [] {});
+  }
+  if (node.problem())
+    return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + synod::text_of(node.problem()), json);
+  return print_outcome(schema::ChangeState::Outcome::DONE, "node " + to + " leads", json);
+}
+
+} // namespace synod::ctl

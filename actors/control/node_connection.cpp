@@ -1,0 +1,47 @@
+#include "synod/actors/control/node_connection.hpp"
+
+#include "synod/actors/control/status_request.hpp"
+
+#include "synod/actors/node/transport/connector.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <random>
+
+namespace synod::ctl {
+
+node_connection::node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where)
+  : self_{self}, connector_{spawn_connector(self->system(), std::make_shared<cluster_keys>(file), {})} {
+  self_->request(connector_, reply_timeout, caf::connect_atom::value, where.host, where.port)
+    .receive([&](const caf::strong_actor_ptr& found) { node_ = found; }, [&](const caf::error& why) { problem_ = why; });
+  if (!node_ && !problem_)
+    problem_ = runtime_failure("the process at this address has no node actor");
+}
+
+message<schema::ChangeState> node_connection::ask(const message<schema::Change>& what) {
+  message<schema::ChangeState> got;
+  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, what)
+    .receive([&](const message<schema::ChangeState>& state) { got = state; }, [&](const caf::error& why) { problem_ = why; });
+  return got;
+}
+
+void node_connection::report_backup() {
+  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, backup_atom_v)
+    .receive([](caf::ok_atom) {}, [&](const caf::error& why) { problem_ = why; });
+}
+
+message<schema::NodeStatus> node_connection::status() {
+  message<schema::NodeStatus> got;
+  if (!node_)
+    return got;
+  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, status_atom_v)
+    .receive([&](const message<schema::NodeStatus>& status) { got = status; }, [&](const caf::error& why) { problem_ = why; });
+  return got;
+}
+
+uint64_t random_number() {
+  static std::random_device device;
+  return (uint64_t{device()} << 32) | device();
+}
+
+} // namespace synod::ctl

@@ -1,0 +1,63 @@
+#include "synod/actors/control/ok_to_stop.hpp"
+
+#include "synod/actors/control/status_request.hpp"
+
+#include "synod/actors/node/health/ok_to_stop.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <iostream>
+#include <thread>
+
+namespace synod::ctl {
+
+namespace {
+
+/// Returns why the cluster needs this node even while all others are healthy, or `nullopt` if it does not.
+std::optional<std::string> why_always_needed(const std::string& name, const std::vector<node_report>& reports) {
+  for (std::string role : {"acceptor", "leader", "replica", "gateway"}) {
+    auto has_role = [&](auto& report) { return report.node.has(role); };
+    auto count = std::count_if(reports.begin(), reports.end(), has_role);
+    if (count < (role == "acceptor" ? 3 : 2) && std::any_of(reports.begin(), reports.end(), [&](auto& report) {
+          return report.node.name == name && has_role(report);
+        }))
+      return "the cluster has no spare " + role + ", so waiting does not help";
+  }
+  return std::nullopt;
+}
+
+} // namespace
+
+int ok_to_stop(const cluster& file, const std::string& name, std::chrono::seconds patience, bool json) {
+  constexpr std::chrono::milliseconds pause{250};
+  auto deadline = std::chrono::steady_clock::now() + patience;
+  std::optional<std::string> obstacle;
+  for (;; std::this_thread::sleep_for(pause)) {
+    auto reports = ask_nodes(file, {});
+    if (!file.find(name) && std::none_of(reports.begin(), reports.end(), [&](auto& report) { return report.node.name == name; }))
+      return bad_arguments("unknown node '" + name + "'");
+    std::vector<message<schema::NodeStatus>> reached;
+    for (auto& report : reports)
+      if (report.status)
+        reached.push_back(report.status);
+    auto before = std::exchange(obstacle, why_not_stop(name, reached));
+    auto lasting = obstacle ? why_always_needed(name, reports) : std::nullopt;
+    if (lasting)
+      *obstacle += "; " + *lasting;
+    if (!obstacle || lasting || std::chrono::steady_clock::now() >= deadline)
+      break;
+    if (obstacle != before)
+      std::cerr << "waiting: " << *obstacle << std::endl;
+  }
+  if (json)
+    std::cout << nlohmann::json{{"node", name}, {"ok", !obstacle}, {"reason", obstacle.value_or("")}}.dump(2) << std::endl;
+  else if (obstacle)
+    std::cout << "node " << name << " must not stop now: " << *obstacle << std::endl;
+  else
+    std::cout << "node " << name << " may stop" << std::endl;
+  return obstacle ? exit_status::failed : exit_status::clean;
+}
+
+} // namespace synod::ctl

@@ -1,0 +1,132 @@
+#include "synod/actors/control/restore.hpp"
+
+#include "synod/actors/control/node_connection.hpp"
+
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/terminal_progress.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <nlohmann/json.hpp>
+#include <spdlog/fmt/fmt.h>
+
+#include <deque>
+#include <iostream>
+
+namespace synod::ctl {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+struct local_tools {
+  explicit local_tools(const registry& all) : known{all} {}
+
+  const registry& known;
+  local_disk files;
+  terminal_progress shown;
+  std::deque<directory_lock> locks;
+  restore_tools tools{known, files, random_number, [this](const std::string& label) { return shown.of(label); },
+                      [this](const fs::path& directory) { return locks.emplace_back().acquire(directory); }};
+};
+
+void print_created(const fs::path& directory, const std::string& node, const cluster& config) {
+  std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}", directory.string(), node, config.name,
+                           config.origin)
+            << std::endl;
+}
+
+/// Prints what an operator must know before using the new cluster.
+void print_report(const survivor_report& report, bool past_gaps) {
+  if (report.snapshot.empty())
+    std::cout << "no snapshot: only the logs are restored\n";
+  else
+    std::cout << "snapshot " << report.snapshot.string() << ": every slot below " << report.slot_out << "\n";
+  std::cout << report.accepted << " accepted slots from " << report.slot_out << " on";
+  if (report.accepted > 0)
+    std::cout << ", the last one is " << report.end - 1;
+  std::cout << "\n";
+  for (auto& gap : report.gaps)
+    std::cout << "GAP: " << gap.text << "\n";
+  std::cout << fmt::format("{} new cluster will perform {} commands of these slots, and skip {} that are duplicates or whose "
+                           "session had ended.\n",
+                           report.gaps.empty() || past_gaps ? "The" : "With --past-gaps, the", report.performed, report.skipped);
+  if (report.failed > 0)
+    std::cout << report.failed << " other commands will fail without an effect, because of --fail-slot.\n";
+  std::cout << "Acknowledged writes may be missing, and writes that were never acknowledged may be present: too few logs survive "
+               "to prove which values were decided."
+            << std::endl;
+}
+
+nlohmann::json json_of(const survivor_report& report) {
+  auto gaps = nlohmann::json::array();
+  for (auto& gap : report.gaps)
+    gaps.push_back(
+      {{"kind", name_of(gap.what)}, {"text", gap.text}, {"first", gap.first}, {"last", gap.last}, {"session", gap.session}});
+  return {{"snapshot", report.snapshot.string()},
+          {"slot_out", report.slot_out},
+          {"accepted", report.accepted},
+          {"end", report.end},
+          {"gaps", gaps},
+          {"performed", report.performed},
+          {"skipped", report.skipped},
+          {"failed", report.failed},
+          {"warnings", report.warnings}};
+}
+
+bool is_within(const fs::path& path, const fs::path& parent) {
+  std::error_code none;
+  auto relative = fs::weakly_canonical(path, none).lexically_relative(fs::weakly_canonical(parent, none));
+  return !relative.empty() && *relative.begin() != "..";
+}
+
+} // namespace
+
+int restore_backup(const registry& known, const cluster& file, const std::string& only, const fs::path& backup,
+                   const fs::path& directory, bool json) {
+  local_tools local{known};
+  auto done = nlohmann::json::array();
+  auto problem = restore_from_backup(local.tools, file, only, backup, directory, [&](const restored_directory& created) {
+    local.shown.clear();
+    if (json)
+      done.push_back({{"node", created.node}, {"directory", created.path.string()}, {"slot_out", created.slot_out}});
+    else
+      print_created(created.path, created.node, created.config);
+  });
+  local.shown.clear();
+  if (problem)
+    return failure(synod::text_of(problem));
+  if (json)
+    std::cout << done.dump(2) << std::endl;
+  return exit_status::clean;
+}
+
+int restore_survivors(const registry& known, const cluster& file, const survivor_options& options, const fs::path& directory,
+                      bool json) {
+  for (auto& source : options.directories)
+    if (is_within(directory, source))
+      return failure(directory.string() + ": is within " + source.string() + ", which must not change");
+  local_tools local{known};
+  nlohmann::json summary;
+  auto created = synod::restore_survivors(local.tools, file, options, directory, [&](const survivor_report& report) {
+    local.shown.clear();
+    for (auto& warning : report.warnings)
+      std::cerr << "warning: " << warning << std::endl;
+    summary = json_of(report);
+    if (!json)
+      print_report(report, options.past_gaps);
+  });
+  local.shown.clear();
+  if (created)
+    summary.update({{"node", options.node}, {"directory", directory.string()}});
+  if (json && !summary.is_null()) // A program needs the gaps that have stopped the restore.
+    std::cout << summary.dump(2) << std::endl;
+  if (!created)
+    return failure(synod::text_of(created.error()));
+  if (!json)
+    print_created(directory, options.node, *created);
+  return exit_status::clean;
+}
+
+} // namespace synod::ctl

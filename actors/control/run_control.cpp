@@ -1,0 +1,252 @@
+#include "synod/actors/control/run_control.hpp"
+
+#include "synod/actors/control/backup.hpp"
+#include "synod/actors/control/changes.hpp"
+#include "synod/actors/control/compare.hpp"
+#include "synod/actors/control/explain.hpp"
+#include "synod/actors/control/ok_to_stop.hpp"
+#include "synod/actors/control/restore.hpp"
+#include "synod/actors/control/secrets.hpp"
+#include "synod/actors/control/status.hpp"
+#include "synod/actors/control/status_request.hpp"
+
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/process/terminal_progress.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/verify.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/versions.hpp"
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <filesystem>
+#include <iostream>
+#include <limits>
+
+namespace {
+
+/// Prints the status of the nodes. Returns exit status 1 if there is a problem.
+int show_status(const synod::cluster& config, const std::string& only, bool json) {
+  auto reports = synod::ctl::ask_nodes(config, only);
+  if (reports.empty())
+    return synod::bad_arguments("unknown node '" + only + "'");
+  auto window = static_cast<uint64_t>(config.options_of("replica").number("window"));
+  if (json)
+    std::cout << synod::ctl::status_json(reports, window, only.empty()).dump(2) << std::endl;
+  else
+    std::cout << synod::ctl::status_text(reports, window, only.empty()) << std::flush;
+  return synod::problems_of(reports, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
+}
+
+/// Prints the history of a slot. Returns exit status 1 if a node is unreachable.
+int show_slot(const synod::cluster& config, const std::string& only, uint64_t slot, bool json) {
+  auto reports = synod::ctl::ask_nodes(config, only, slot);
+  if (reports.empty())
+    return synod::bad_arguments("unknown node '" + only + "'");
+  if (json)
+    std::cout << synod::ctl::explain_json(slot, reports).dump(2) << std::endl;
+  else
+    std::cout << synod::ctl::explain_text(slot, reports) << std::flush;
+  return synod::ctl::all_reached(reports) ? synod::exit_status::clean : synod::exit_status::failed;
+}
+
+/// Verifies a data directory and prints the findings. Returns exit status 1 if there is a problem.
+int show_directory(const synod::registry& known, const std::string& directory, bool json) {
+  synod::local_disk files;
+  auto all = nlohmann::json::array();
+  synod::terminal_progress progress;
+  auto print_finding = [&](const synod::finding& finding) {
+    progress.clear();
+    if (json)
+      all.push_back({{"part", finding.part}, {"text", finding.text}, {"problem", finding.is_problem}});
+    else
+      std::cout << (finding.is_problem ? "PROBLEM: " : "") << finding.part << ": " << finding.text << std::endl;
+  };
+  auto good = synod::verify_data_directory(known, files, directory, print_finding,
+                                           [&](const std::string& what) { return progress.of("reading " + what); });
+  progress.clear();
+  if (json)
+    std::cout << nlohmann::json{{"directory", directory}, {"good", good}, {"findings", all}}.dump(2) << std::endl;
+  else
+    std::cout << directory << (good ? ": no problems found" : ": verification failed; see the PROBLEM lines above") << std::endl;
+  return good ? synod::exit_status::clean : synod::exit_status::failed;
+}
+
+/// `paths`: a backup or data directories, then the directory to create.
+int restore_from(const synod::registry& known, const synod::cluster& config, const std::string& node,
+                 const std::vector<std::string>& paths, synod::survivor_options& options, bool json) {
+  options.directories.assign(paths.begin(), paths.end() - 1);
+  std::error_code none;
+  if (!std::filesystem::is_directory(options.directories.front(), none)) {
+    if (options.directories.size() > 1 || options.past_gaps || options.failed_slot)
+      return synod::bad_arguments(options.directories.front().string()
+                                  + ": is not a data directory, and restore takes one backup at a time");
+    return synod::ctl::restore_backup(known, config, node, options.directories.front(), paths.back(), json);
+  }
+  if (node.empty())
+    return synod::bad_arguments("--node is required: the first node of the new cluster");
+  for (auto* role : {"acceptor", "leader", "replica"})
+    if (!config.find(node)->has(role))
+      return synod::bad_arguments("node '" + node + "' has no role " + role + ": the first node of a new cluster needs it");
+  options.node = node;
+  return synod::ctl::restore_survivors(known, config, options, paths.back(), json);
+}
+
+int run(const synod::registry& known, int argc, char** argv) {
+  std::signal(SIGXFSZ, SIG_IGN); // A write beyond the file size limit then returns an error, like on a full disk.
+  synod::forbid_core_dumps();
+  std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name, by, address;
+  bool json = false;
+  uint64_t slot = 0;
+  CLI::App app{"Inspects a Synod cluster and its data directories, makes and restores backups, and changes the members.",
+               "synod-ctl"};
+  auto* config_option =
+    app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)")
+      ->capture_default_str();
+  app.add_option("--node", node, "Use only the node with this name");
+  app.add_flag("--json", json, "Print JSON");
+  app.set_version_flag("--version", synod::release_version);
+  auto* status = app.add_subcommand(
+    "status", "Shows the active leader, the progress of each role, connections and problems; exits with 1 if there is a problem");
+  auto* explain =
+    app.add_subcommand("explain", "Shows the history of a slot: its proposer, the ballot of its decision, and when each node "
+                                  "accepted and performed it");
+  explain->add_option("SLOT", slot, "The slot's number")
+    ->required()
+    ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT")); // CLI11 reads -1 as UINT64_MAX.
+  auto* compare = app.add_subcommand("compare-states", "Makes all replicas take a snapshot at the same slot, and compares their "
+                                                       "states; exits with 1 if they differ or a replica is missing");
+  auto* verify =
+    app.add_subcommand("verify", "Checks the data directory of a stopped node, or a backup, for damage; changes nothing");
+  verify->add_option("DIR", directory, "The data directory or the backup file")->required();
+  auto* backup = app.add_subcommand("backup", "Writes a consistent snapshot of the running cluster to a file");
+  backup
+    ->add_option("FILE", file,
+                 "The file to create; it must not exist. With -, the backup is verified in TMPDIR (default: /var/tmp) and then "
+                 "written to standard output")
+    ->required();
+  auto* restore = app.add_subcommand(
+    "restore", "Creates the data directories of a new cluster that starts with a backup: for --node, or for all nodes of the "
+               "cluster file in DIR/NAME. After the loss of a majority of disks, give the surviving data directories instead of "
+               "a backup: the new cluster then has --node as its only member");
+  std::vector<std::string> paths;
+  restore
+    ->add_option("PATH", paths,
+                 "The backup or the surviving data directories, then the new data directory (without --node, its parent)")
+    ->required()
+    ->expected(-1);
+  synod::survivor_options survivors;
+  restore->add_flag("--past-gaps", survivors.past_gaps,
+                    "With surviving data directories: continue after lost slots, lost commands and damage");
+  restore
+    ->add_option("--fail-slot", survivors.failed_slot,
+                 "With surviving data directories: all commands of this slot count as failed")
+    ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT"));
+  auto* add =
+    app.add_subcommand("add-node", "Adds a node that was started with --join; the node catches up before it becomes a member");
+  auto* remove = app.add_subcommand("remove-node", "Removes a member, and waits until its host may be destroyed");
+  auto* replace =
+    app.add_subcommand("replace-node", "Replaces a member with a joined node, and waits until the old host may be destroyed");
+  auto* move = app.add_subcommand("set-address", "Changes the address at which other nodes connect to a member");
+  auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
+  auto* spare =
+    app.add_subcommand("ok-to-stop", "Says whether the cluster can spare the node NAME now; exits with 1 if it cannot");
+  int64_t wait_seconds = 0;
+  spare
+    ->add_flag("--wait{600}", wait_seconds, "Waits until the node may stop, for at most 600 s, or as long as --wait=SECONDS says")
+    ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
+    ->check(CLI::Range(0, 86'400))
+    ->option_text("[=SECONDS]");
+  for (auto* subcommand : {add, remove, replace, move, lead, spare})
+    subcommand->add_option("NAME", name, "The name of the node")->required();
+  replace->add_option("BY", by, "The name of the new node, which was started with --join (default: NAME)");
+  move->add_option("ADDRESS", address, "HOST:PORT")->required();
+  auto* raise = app.add_subcommand("raise-version", "Starts to use the newest version that all replicas support; afterwards no "
+                                                    "node can go back to a release without that version");
+  auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
+  auto* hash = app.add_subcommand("hash-password", "Prints a random password for a client, and its hash for the users-file");
+  bool own_password = false;
+  hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
+  app.require_subcommand(1);
+  for (auto* subcommand :
+       {status, explain, compare, verify, backup, restore, add, remove, replace, move, lead, spare, raise, secret, hash})
+    subcommand->fallthrough(); // Global options may also follow the subcommand.
+  if (auto problem = synod::parse_command_line(app, argc, argv))
+    return synod::report_error(problem);
+  if (secret->parsed())
+    return synod::ctl::make_secret(json);
+  if (hash->parsed())
+    return synod::ctl::hash_password(own_password, json);
+  std::error_code none;
+  if (verify->parsed() && (directory == "-" || std::filesystem::is_other(directory, none)))
+    return synod::bad_arguments(directory
+                                + ": expected a data directory or a regular file; store a piped backup in a file first");
+  if (verify->parsed())
+    return std::filesystem::is_regular_file(directory, none) ? synod::ctl::verify_backup(directory, json)
+                                                             : show_directory(known, directory, json);
+  if (config_option->empty() && !std::filesystem::exists(config_file, none) && !none)
+    return synod::bad_arguments("--config-file is required, because " + config_file + " does not exist");
+  auto config = synod::read_cluster(config_file, synod::registry{known}.accept_unknown());
+  if (!config)
+    return synod::bad_arguments(synod::text_of(config.error()));
+  if (restore->parsed() && !node.empty() && !config->find(node)) // A running cluster may have members that the file lacks.
+    return synod::bad_arguments("unknown node '" + node + "'");
+  if (backup->parsed())
+    return synod::ctl::backup(*config, node, file, json);
+  if (restore->parsed() && paths.size() < 2)
+    return synod::bad_arguments("restore: expected a backup or data directories, and the directory to create");
+  if (restore->parsed())
+    return restore_from(known, *config, node, paths, survivors, json);
+  if (status->parsed())
+    return show_status(*config, node, json);
+  if (explain->parsed())
+    return show_slot(*config, node, slot, json);
+  if (compare->parsed())
+    return node.empty() ? synod::ctl::compare_states(*config, json)
+                        : synod::bad_arguments("compare-states always compares all replicas: omit --node");
+  if (spare->parsed())
+    return node.empty() ? synod::ctl::ok_to_stop(*config, name, std::chrono::seconds{wait_seconds}, json)
+                        : synod::bad_arguments("ok-to-stop always asks all nodes: omit --node");
+  if (lead->parsed())
+    return synod::ctl::move_leader(*config, name, json);
+  synod::builder<synod::schema::Change> change{1024};
+  if (add->parsed())
+    change->setAddNode(name);
+  if (raise->parsed())
+    change->setRaiseVersion();
+  if (remove->parsed())
+    change->setRemoveNode(name);
+  if (replace->parsed()) {
+    change->initReplaceNode().setNode(name);
+    change->getReplaceNode().setBy(by.empty() ? name : by);
+  }
+  if (move->parsed()) {
+    auto where = synod::parse_endpoint(address);
+    if (!where)
+      return synod::bad_arguments("expected an address HOST:PORT, found '" + address + "'");
+    change->initSetAddress().setNode(name);
+    change->getSetAddress().setHost(where->host);
+    change->getSetAddress().setPort(where->port);
+  }
+  return synod::ctl::change_members(*config, node, change, json);
+}
+
+} // namespace
+
+void synod::run_control(const registry& known, int argc, char** argv) {
+  if (::fcntl(STDOUT_FILENO, F_GETFD) < 0) // A backup or a secret would be lost.
+    ::_exit(synod::bad_arguments("standard output is closed"));
+  synod::hold_standard_descriptors();
+  auto status = run(known, argc, argv);
+  if (!std::cout.flush() && status == synod::exit_status::clean)
+    status = synod::exit_status::failed;
+  // Skips static destructors, because threads of detached actors may still be running.
+  ::_exit(status);
+}

@@ -1,0 +1,247 @@
+#include "synod/actors/control/status.hpp"
+
+#include "synod/messages/status.hpp"
+
+#include "synod/actors/control/table.hpp"
+
+#include "synod/messages/versions.hpp"
+
+#include <nlohmann/json.hpp>
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <set>
+
+namespace synod::ctl {
+
+namespace {
+
+nlohmann::json json_of(schema::Entry::Reader entry) {
+  if (!entry.getHistogram().hasCounts())
+    return entry.isNumber() ? nlohmann::json(entry.getNumber()) : nlohmann::json(value_text(entry));
+  auto buckets = nlohmann::json::array();
+  auto counts = entry.getHistogram().getCounts();
+  uint64_t count = 0;
+  for (unsigned i = 0; i < counts.size(); ++i) {
+    count += counts[i];
+    if (i < latency_histogram::bounds_us.size())
+      buckets.push_back({latency_histogram::bounds_us[i], count});
+  }
+  return {{"count", count}, {"sum us", entry.getHistogram().getSumNs() / 1000}, {"up to us", buckets}};
+}
+
+nlohmann::json json_of(schema::RoleStatus::Reader part) {
+  auto all = nlohmann::json::object();
+  for (auto entry : part.getEntries())
+    all[entry.getName().cStr()] = json_of(entry);
+  return all;
+}
+
+nlohmann::json json_of(const node_report& got) {
+  auto& status = got.status;
+  nlohmann::json result{
+    {"node", got.node.name}, {"address", to_string(got.node.address)}, {"reached", static_cast<bool>(status)}};
+  if (!status) {
+    result["problem"] = got.problem;
+    return result;
+  }
+  result["version"] = status->getVersion().cStr();
+  result["uptime ms"] = status->getUptimeMs();
+  result["resident bytes"] = status->getResidentBytes();
+  for (auto part : status->getOwn())
+    result["own"][part.getRole().cStr()] = json_of(part);
+  for (auto role : status->getRoles()) {
+    result["roles"][role.getRole().cStr()] = json_of(role);
+    if (role.hasMachine())
+      result["state machine"] = json_of(role.getMachine());
+  }
+  if (status->hasHealth()) {
+    result["ready"] = status->getHealth().getNoReads().size() == 0;
+    result["failures tolerated"] = status->getHealth().getFailuresTolerated();
+  }
+  for (auto& role : silent_roles(got))
+    result["silent"].push_back(role);
+  for (auto link : status->getConnections())
+    result["connections"][link.getNode().cStr()] = link.getUp();
+  for (auto credential : status->getCredentials()) {
+    auto& to = result["credentials"][credential.getOption().cStr()] = {{"id", credential.getId().cStr()}};
+    if (credential.getValidUntil() != 0)
+      to["valid until"] = credential.getValidUntil();
+  }
+  return result;
+}
+
+std::string connections_of(const node_report& report) {
+  std::string up, down;
+  for (auto link : report.status->getConnections()) {
+    auto& to = link.getUp() ? up : down;
+    to += (to.empty() ? "" : " ") + std::string{link.getNode().cStr()};
+  }
+  return up + (down.empty() ? "" : (up.empty() ? "" : ", ") + std::string{"not with "} + down);
+}
+
+std::string nodes_table(reports_ref reports) {
+  table rows{{{"node", false}, {"address", false}, {"version", false}, {"uptime"}, {"memory MiB"}, {"connected with", false}}};
+  for (auto& report : reports) {
+    auto& status = report.status;
+    auto resident = status ? static_cast<int64_t>(status->getResidentBytes()) : 0;
+    rows.add({report.node.name, to_string(report.node.address), status ? status->getVersion().cStr() : "",
+              status ? duration_text(status->getUptimeMs()) : "", resident > 0 ? mib(resident) : "",
+              status ? connections_of(report) : "unreachable"});
+  }
+  return rows.text();
+}
+
+std::string leaders_table(reports_ref reports) {
+  table rows{
+    {{"leader", false}, {"state", false}, {"ballot", false}, {"decided below"}, {"proposals"}, {"watched ballot", false}}};
+  for (auto& report : reports)
+    if (role_of(report, "leader"))
+      rows.add({report.node.name, cell(text_of(report, "leader", "state")), cell(text_of(report, "leader", "ballot")),
+                cell(number_of(report, "leader", "decided below")), cell(number_of(report, "leader", "proposals")),
+                cell(text_of(report, "leader", "watched ballot"))});
+  return rows.empty() ? "" : "\n" + rows.text();
+}
+
+/// A later version is no problem, because operators wait for a status without problems during an upgrade.
+std::string versions_text(reports_ref reports) {
+  auto in_use = version_in_use(reports);
+  if (!in_use.is_set())
+    return "";
+  std::string later;
+  for (auto& report : reports)
+    if (auto newest = version_of(report, "newest "); !in_use.includes(newest))
+      later += fmt::format("{}node {} supports {}", later.empty() ? "" : ", ", report.node.name, to_string(newest));
+  auto text = fmt::format("\nVersion {} of the state machine is in use", to_string(in_use));
+  if (later.empty())
+    return text + ".\n";
+  return text + "; " + later
+         + ".\nAfter all nodes are upgraded, run synod-ctl raise-version. Until then, new commands are refused and nodes can go "
+           "back.\n";
+}
+
+std::string replicas_table(reports_ref reports) {
+  table rows{{{"replica", false}, {"slot_out"}, {"lag"}, {"durable below"}, {"snapshots MiB"}, {"commands"}, {"sessions"}}};
+  auto max_value = highest(reports, "replica", "slot_out");
+  for (auto& report : reports)
+    if (role_of(report, "replica")) {
+      auto slot_out = number_of(report, "replica", "slot_out");
+      rows.add({report.node.name, cell(slot_out), cell(lag_of(max_value, slot_out)),
+                cell(number_of(report, "replica", "durable below")), mib(number_of(report, "replica", "snapshot bytes")),
+                cell(number_of(report, "replica", "commands performed")), cell(number_of(report, "replica", "sessions"))});
+    }
+  return rows.empty() ? "" : "\n" + rows.text();
+}
+
+std::string acceptors_table(reports_ref reports) {
+  table rows{
+    {{"acceptor", false}, {"ballot", false}, {"highest slot"}, {"lag"}, {"decided below"}, {"first kept slot"}, {"log MiB"}}};
+  auto max_value = highest(reports, "acceptor", "highest slot");
+  for (auto& report : reports)
+    if (role_of(report, "acceptor")) {
+      auto slot = number_of(report, "acceptor", "highest slot");
+      rows.add({report.node.name, cell(text_of(report, "acceptor", "ballot")), cell(slot), cell(lag_of(max_value, slot)),
+                cell(number_of(report, "acceptor", "decided below")), cell(number_of(report, "acceptor", "first kept slot")),
+                mib(number_of(report, "acceptor", "log bytes"))});
+    }
+  return rows.empty() ? "" : "\n" + rows.text();
+}
+
+std::string gateways_table(reports_ref reports) {
+  table rows{{{"gateway", false}, {"port"}, {"clients"}, {"commands"}, {"timed out"}, {"waiting"}}};
+  for (auto& report : reports)
+    if (role_of(report, "gateway"))
+      rows.add({report.node.name, cell(number_of(report, "gateway", "port")), cell(number_of(report, "gateway", "clients")),
+                cell(number_of(report, "gateway", "commands")), cell(number_of(report, "gateway", "commands timed out")),
+                cell(number_of(report, "gateway", "commands waiting"))});
+  return rows.empty() ? "" : "\n" + rows.text();
+}
+
+std::string credentials_table(reports_ref reports) {
+  table rows{
+    {{"credentials", false}, {"secret-file", false}, {"users-file", false}, {"resp-tls", false}, {"valid until (UTC)", false}}};
+  auto has_any = false;
+  for (auto& report : reports) {
+    if (!report.status)
+      continue;
+    for (auto credential : report.status->getCredentials())
+      has_any |= credential.getId() != "none";
+    auto tls = credential_of(report, "resp-tls");
+    rows.add({report.node.name, cell(id_of(report, "secret-file")), cell(id_of(report, "users-file")),
+              cell(id_of(report, "resp-tls")), tls && tls->getValidUntil() != 0 ? time_text(tls->getValidUntil() * 1000) : ""});
+  }
+  return has_any ? "\n" + rows.text() : "";
+}
+
+/// Lists all status entries of the state machine and of user-defined roles.
+std::string other_roles(reports_ref reports) {
+  const std::set<std::string> known{"node", "process", "leader", "replica", "acceptor", "gateway"};
+  std::string all;
+  for (auto& report : reports)
+    for (auto role : parts_of(report.status ? *report.status : schema::NodeStatus::Reader{})) {
+      if (known.contains(role.getRole().cStr()) || role.getEntries().size() == 0)
+        continue;
+      all += fmt::format("{} of node {}:", role.getRole().cStr(), report.node.name);
+      const char* separator = " ";
+      for (auto entry : role.getEntries()) {
+        all += fmt::format("{}{} {}", separator, entry.getName().cStr(), value_text(entry));
+        separator = ", ";
+      }
+      all += "\n";
+    }
+  return all.empty() ? "" : "\n" + all;
+}
+
+constexpr const char* legend =
+  "\nlag: distance to the most advanced node, in slots; decided below: all lower slots are known to be decided;\n"
+  "durable below: all lower slots are in two snapshots of the replica; first kept slot: all lower slots were truncated;\n"
+  "memory: resident size of the node's process.\n";
+
+std::string active_leaders_text(reports_ref reports) {
+  std::string all;
+  for (auto& report : reports)
+    if (leads(report)) {
+      auto lease = text_of(report, "leader", "lease").value_or("off");
+      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", report.node.name,
+                         cell(text_of(report, "leader", "ballot")), lease == "off" ? "" : ", lease " + lease);
+    }
+  return all;
+}
+
+std::string health_text(reports_ref reports) {
+  std::string text;
+  for (auto& report : reports)
+    if (auto reason = report.status ? report.status->getHealth().getNoWrites() : ""; reason.size() > 0)
+      text += fmt::format("Node {} is not ready{}: {}.\n", report.node.name,
+                          report.status->getHealth().getNoReads().size() > 0 ? "" : " for writes", reason.cStr());
+  auto count = failures_tolerated(reports);
+  return count ? text + fmt::format("The cluster survives {} more failure{}.\n", *count, count == 1u ? "" : "s") : text;
+}
+
+} // namespace
+
+nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all_nodes) {
+  auto all = nlohmann::json::array();
+  auto problems = problems_of(reports, window, covers_all_nodes);
+  for (auto& report : reports) {
+    all.push_back(json_of(report));
+    auto& listed = all.back()["problems"] = nlohmann::json::array();
+    for (auto& problem : problems)
+      if (problem.node.empty() || problem.node == report.node.name)
+        listed.push_back({{"code", problem.code}, {"text", problem.text}});
+  }
+  return all;
+}
+
+std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
+  auto text = active_leaders_text(reports) + health_text(reports) + nodes_table(reports) + leaders_table(reports)
+              + replicas_table(reports) + acceptors_table(reports) + gateways_table(reports) + credentials_table(reports)
+              + other_roles(reports) + versions_text(reports) + legend;
+  auto problems = problems_of(reports, window, covers_all_nodes);
+  text += problems.empty() ? "" : "\n";
+  for (auto& problem : problems)
+    text += "PROBLEM: " + problem.text + "\n";
+  return text;
+}
+
+} // namespace synod::ctl

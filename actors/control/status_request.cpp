@@ -1,0 +1,202 @@
+#include "synod/actors/control/status_request.hpp"
+
+#include "synod/actors/node/members/hello.hpp"
+#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/transport/connector.hpp"
+#include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace synod::ctl {
+
+namespace {
+
+/// Sends requests to several nodes in parallel, and keeps the connections between requests.
+class node_group {
+public:
+  explicit node_group(const cluster& file) : file_{file} {}
+  ~node_group() {
+    for (auto& target : targets_)
+      if (target.connector)
+        self_->send_exit(target.connector, caf::exit_reason::user_shutdown);
+  }
+  node_group(const node_group&) = delete;
+  node_group& operator=(const node_group&) = delete;
+
+  /// Selects the nodes for the following requests. Connects to each node that was never selected before.
+  void select(const std::vector<node_description>& nodes) {
+    auto ask = [this](const target& target) {
+      return self_->request(target.connector, reply_timeout, caf::connect_atom::value, target.node.address.host,
+                            target.node.address.port);
+    };
+    std::vector<std::pair<size_t, decltype(ask(targets_[0]))>> request;
+    selected_.clear();
+    for (auto& node : nodes) {
+      selected_.push_back(find(node));
+      if (selected_.back() < targets_.size()) {
+        targets_[selected_.back()].node = node;
+        continue;
+      }
+      targets_.push_back({node, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}), {}, {}});
+      request.emplace_back(targets_.size() - 1, ask(targets_.back()));
+    }
+    for (auto& [i, connecting] : request)
+      connecting.receive([&to = targets_[i]](const caf::strong_actor_ptr& actor) { to.actor = actor; },
+                         [&to = targets_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
+  }
+
+  /// Makes `select` report `problem` for the node instead of connecting to it.
+  void exclude(const node_description& node, std::string problem) { targets_.push_back({node, {}, {}, std::move(problem)}); }
+
+  /// Sends a request to each selected node that is connected. Calls `on_reply` for each reply.
+  template <class Reply, class... Request>
+  void ask(const std::function<void(const node_description&, const Reply&)>& on_reply, const Request&... values) {
+    auto ask_one = [&](const target& target) {
+      return self_->request(caf::actor_cast<node_actor>(target.actor), reply_timeout, values...);
+    };
+    std::vector<std::pair<size_t, decltype(ask_one(targets_[0]))>> request;
+    for (auto i : selected_)
+      if (targets_[i].actor)
+        request.emplace_back(i, ask_one(targets_[i]));
+    for (auto& [i, response_handle] : request)
+      response_handle.receive([&to = targets_[i], &on_reply](const Reply& found) { on_reply(to.node, found); },
+                              [&to = targets_[i]](const caf::error& why) { to.problem = synod::text_of(why); });
+  }
+
+  /// Returns the status of each selected node, or the reason why it is missing. `reported` is indexed by node name.
+  std::vector<node_report> reports(const std::map<std::string, message<schema::NodeStatus>>& reported) const {
+    std::vector<node_report> all;
+    for (auto i : selected_) {
+      auto& target = targets_[i];
+      auto found = reported.find(target.node.name);
+      if (found == reported.end())
+        all.push_back({target.node, {}, target.problem});
+      else if (std::string name = found->second->getNode().cStr(); name != target.node.name)
+        all.push_back({target.node, {}, "its address is used by node " + name});
+      else if (checked_ids.contains(target.node.id) && target.node.id != found->second->getId())
+        all.push_back({target.node,
+                       {},
+                       fmt::format("its address is used by another node of that name; if that node was started "
+                                   "with --join, run synod-ctl replace-node {}",
+                                   name)});
+      else
+        all.emplace_back(node_report{target.node, found->second, {}}).node.id = found->second->getId();
+    }
+    return all;
+  }
+
+  std::map<node_id, std::string> origins; ///< of the nodes that have sent a hello
+  node_set checked_ids;                   ///< the selected nodes that must report their id; for the others, the name suffices
+
+private:
+  struct target {
+    node_description node;
+    connector_actor connector;
+    caf::strong_actor_ptr actor; // null if the connection failed
+    std::string problem;         // the last error
+  };
+
+  size_t find(const node_description& node) const {
+    auto found = std::find_if(targets_.begin(), targets_.end(), [&](auto& target) {
+      return target.node.name == node.name && to_string(target.node.address) == to_string(node.address);
+    });
+    return static_cast<size_t>(found - targets_.begin());
+  }
+
+  const cluster& file_;
+  system_config settings_;
+  caf::actor_system system_{settings_};
+  caf::scoped_actor self_{system_};
+  std::vector<target> targets_;
+  std::vector<size_t> selected_; // indexes into `targets_`
+};
+
+/// Returns the members of the latest configuration that a node reports, or the nodes of the cluster file if no change was
+/// decided. Adds other running nodes of the file, which are about to join or leave. A non-empty `only` selects the node with that
+/// name.
+std::vector<node_description> nodes_to_ask(node_group& group, const cluster& file, const std::string& only) {
+  group.select(file.nodes);
+  membership latest;
+  std::vector<node_description> running;
+  std::set<std::string> joining;
+  std::map<node_id, endpoint> announced;
+  group.ask<message<schema::Hello>>(
+    [&](const node_description& from, const message<schema::Hello>& reported) {
+      auto members = configurations_of(reported->getConfigurations());
+      latest.learn(members);
+      announced[reported->getId()] = address_of(*reported);
+      group.origins[reported->getId()] = origin_in(reported->getSharedSettings().cStr());
+      running.push_back(from);
+      running.back().name = reported->getNode().cStr(); // The file may be older than the node.
+      running.back().id = reported->getId();
+      if (reported->getJoins())
+        joining.insert(running.back().name);
+    },
+    caf::get_atom_v);
+  auto nodes = latest.number() == 0 ? file.nodes : std::vector<node_description>{};
+  for (auto& node : nodes)
+    if (auto* replaced = joining.contains(node.name) && !latest.empty() ? latest.all().latest().find(node.name) : nullptr)
+      group.checked_ids.insert(node.id = replaced->id);
+  if (!latest.empty() && latest.number() == 0) // The file may name only some members.
+    for (auto& node : latest.all().latest().nodes())
+      if (!file.find(node.name) && node.port != 0)
+        nodes.push_back({node.name, node.id, {node.host, node.port}, {}, node.roles});
+  if (latest.number() > 0) {
+    for (auto& node : latest.all().latest().nodes()) {
+      // Like a node that has moved, prefer the file: the stored addresses may be those of the cluster from which this one was
+      // copied.
+      auto any_has_moved = std::any_of(announced.begin(), announced.end(), [&](auto& entry) {
+        return !trusts_stored_address(latest.all(), entry.first, entry.second, node.id);
+      });
+      auto found = std::find_if(running.begin(), running.end(), [&](auto& other) { return other.id == node.id; });
+      auto* listed = found != running.end() ? &*found : any_has_moved ? file.find(node.name) : nullptr;
+      group.checked_ids.insert(node.id);
+      nodes.push_back({node.name, node.id, listed ? listed->address : endpoint{node.host, node.port}, {}, node.roles});
+      if (!listed && any_has_moved)
+        group.exclude(nodes.back(),
+                      "nodes have moved, so only the addresses of the cluster file are tried, and it lacks this node");
+    }
+    if (auto* named = file.find(only))
+      running.push_back(*named);
+    for (auto& other : running)
+      if (std::none_of(nodes.begin(), nodes.end(), [&](auto& node) { return node.name == other.name; }))
+        nodes.push_back(other);
+  }
+  std::erase_if(nodes, [&](auto& node) { return !only.empty() && node.name != only; });
+  auto file_position = [&](const node_description& candidate) {
+    return std::find_if(file.nodes.begin(), file.nodes.end(), [&](auto& node) { return node.name == candidate.name; })
+           - file.nodes.begin();
+  };
+  std::stable_sort(nodes.begin(), nodes.end(),
+                   [&](auto& first, auto& second) { return file_position(first) < file_position(second); });
+  return nodes;
+}
+
+} // namespace
+
+std::vector<node_report> ask_nodes(const cluster& config, const std::string& only, std::optional<uint64_t> slot) {
+  node_group group{config};
+  group.select(nodes_to_ask(group, config, only));
+  std::map<std::string, message<schema::NodeStatus>> reported;
+  auto on_reply = [&](const node_description& from, const message<schema::NodeStatus>& found) { reported[from.name] = found; };
+  if (slot)
+    group.ask<message<schema::NodeStatus>>(on_reply, explain_atom_v, *slot);
+  else
+    group.ask<message<schema::NodeStatus>>(on_reply, status_atom_v);
+  auto reports = group.reports(reported);
+  for (auto& report : reports)
+    if (auto found = group.origins.find(report.node.id); found != group.origins.end())
+      report.origin = found->second;
+  return reports;
+}
+
+bool all_reached(const std::vector<node_report>& reports) {
+  return std::all_of(reports.begin(), reports.end(), [](auto& report) { return static_cast<bool>(report.status); });
+}
+
+} // namespace synod::ctl

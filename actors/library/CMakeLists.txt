@@ -1,0 +1,28 @@
+synod_sources(synod
+  call_queue.cpp
+  encoding.cpp
+  future.cpp
+  machine.cpp
+  replies.cpp
+  role_client.cpp
+  singleton.cpp
+  singleton_election.cpp
+  singleton_threads.cpp
+  subscription.cpp
+  tenure.cpp
+  typed_client.cpp
+)
+synod_headers(synod
+  call_backend.hpp
+  capnp_messages.hpp
+  command_encoding.hpp
+  encoding.hpp
+  errors.hpp
+  future.hpp
+  machine.hpp
+  role_client.hpp
+  singleton.hpp
+  subscription.hpp
+  tenure.hpp
+  typed_client.hpp
+)

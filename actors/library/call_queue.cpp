@@ -1,0 +1,219 @@
+#include "synod/actors/library/call_queue.hpp"
+
+#include "synod/actors/library/replies.hpp"
+#include "synod/actors/library/singleton_threads.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <map>
+
+namespace synod {
+
+namespace {
+
+using steady_time = std::chrono::steady_clock::time_point;
+
+constexpr size_t word_overhead_bytes = 32;                 // Also keeps the words of a call below `operation::max_texts`.
+constexpr std::chrono::milliseconds timeout_resolution{2}; // Each check scans all calls.
+
+std::exception_ptr stopped_error() {
+  return std::make_exception_ptr(stopped{"the client's node is not running"});
+}
+
+} // namespace
+
+/// The client actor of a queue.
+class call_queue::caller : public client {
+public:
+  caller(caf::actor_config& config, environment_ptr environment, options opts, std::shared_ptr<call_queue> queue)
+    : client{config, std::move(environment), opts}, queue_{std::move(queue)} {}
+
+  const char* name() const override { return "client callback"; }
+
+  behavior_type make_behavior() override {
+    auto handlers = client::make_behavior();
+    set_exit_handler([this](caf::exit_msg& exit_message) { exit_message.reason ? quit(exit_message.reason) : drain(); });
+    return handlers;
+  }
+
+  void on_exit() override {
+    has_stopped_ = true;
+    for (auto& call : queue_->take(true))
+      complete(call, [&] { call.state->fail(stopped_error()); });
+    client::on_exit(); // Fails the reads and writes.
+    for (auto& [number, call] : std::exchange(subscribing_, {}))
+      complete(call, [&state = *call.state] { state.fail(stopped_error()); });
+    queue_ = nullptr;
+  }
+
+private:
+  void on_wake() override {
+    start_all(queue_->take(false));
+    if (auto now = clock().now(); now >= next_check_)
+      expire(now);
+  }
+
+  void start_all(std::vector<queued_call> calls) {
+    for (auto& call : calls)
+      call.request.what == call_request::kind::subscribe ? start_subscribe(std::move(call)) : start_command(std::move(call));
+    flush();
+  }
+
+  void start_command(queued_call call) {
+    auto number = submit(call.request.words, call.request.what == call_request::kind::read);
+    if (!number)
+      return complete(call, [&] { call.state->fail(std::make_exception_ptr(not_performed{"too many calls are in flight"})); });
+    call.request.words = {};
+    check_at(call.deadline);
+    running_.emplace_hint(running_.end(), *number, std::move(call));
+  }
+
+  void start_subscribe(queued_call call) {
+    auto finish = [this, number = ++subscribes_](auto outcome) {
+      if (auto found = subscribing_.extract(number))
+        complete(found.mapped(), [&] { outcome(*found.mapped().state); });
+    };
+    request(caf::actor_cast<session_actor>(this), caf::infinite, subscribe_atom_v, subscribe_of(call.request))
+      .then(
+        [finish](const message<schema::Notifications>& reply) {
+          finish([&](call_state& state) { complete_subscribe(state, *reply); });
+        },
+        [finish](const caf::error& why) { finish([&](call_state& state) { state.fail(exception_of(why)); }); });
+    subscribing_.emplace(subscribes_, std::move(call));
+  }
+
+  void deliver(ticket origin, schema::Reply::Reader reply) override {
+    if (auto found = running_.extract(origin.connection))
+      complete(found.mapped(), [&] { found.mapped().state->succeed(value_of(reply)); });
+    quit_if_drained();
+  }
+
+  void fail(ticket origin, session_failure failure, std::string_view why) override {
+    auto is_stop = has_stopped_ && failure != session_failure::session_lost;
+    if (auto found = running_.extract(origin.connection))
+      complete(found.mapped(),
+               [&] { found.mapped().state->fail(is_stop ? stopped_error() : exception_of(error_of(failure, why))); });
+  }
+
+  /// Frees the call's share of the limits first, because its callback may make the next call.
+  void complete(const queued_call& call, const auto& set_outcome) {
+    queue_->release(call.bytes);
+    run_callback(set_outcome);
+  }
+
+  /// An exception of the program must not interrupt the session.
+  void run_callback(const auto& set_outcome) try { set_outcome(); } catch (...) {
+    queue_->log_->error("the callback of a call has thrown: {}", text_of(std::current_exception()));
+  }
+
+  void check_at(steady_time deadline) {
+    if (deadline >= next_check_)
+      return;
+    next_check_ = deadline;
+    delayed_send(this, std::max<steady_time::duration>(deadline - clock().now(), {}) + timeout_resolution, wake_atom_v);
+  }
+
+  void expire(steady_time now) {
+    next_check_ = steady_time::max();
+    auto earliest = drained_at_;
+    for (auto& [number, call] : running_)
+      if (call.deadline > now) {
+        earliest = std::min(earliest, call.deadline);
+      } else {
+        call.deadline = steady_time::max();
+        run_callback([&state = *call.state] { state.fail(exception_of(caf::sec::request_timeout)); });
+      }
+    check_at(earliest);
+    quit_if_drained();
+  }
+
+  void drain() {
+    drained_at_ = clock().now() + drain_time;
+    start_all(queue_->take(true));
+    check_at(drained_at_);
+    quit_if_drained();
+  }
+
+  void quit_if_drained() {
+    if (drained_at_ != steady_time::max() && (session().waiting() == 0 || clock().now() >= drained_at_))
+      quit(caf::exit_reason::user_shutdown);
+  }
+
+  std::shared_ptr<call_queue> queue_;
+  std::map<uint64_t, queued_call> running_; // by the number of the ticket
+  std::map<uint64_t, queued_call> subscribing_;
+  uint64_t subscribes_ = 0;
+  steady_time next_check_ = steady_time::max();
+  steady_time drained_at_ = steady_time::max(); // the end of the wait, once a stop was requested
+  bool has_stopped_ = false;
+};
+
+caf::actor call_queue::attach(const environment_ptr& environment, const cluster& config, node_id local_node) {
+  const client::options options{local_node,
+                                {.lifetime = config.options_of("replica").duration("session-lifetime"),
+                                 .max_in_flight = std::max<size_t>(1, options_.max_in_flight)}};
+  auto spawned = caf::actor_cast<caf::actor>(environment->system().spawn<caller>(environment, options, shared_from_this()));
+  std::lock_guard guard{mutex_};
+  drift_per_million_ = config.options_of("leader").number("lease-clock-drift");
+  return actor_ = spawned;
+}
+
+std::shared_ptr<call_state> call_queue::submit(call_request request) {
+  auto state = std::make_shared<call_state>();
+  size_t bytes = 0;
+  for (auto& word : request.words)
+    bytes += word.size() + word_overhead_bytes;
+  auto timeout = request.timeout.value_or(options_.timeout);
+  auto deadline = timeout < no_timeout ? std::chrono::steady_clock::now() + std::max(timeout, {}) : steady_time::max();
+  auto max_bytes = std::min(options_.max_bytes, client::session_options{}.outstanding_limit_bytes);
+  std::lock_guard guard{mutex_};
+  if (!actor_) {
+    state->fail(stopped_error());
+  } else if (calls_ >= options_.max_calls || bytes_ + bytes > max_bytes) {
+    state->fail(std::make_exception_ptr(not_performed{
+      fmt::format("the client is at its limit: {} of {} calls and {} of {} bytes have no reply, and this call has {} bytes",
+                  calls_.load(), options_.max_calls, bytes_.load(), max_bytes, bytes)}));
+  } else {
+    ++calls_;
+    bytes_ += bytes;
+    waiting_.push_back({std::move(request), state, deadline, bytes});
+    if (waiting_.size() == 1) // The lock keeps the actor's system alive.
+      caf::anon_send(actor_, wake_atom_v);
+  }
+  return state;
+}
+
+std::vector<call_queue::queued_call> call_queue::take(bool detaches) {
+  std::lock_guard guard{mutex_};
+  if (detaches)
+    actor_ = nullptr;
+  return std::exchange(waiting_, {});
+}
+
+void call_queue::release(size_t bytes) {
+  --calls_;
+  bytes_ -= bytes;
+}
+
+running_singleton call_queue::start_singleton(std::shared_ptr<call_backend> owner, std::string name, singleton_options options,
+                                              singleton_function run) {
+  std::unique_lock guard{mutex_};
+  singleton_election::options terms{std::move(name), options.ttl, drift_per_million_};
+  guard.unlock();
+  auto started = singleton_threads::start(std::move(owner), std::move(terms), std::move(run), log_);
+  guard.lock();
+  std::erase_if(singletons_, [](auto& earlier) { return earlier.expired(); });
+  singletons_.push_back(started);
+  return running_singleton{started};
+}
+
+void call_queue::stop_singletons() {
+  std::unique_lock guard{mutex_};
+  auto all = std::exchange(singletons_, {});
+  guard.unlock();
+  for (auto waits : {false, true})
+    for (auto& each : all)
+      if (auto running = each.lock())
+        running->stop(waits);
+}
+
+} // namespace synod

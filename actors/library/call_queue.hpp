@@ -1,0 +1,57 @@
+// Passes the calls of any thread to the loop.
+#pragma once
+
+#include "synod/actors/client/client.hpp"
+#include "synod/actors/library/call_backend.hpp"
+
+#include <spdlog/logger.h>
+
+namespace synod {
+
+/// The backend of clients that any thread may use. An actor in the loop takes all waiting calls at once, and submits them in one
+/// session. The queue outlives its actors: a node of a `local_cluster` attaches a new one at each start. Without an actor, calls
+/// fail with `stopped`.
+///
+/// Bounds: `client_options::max_calls` and `max_bytes`. A call counts until it has its reply, also after its timeout.
+class call_queue : public call_backend, public std::enable_shared_from_this<call_queue> {
+public:
+  /// After an exit message with the reason `normal`, the actor waits this long for the replies to its writes.
+  static constexpr std::chrono::seconds drain_time{1};
+
+  call_queue(client_options options, std::shared_ptr<spdlog::logger> log) : options_{options}, log_{std::move(log)} {}
+
+  /// Spawns the actor, which needs `peer` messages. `local_node` is 0 outside a node.
+  caf::actor attach(const environment_ptr& environment, const cluster& config, node_id local_node);
+  /// Stops all singletons, so that they hand over while the actor still runs.
+  void stop_singletons();
+
+  std::shared_ptr<call_state> submit(call_request request) override;
+  running_singleton start_singleton(std::shared_ptr<call_backend> owner, std::string name, singleton_options options,
+                                    singleton_function run) override;
+
+private:
+  class caller;
+
+  struct queued_call {
+    call_request request;
+    std::shared_ptr<call_state> state;
+    std::chrono::steady_clock::time_point deadline;
+    size_t bytes;
+  };
+
+  /// Returns the waiting calls. With `detaches`, later calls fail.
+  std::vector<queued_call> take(bool detaches);
+  void release(size_t bytes);
+
+  const client_options options_;
+  const std::shared_ptr<spdlog::logger> log_;
+  std::atomic<size_t> calls_ = 0; // without a reply
+  std::atomic<size_t> bytes_ = 0;
+  std::mutex mutex_; // for the members below
+  caf::actor actor_;
+  std::vector<queued_call> waiting_;
+  int64_t drift_per_million_ = 0;
+  std::vector<std::weak_ptr<singleton_threads>> singletons_;
+};
+
+} // namespace synod

@@ -1,0 +1,166 @@
+// Typed commands as lists of arguments, and typed results as replies.
+#pragma once
+
+#include "synod/actors/library/encoding.hpp"
+
+#include <span>
+#include <typeinfo>
+
+namespace synod {
+
+/// A reply of a state machine, in the forms of Redis. Commands without types return it.
+struct reply_value {
+  enum class kind : uint8_t { nil, status, error, integer, bulk, array };
+
+  kind type = kind::nil;
+  int64_t integer = 0;
+  std::string text{}; ///< of a status, an error or a bulk string
+  std::vector<reply_value> elements{};
+};
+
+} // namespace synod
+
+/// Each field of a command is one argument. Numbers and strings stay text, so `add{5}` is also the Redis command `ADD 5`. Other
+/// fields have the binary encoding.
+namespace synod::encoding {
+
+/// The next three functions throw `decode_error` unless the whole text is a number within the range.
+int64_t parse_signed(std::string_view text, int64_t min, int64_t max);
+uint64_t parse_unsigned(std::string_view text, uint64_t max);
+double parse_double(std::string_view text);
+/// Returns the shortest text that `parse_double` turns into `value`.
+std::string double_text(double value);
+/// Returns the name of a type without its namespaces.
+std::string plain_name(const std::type_info& type);
+
+/// \cond
+namespace internal {
+
+template <class T>
+concept is_integer = !has_codec<T> && std::is_integral_v<T> && !std::is_same_v<T, char>;
+template <class T>
+concept is_real = std::is_same_v<T, float> || std::is_same_v<T, double>;
+/// A codec may provide the bytes of a whole argument.
+template <class T>
+concept has_own_argument = has_codec<T> && requires(const T& value) {
+  codec<T>::to_argument(value);
+};
+
+} // namespace internal
+/// \endcond
+
+template <class T>
+std::string to_argument(const T& value) {
+  using namespace internal;
+  if constexpr (has_own_argument<T>)
+    return codec<T>::to_argument(value);
+  else if constexpr (is_integer<T>)
+    return std::to_string(value);
+  else if constexpr (std::is_enum_v<T>)
+    return encoding::to_argument(static_cast<std::underlying_type_t<T>>(value));
+  else if constexpr (is_a<T, std::chrono::duration>)
+    return encoding::to_argument(value.count());
+  else if constexpr (is_real<T>)
+    return double_text(value);
+  else if constexpr (is_bytes<T>)
+    return {reinterpret_cast<const char*>(value.data()), value.size()};
+  else
+    return encoding::encode(value);
+}
+
+/// Throws `decode_error`.
+template <class T>
+T from_argument(std::string_view text, bool is_command = true) {
+  using namespace internal;
+  if constexpr (has_own_argument<T>)
+    return codec<T>::from_argument(text);
+  else if constexpr (is_integer<T> && std::is_unsigned_v<T>)
+    return static_cast<T>(parse_unsigned(text, std::numeric_limits<T>::max()));
+  else if constexpr (is_integer<T>)
+    return static_cast<T>(parse_signed(text, std::numeric_limits<T>::min(), std::numeric_limits<T>::max()));
+  else if constexpr (std::is_enum_v<T>)
+    return static_cast<T>(encoding::from_argument<std::underlying_type_t<T>>(text));
+  else if constexpr (is_a<T, std::chrono::duration>)
+    return T{encoding::from_argument<typename T::rep>(text)};
+  else if constexpr (is_real<T>)
+    return static_cast<T>(parse_double(text));
+  else if constexpr (is_bytes<T>) {
+    auto* first = reinterpret_cast<const typename T::value_type*>(text.data());
+    return T(first, first + text.size());
+  } else
+    return encoding::decode<T>(text, is_command);
+}
+
+/// Returns references to the values that become the arguments of a command.
+template <class Command>
+auto arguments_of(const Command& command) {
+  if constexpr (internal::is_struct<Command>)
+    return internal::fields_of(command);
+  else
+    return std::tie(const_cast<Command&>(command));
+}
+
+/// Returns the name and the arguments of a command.
+template <class Command>
+std::vector<std::string> to_words(const std::string& name, const Command& command) {
+  return std::apply(
+    [&](auto&... fields) {
+      std::vector<std::string> words;
+      words.reserve(1 + sizeof...(fields));
+      words.push_back(name);
+      (words.push_back(encoding::to_argument(fields)), ...);
+      return words;
+    },
+    arguments_of(command));
+}
+
+/// Returns the command whose name and arguments are `words`. Their number must be right. Throws `decode_error`.
+template <class Command>
+Command from_words(std::span<const std::string_view> words) {
+  Command command{};
+  [[maybe_unused]] auto read_field = [word = words.begin()]<class T>(T& field) mutable { field = from_argument<T>(*++word); };
+  std::apply([&](auto&... fields) { (read_field(fields), ...); }, arguments_of(command));
+  return command;
+}
+
+template <class T>
+reply_value to_reply(const T& value) {
+  using namespace internal;
+  if constexpr (is_integer<T>)
+    return {reply_value::kind::integer, static_cast<int64_t>(value)};
+  else if constexpr (is_a<T, std::optional>)
+    return value ? reply_value{reply_value::kind::bulk, 0, encoding::to_argument(*value)} : reply_value{};
+  else
+    return {reply_value::kind::bulk, 0, encoding::to_argument(value)};
+}
+
+/// Throws `decode_error`.
+template <class T>
+T from_reply(const reply_value& reply) {
+  using namespace internal;
+  if constexpr (is_a<T, std::optional>)
+    if (reply.type == reply_value::kind::nil)
+      return std::nullopt;
+  if (reply.type != (is_integer<T> ? reply_value::kind::integer : reply_value::kind::bulk))
+    throw decode_error{"the reply has another type"};
+  if constexpr (is_integer<T>)
+    return static_cast<T>(reply.integer);
+  else if constexpr (is_a<T, std::optional>)
+    return T{std::in_place, encoding::from_argument<typename T::value_type>(reply.text, false)};
+  else
+    return encoding::from_argument<T>(reply.text, false);
+}
+
+/// Returns the name that precedes each notification of this type: `Notification::notification_name`, or else the type's own name.
+template <class Notification>
+const std::string& notification_name() {
+  static const std::string name = [] {
+    if constexpr (requires { Notification::notification_name; })
+      return std::string{Notification::notification_name};
+    else
+      return plain_name(typeid(Notification));
+  }();
+  return name;
+}
+
+} // namespace synod::encoding

@@ -1,0 +1,114 @@
+#include "synod/actors/library/encoding.hpp"
+
+#include "synod/actors/library/command_encoding.hpp"
+#include "synod/actors/role/command_table.hpp"
+
+#include <cxxabi.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdlib>
+#include <memory>
+
+namespace synod::encoding {
+
+void writer::number(uint64_t value) {
+  for (; value >= 0x80; value >>= 7)
+    bytes += static_cast<char>(value | 0x80);
+  bytes += static_cast<char>(value);
+}
+
+void writer::text(std::string_view value) {
+  number(value.size());
+  bytes += value;
+}
+
+void writer::sorted(std::vector<std::string> elements) {
+  std::sort(elements.begin(), elements.end());
+  number(elements.size());
+  for (auto& element : elements)
+    bytes += element;
+}
+
+uint64_t reader::number(uint64_t max) {
+  uint64_t value = 0;
+  for (unsigned shift = 0;; shift += 7) {
+    if (rest_.empty())
+      throw decode_error{"the bytes end too early"};
+    uint64_t byte = static_cast<uint8_t>(rest_.front());
+    rest_.remove_prefix(1);
+    if (shift == 63 && byte > 1)
+      throw decode_error{"a number has more than 64 bits"};
+    value |= (byte & 0x7f) << shift;
+    if (byte < 0x80)
+      break;
+  }
+  if (value > max)
+    throw decode_error{"a number, a size or a count of fields is too large for its type"};
+  return value;
+}
+
+std::string_view reader::text() {
+  auto size = number();
+  if (size > rest_.size())
+    throw decode_error{"the bytes end too early"};
+  auto taken = rest_.substr(0, size);
+  rest_.remove_prefix(size);
+  return taken;
+}
+
+size_t reader::enter() {
+  auto count = number(rest_.size());
+  if (count > elements_left_ || depth_left_ == 0)
+    throw decode_error{"an argument has more than 1048576 elements, or more than 64 nested containers"};
+  elements_left_ -= count;
+  --depth_left_;
+  return count;
+}
+
+void reader::expect_end() const {
+  if (!rest_.empty())
+    throw decode_error{"further bytes follow the value"};
+}
+
+// -- command_encoding.hpp ---------------------------------------------------------
+
+namespace {
+
+template <class Number>
+Number parsed(std::string_view text, Number min, Number max, const char* expected) {
+  Number value{};
+  auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (failure != std::errc{} || end != text.data() + text.size() || value < min || value > max)
+    throw decode_error{std::string{"expected "} + expected + ", found '" + excerpt(text) + "'"};
+  return value;
+}
+
+} // namespace
+
+int64_t parse_signed(std::string_view text, int64_t min, int64_t max) {
+  return parsed(text, min, max, "an integer within the range of its type");
+}
+
+uint64_t parse_unsigned(std::string_view text, uint64_t max) {
+  return parsed<uint64_t>(text, 0, max, "an integer from 0 to the maximum of its type");
+}
+
+double parse_double(std::string_view text) {
+  constexpr auto infinity = std::numeric_limits<double>::infinity();
+  return parsed(text, -infinity, infinity, "a number");
+}
+
+std::string double_text(double value) {
+  std::array<char, 32> text{};
+  return value == value ? std::string{text.data(), std::to_chars(text.begin(), text.end(), value).ptr} : "nan";
+}
+
+std::string plain_name(const std::type_info& type) {
+  std::unique_ptr<char, decltype(&std::free)> demangled{abi::__cxa_demangle(type.name(), nullptr, nullptr, nullptr), &std::free};
+  std::string name = demangled ? demangled.get() : type.name();
+  auto scope_end = name.rfind("::", name.find('<'));
+  return scope_end == name.npos ? name : name.substr(scope_end + 2);
+}
+
+} // namespace synod::encoding

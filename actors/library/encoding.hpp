@@ -1,0 +1,318 @@
+// The binary encoding of plain structs.
+#pragma once
+
+#include "synod/actors/library/errors.hpp"
+
+#include <array>
+#include <bit>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <variant>
+#include <vector>
+
+/// Encodes values so that equal values give equal bytes on every host. Supported are integers, `bool`, enums, `float`, `double`,
+/// `std::string`, durations and time points, the standard containers, `optional`, `variant`, `pair`, `tuple`, and structs of up
+/// to 20 such public fields. Any other class can define `auto fields() { return std::tie(first_, second_); }`, or specialize
+/// `codec`.
+///
+/// Numbers are varints (LEB128). A struct is its number of fields, followed by the fields. Fields at its end that are zero or
+/// empty are left out. A later release may therefore add fields at the end, if their initial value is zero or empty.
+namespace synod::encoding {
+
+/// Appends values to `bytes`.
+struct writer {
+  std::string bytes;
+
+  void number(uint64_t value);
+  void text(std::string_view value);
+  /// Returns whether the bytes from `start` on encode zero or an empty value.
+  bool is_zero(size_t start) const { return bytes.size() == start + 1 && bytes[start] == 0; }
+  /// Appends the encoded elements of an unordered container, in the order of their bytes.
+  void sorted(std::vector<std::string> elements);
+};
+
+/// Consumes values. Each function throws `decode_error` if the bytes are malformed or exceed a limit.
+class reader {
+public:
+  /// Limits for commands, so that no command can exhaust the memory or the stack of every replica.
+  static constexpr size_t max_command_elements = 1u << 20;
+  static constexpr size_t max_command_depth = 64;
+
+  explicit reader(std::string_view bytes, bool is_command = false)
+    : rest_{bytes},
+      elements_left_{is_command ? max_command_elements : SIZE_MAX},
+      depth_left_{is_command ? max_command_depth : SIZE_MAX} {}
+
+  uint64_t number(uint64_t max = UINT64_MAX);
+  std::string_view text();
+  /// Starts a container, and returns its number of elements. Call `leave` after the last one.
+  size_t enter();
+  void leave() { ++depth_left_; }
+  void expect_end() const;
+  std::string_view rest() const { return rest_; }
+
+private:
+  std::string_view rest_;
+  size_t elements_left_;
+  size_t depth_left_;
+};
+
+/// Specialize this for your own encoding, with `static void write(writer&, const T&)` and `static void read(reader&, T&)`. A
+/// value must take at least one byte, and the single byte 0 must be readable.
+template <class T>
+struct codec;
+
+/// \cond
+namespace internal {
+
+template <class T, template <class...> class Template>
+constexpr bool is_a = false;
+template <template <class...> class Template, class... Ts>
+constexpr bool is_a<Template<Ts...>, Template> = true;
+
+template <class T>
+constexpr bool is_array = false;
+template <class T, size_t Size>
+constexpr bool is_array<std::array<T, Size>> = true;
+
+template <class T>
+concept has_codec = requires {
+  sizeof(codec<T>);
+};
+template <class T>
+concept is_container = requires(T all, typename T::value_type one) {
+  all.insert(all.end(), std::move(one));
+};
+template <class T>
+concept is_bytes = std::is_same_v<T, std::string> || std::is_same_v<T, std::vector<char>> || std::is_same_v<
+  T, std::vector<uint8_t>> || std::is_same_v<T, std::vector<std::byte>>;
+template <class T>
+concept has_fields = requires(T value) {
+  std::tuple_size<decltype(value.fields())>::value;
+};
+template <class T>
+concept is_struct =
+  !has_codec<
+    T> && !is_array<T> && std::is_class_v<T> && (has_fields<T> || is_a<T, std::tuple> || is_a<T, std::pair> || std::is_aggregate_v<T>);
+
+struct any_field {
+  template <class T>
+  operator T() const;
+};
+
+template <class T, class... Fields>
+constexpr size_t count_fields() {
+  if constexpr (requires { T{Fields{}..., any_field{}}; })
+    return count_fields<T, Fields..., any_field>();
+  else
+    return sizeof...(Fields);
+}
+
+// clang-format off
+#define SYNOD_TIE(COUNT, ...) else if constexpr (count == COUNT) { auto& [__VA_ARGS__] = value; return std::tie(__VA_ARGS__); }
+template <class T>
+auto tie_aggregate([[maybe_unused]] T& value) {
+  constexpr auto count = count_fields<T>();
+  static_assert(count <= 20, "Synod encodes structs of at most 20 fields. Nest some, or define fields().");
+  if constexpr (count == 0 || count > 20) { return std::tuple{}; }
+  SYNOD_TIE(1, a)
+  SYNOD_TIE(2, a, b)
+  SYNOD_TIE(3, a, b, c)
+  SYNOD_TIE(4, a, b, c, d)
+  SYNOD_TIE(5, a, b, c, d, e)
+  SYNOD_TIE(6, a, b, c, d, e, f)
+  SYNOD_TIE(7, a, b, c, d, e, f, g)
+  SYNOD_TIE(8, a, b, c, d, e, f, g, h)
+  SYNOD_TIE(9, a, b, c, d, e, f, g, h, i)
+  SYNOD_TIE(10, a, b, c, d, e, f, g, h, i, j)
+  SYNOD_TIE(11, a, b, c, d, e, f, g, h, i, j, k)
+  SYNOD_TIE(12, a, b, c, d, e, f, g, h, i, j, k, l)
+  SYNOD_TIE(13, a, b, c, d, e, f, g, h, i, j, k, l, m)
+  SYNOD_TIE(14, a, b, c, d, e, f, g, h, i, j, k, l, m, n)
+  SYNOD_TIE(15, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o)
+  SYNOD_TIE(16, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p)
+  SYNOD_TIE(17, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q)
+  SYNOD_TIE(18, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r)
+  SYNOD_TIE(19, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s)
+  SYNOD_TIE(20, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t)
+}
+#undef SYNOD_TIE
+// clang-format on
+
+/// Returns references to the fields. A caller with a constant value only reads them.
+template <class T>
+auto fields_of(const T& constant) {
+  auto& value = const_cast<T&>(constant);
+  if constexpr (has_fields<T>)
+    return value.fields();
+  else if constexpr (is_a<T, std::tuple> || is_a<T, std::pair>)
+    return std::apply([](auto&... fields) { return std::tie(fields...); }, value);
+  else
+    return tie_aggregate(value);
+}
+
+} // namespace internal
+/// \endcond
+
+template <class T>
+void write(writer& to, const T& value) {
+  using namespace internal;
+  [[maybe_unused]] auto start = to.bytes.size();
+  if constexpr (has_codec<T>) {
+    codec<T>::write(to, value);
+  } else if constexpr (std::is_same_v<T, char>) { // Its sign differs between processors.
+    to.number(static_cast<unsigned char>(value));
+  } else if constexpr (std::is_unsigned_v<T>) {
+    to.number(value);
+  } else if constexpr (std::is_integral_v<T>) {
+    to.number(static_cast<uint64_t>(value) << 1 ^ (value < 0 ? UINT64_MAX : 0));
+  } else if constexpr (std::is_enum_v<T>) {
+    encoding::write(to, static_cast<std::underlying_type_t<T>>(value));
+  } else if constexpr (std::is_same_v<T, float> || std::is_same_v<T, double>) {
+    // The sign and payload of a NaN differ between processors. The low bytes of most numbers are zero.
+    to.number(
+      __builtin_bswap64(std::bit_cast<uint64_t>(value == value ? double{value} : std::numeric_limits<double>::quiet_NaN())));
+  } else if constexpr (is_bytes<T>) {
+    to.text({reinterpret_cast<const char*>(value.data()), value.size()});
+  } else if constexpr (is_a<T, std::chrono::duration>) {
+    encoding::write(to, value.count());
+  } else if constexpr (is_a<T, std::chrono::time_point>) {
+    encoding::write(to, value.time_since_epoch());
+  } else if constexpr (is_a<T, std::optional>) {
+    to.number(value.has_value());
+    if (value)
+      encoding::write(to, *value);
+  } else if constexpr (is_a<T, std::variant>) {
+    to.number(value.index() + 1);
+    std::visit([&](auto& held) { encoding::write(to, held); }, value);
+    if (value.index() == 0 && to.is_zero(start + 1))
+      to.bytes.erase(start, 1);
+  } else if constexpr (is_array<T>) {
+    to.number(1);
+    for (auto& element : value)
+      encoding::write(to, element);
+    if (to.bytes.find_first_not_of('\0', start + 1) == to.bytes.npos)
+      to.bytes.replace(start, to.bytes.npos, 1, '\0');
+  } else if constexpr (is_struct<T>) {
+    to.number(0);
+    char count = 0;
+    auto end = to.bytes.size(); // of the last field that is not zero
+    [[maybe_unused]] auto write_field = [&](auto& field) {
+      auto before = to.bytes.size();
+      encoding::write(to, field);
+      if (++count; !to.is_zero(before))
+        std::tie(to.bytes[start], end) = std::pair{count, to.bytes.size()};
+    };
+    std::apply([&](auto&... fields) { (write_field(fields), ...); }, fields_of(value));
+    to.bytes.resize(end);
+  } else if constexpr (is_container<T> && requires { typename T::hasher; }) {
+    std::vector<std::string> elements;
+    for (auto& element : value) {
+      writer one;
+      encoding::write(one, element);
+      elements.push_back(std::move(one.bytes));
+    }
+    to.sorted(std::move(elements));
+  } else if constexpr (is_container<T>) {
+    to.number(value.size());
+    for (const typename T::value_type& element : value)
+      encoding::write(to, element);
+  } else {
+    static_assert(has_codec<T>, "Synod cannot encode this type. Use numbers, std::string, standard containers and plain structs, "
+                                "or give the class a function fields(). Pointers and views cannot be replicated.");
+  }
+}
+
+template <class T>
+void read(reader& from, T& value) {
+  using namespace internal;
+  [[maybe_unused]] auto read_or_zero = [&from](bool is_present, auto& into) {
+    reader zero{{"\0", 1}};
+    encoding::read(is_present ? from : zero, into);
+  };
+  if constexpr (has_codec<T>) {
+    codec<T>::read(from, value);
+  } else if constexpr (std::is_same_v<T, char>) {
+    value = static_cast<char>(from.number(UINT8_MAX));
+  } else if constexpr (std::is_unsigned_v<T>) {
+    value = static_cast<T>(from.number(std::numeric_limits<T>::max()));
+  } else if constexpr (std::is_integral_v<T>) {
+    auto bits = from.number(std::numeric_limits<std::make_unsigned_t<T>>::max());
+    value = static_cast<T>(bits >> 1 ^ (bits % 2 == 1 ? UINT64_MAX : 0));
+  } else if constexpr (std::is_enum_v<T>) {
+    std::underlying_type_t<T> number{};
+    encoding::read(from, number);
+    value = static_cast<T>(number);
+  } else if constexpr (std::is_same_v<T, float> || std::is_same_v<T, double>) {
+    value = static_cast<T>(std::bit_cast<double>(__builtin_bswap64(from.number())));
+  } else if constexpr (is_bytes<T>) {
+    auto bytes = from.text();
+    auto* first = reinterpret_cast<const typename T::value_type*>(bytes.data());
+    value.assign(first, first + bytes.size());
+  } else if constexpr (is_a<T, std::chrono::duration>) {
+    typename T::rep count{};
+    encoding::read(from, count);
+    value = T{count};
+  } else if constexpr (is_a<T, std::chrono::time_point>) {
+    typename T::duration since{};
+    encoding::read(from, since);
+    value = T{since};
+  } else if constexpr (is_a<T, std::optional>) {
+    from.number(1) == 1 ? encoding::read(from, value.emplace()) : value.reset();
+  } else if constexpr (is_a<T, std::variant>) {
+    auto tag = from.number(std::variant_size_v<T>);
+    [&]<size_t... Is>(std::index_sequence<Is...>) {
+      ((Is == (tag > 0 ? tag - 1 : 0) ? read_or_zero(tag > 0, value.template emplace<Is>()) : void()), ...);
+    }
+    (std::make_index_sequence<std::variant_size_v<T>>{});
+  } else if constexpr (is_array<T>) {
+    auto is_present = from.number(1) == 1;
+    for (auto& element : value)
+      read_or_zero(is_present, element);
+  } else if constexpr (is_struct<T>) {
+    auto all = fields_of(value);
+    [[maybe_unused]] auto left = static_cast<int64_t>(from.number(std::tuple_size_v<decltype(all)>));
+    std::apply([&](auto&... fields) { (read_or_zero(left-- > 0, fields), ...); }, all);
+  } else if constexpr (is_container<T>) {
+    value.clear();
+    for (auto left = from.enter(); left > 0; --left) {
+      auto element = [] {
+        if constexpr (requires { typename T::mapped_type; })
+          return std::pair<typename T::key_type, typename T::mapped_type>{};
+        else
+          return typename T::value_type{};
+      }();
+      encoding::read(from, element);
+      value.insert(value.end(), std::move(element));
+    }
+    from.leave();
+  } // `write` reports any other type.
+}
+
+/// Returns the bytes of a value.
+template <class T>
+std::string encode(const T& value) {
+  writer to;
+  encoding::write(to, value);
+  return std::move(to.bytes);
+}
+
+/// Returns the value in the output of `encode`. Throws `decode_error`.
+template <class T>
+T decode(std::string_view bytes, bool is_command = false) {
+  reader from{bytes, is_command};
+  T value{};
+  encoding::read(from, value);
+  from.expect_end();
+  return value;
+}
+
+} // namespace synod::encoding

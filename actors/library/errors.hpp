@@ -1,0 +1,82 @@
+// The exceptions of the library.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+
+namespace synod {
+
+/// The base of Synod's exceptions. Mistakes of the program, such as waiting in the loop's thread, are a `std::logic_error`
+/// instead.
+class error : public std::runtime_error {
+public:
+  using std::runtime_error::runtime_error;
+
+  /// Returns false if the failed call has certainly had no effect, and will have none.
+  virtual bool may_have_been_performed() const { return false; }
+};
+
+/// A node cannot start, or a client cannot connect.
+class start_error : public error {
+public:
+  start_error(const std::string& text, bool is_bad_input) : error{text}, is_bad_input_{is_bad_input} {}
+
+  /// Returns true if the options, the cluster file or the data directory are wrong, so that another attempt would fail too.
+  bool is_bad_input() const { return is_bad_input_; }
+
+private:
+  bool is_bad_input_;
+};
+
+/// The command was not performed, and never will be. Calling it again is safe.
+class not_performed : public error {
+public:
+  using error::error;
+};
+
+/// The client's node has stopped, or the subscription was closed.
+class stopped : public not_performed {
+public:
+  using not_performed::not_performed;
+};
+
+/// The replicas have refused the command, because its singleton was released or has another holder.
+class stale_token : public not_performed {
+public:
+  using not_performed::not_performed;
+};
+
+/// The call has no result. The command may have been performed, or may be performed later, but at most once.
+class outcome_unknown : public error {
+public:
+  using error::error;
+  bool may_have_been_performed() const override { return true; }
+};
+
+/// The state machine has performed the command and returned an error. An `apply` or `query` may throw this exception to send its
+/// text to the caller. Changes up to the exception remain, so check before you change.
+class command_error : public error {
+public:
+  using error::error;
+  bool may_have_been_performed() const override { return true; }
+};
+
+/// The next notifications of a subscription are no longer kept. Read the state with its position, and subscribe from there.
+class truncated : public error {
+public:
+  using error::error;
+};
+
+/// The cluster does not contain a subscription's position, for example because it was restored from an older backup.
+class unknown_position : public error {
+public:
+  using error::error;
+};
+
+/// Bytes do not encode a value of the expected type.
+class decode_error : public error {
+public:
+  using error::error;
+};
+
+} // namespace synod

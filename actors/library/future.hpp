@@ -1,0 +1,93 @@
+// The result of a call, which arrives later.
+#pragma once
+
+#include "synod/actors/library/command_encoding.hpp"
+
+#include <condition_variable>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <mutex>
+
+namespace synod {
+
+/// \cond
+/// The outcome that a call and its futures share. Thread-safe. Only the first completion counts.
+class call_state {
+public:
+  void succeed(reply_value reply) { complete(std::move(reply), nullptr); }
+  void fail(std::exception_ptr why) { complete({}, std::move(why)); }
+
+  bool wait_for(std::chrono::nanoseconds limit);
+  const reply_value& get();
+  void then(std::function<void()> callback);
+  void drop_callback();
+
+private:
+  void complete(reply_value reply, std::exception_ptr why);
+
+  std::mutex mutex_;
+  std::condition_variable completed_;
+  bool is_complete_ = false;
+  reply_value reply_;
+  std::exception_ptr failure_;
+  std::function<void()> callback_;
+};
+
+/// Throws `std::logic_error` in the loop's thread. `what` names the function.
+void check_may_wait(const char* what);
+/// \endcond
+
+/// A duration without a limit, for timeouts.
+constexpr std::chrono::hours no_timeout{24 * 365 * 100};
+
+/// The result of a call. Copies share the call, and any thread may use them. Destroying a future neither waits nor cancels.
+///
+/// Roles and callbacks run in the loop's thread, which also produces the results. A wait in that thread throws
+/// `std::logic_error`.
+template <class Result>
+class future {
+public:
+  future(std::shared_ptr<call_state> state, std::function<Result(const reply_value&)> decode)
+    : state_{std::move(state)}, decode_{std::move(decode)} {}
+
+  /// Waits for the result and returns it. Throws a `synod::error` if the call has failed.
+  Result get() const { return decode_(state_->get()); }
+  /// Returns whether `get` would return without waiting.
+  bool is_ready() const { return state_->wait_for({}); }
+  /// Waits at most `limit`, and returns `is_ready()`.
+  bool wait_for(std::chrono::nanoseconds limit) const { return state_->wait_for(limit); }
+
+  /// Calls `callback(future)` once, when the future is ready. The callback runs in the loop's thread, so it must be short. If
+  /// the future is ready already, it runs in this call. For a `role_client`, it runs as a handler of the role.
+  template <class Callback>
+  void then(Callback callback) const {
+    state_->then([ready = *this, held = std::make_shared<Callback>(std::move(callback))] { (*held)(ready); });
+  }
+
+  /// Like the other form, but calls `on_result(result)` or `on_error(const synod::error&)`. A `void` result has no argument.
+  template <class OnResult, class OnError>
+  void then(OnResult on_result, OnError on_error) const {
+    then([on_result = std::move(on_result), on_error = std::move(on_error)](const future& ready) mutable {
+      std::optional<std::conditional_t<std::is_void_v<Result>, bool, Result>> result;
+      try {
+        if constexpr (std::is_void_v<Result>)
+          ready.get();
+        else
+          result.emplace(ready.get());
+      } catch (const error& why) {
+        return static_cast<void>(on_error(why));
+      }
+      if constexpr (std::is_void_v<Result>)
+        on_result();
+      else
+        on_result(std::move(*result));
+    });
+  }
+
+private:
+  std::shared_ptr<call_state> state_;
+  std::function<Result(const reply_value&)> decode_;
+};
+
+} // namespace synod

@@ -1,0 +1,232 @@
+// A state machine made of plain structs.
+#pragma once
+
+#include "synod/actors/library/command_encoding.hpp"
+#include "synod/messages/position.hpp"
+
+#include <functional>
+#include <memory>
+#include <typeindex>
+
+namespace synod {
+
+class notification_sink;
+class snapshot_source;
+class status_entries;
+struct state_machine_definition;
+
+/// The optional second argument of `apply`. Everything in it is equal on all replicas. Valid only during that call.
+class step {
+public:
+  step(std::chrono::sys_time<std::chrono::milliseconds> time, synod::position last, uint16_t in_use, uint64_t seed,
+       notification_sink& sink)
+    : now{time}, position{last}, version{in_use}, random_state_{seed}, sink_{sink} {}
+
+  const std::chrono::sys_time<std::chrono::milliseconds> now; ///< log time, which never decreases
+  synod::position position;                                   ///< the command's slot, and the last notification in it
+  const uint16_t version;                                     ///< the version of the state machine that the cluster uses
+
+  /// Returns 64 pseudo-random bits. They are predictable, so they must not be used for secrets.
+  uint64_t random();
+
+  /// Sends a notification to all subscribers of its type. Throws `std::length_error` if its encoding exceeds 1 MiB.
+  ///
+  /// The name of the type is part of the replicated state. To rename the type, keep the old name in a member
+  /// `static constexpr auto notification_name`.
+  template <class Notification>
+  void emit(const Notification& notification) {
+    encoding::writer to;
+    to.text(encoding::notification_name<Notification>());
+    encoding::write(to, notification);
+    emit_bytes(to.bytes);
+  }
+
+private:
+  void emit_bytes(std::string_view content);
+
+  uint64_t random_state_;
+  notification_sink& sink_;
+};
+
+/// The version of the state machine that introduces a command.
+struct since {
+  uint16_t version = 1;
+};
+
+/// \cond
+namespace internal {
+
+template <class State, class Command>
+concept applies_with_step = requires(State& state, Command command, step& at) {
+  state.apply(std::move(command), at);
+};
+template <class State, class Command>
+concept applies = applies_with_step<State, Command> || requires(State& state, Command command) {
+  state.apply(std::move(command));
+};
+template <class State, class Command>
+concept answers = requires(const State& state, Command command) {
+  state.query(std::move(command));
+};
+
+template <class State, class Command>
+auto perform([[maybe_unused]] State& state, [[maybe_unused]] Command command, [[maybe_unused]] step* at) {
+  if constexpr (applies_with_step<State, Command>)
+    return state.apply(std::move(command), *at);
+  else if constexpr (applies<State, Command>)
+    return state.apply(std::move(command));
+  else if constexpr (answers<State, Command>)
+    return std::as_const(state).query(std::move(command));
+  else
+    static_assert(applies<State, Command>,
+                  "The state has no function for this command. Add apply(const Command&), or query(const Command&) const.");
+}
+
+} // namespace internal
+/// \endcond
+
+/// The type that `apply` or `query` returns for a command.
+template <class State, class Command>
+using result_of = decltype(internal::perform<State, Command>(std::declval<std::add_lvalue_reference_t<State>>(),
+                                                             std::declval<Command>(), nullptr));
+
+/// The part of a `machine` that does not depend on its types.
+class basic_machine {
+public:
+  const std::string& name() const { return name_; }
+  /// Returns the name of a command. Throws `std::logic_error` if the type was not registered.
+  const std::string& name_of(const std::type_info& command) const;
+
+  /// Lets `registry::add` take the machine, for `run_node`, `run_dev` and `run_control`.
+  operator state_machine_definition() const;
+
+protected:
+  /// \cond
+  using words = std::span<const std::string_view>;
+  using chunk_writer = std::function<void(std::string_view)>;
+  using chunk_reader = std::function<std::string()>;
+
+  struct command_entry {
+    std::string name;
+    std::type_index type;
+    int arity;
+    bool is_read;
+    uint16_t since;
+    reply_value (*perform)(void* state, words command, step* at);
+  };
+
+  struct state_functions {
+    std::shared_ptr<void> (*make)() = nullptr;
+    void (*snapshot)(const void* state, const chunk_writer& write) = nullptr;
+    void (*restore)(void* state, const chunk_reader& read) = nullptr;
+    std::unique_ptr<snapshot_source> (*begin_snapshot)(void* state) = nullptr; // may stay null
+    void (*describe)(const void* state, status_entries& to) = nullptr;         // may stay null
+  };
+
+  explicit basic_machine(std::string name) : name_{std::move(name)} {}
+  void add(command_entry command);
+  static reply_value undecodable(const decode_error& why);
+
+  std::string name_;
+  std::vector<command_entry> commands_;
+  state_functions state_;
+  uint16_t newest_version_ = 1;
+  size_t kept_notification_bytes_ = 1u << 20;
+  /// \endcond
+
+private:
+  class adapter;
+};
+
+/// Describes a replicated `State` and its commands. A command is a struct for which `State` has one of these functions:
+///
+///     Result apply(const Command&);          // a write; it may take a `step&` as a second argument
+///     Result query(const Command&) const;    // a linearizable read, which takes no slot
+///
+/// `Result` may be `void`. States, commands and results consist of the types in `synod::encoding`. Each replica has one `State`
+/// in memory, which starts as `State{}`. `apply` must be deterministic: it must not use clocks, addresses or the order of a hash
+/// table. To refuse a command, throw `command_error`.
+///
+/// By default, a snapshot encodes the whole state while commands wait. `State` may instead define these functions, which
+/// `state_machine` describes:
+///
+///     void snapshot(const std::function<void(std::string_view)>& write) const;
+///     void restore(const std::function<std::string()>& read);   // throws if the chunks are malformed
+///     std::unique_ptr<snapshot_source> begin_snapshot();        // optional: works in steps
+///     void describe(status_entries& to) const;                  // optional: status and metrics
+///
+/// A `machine` is an immutable value. Each function returns an extended copy.
+template <class State>
+class machine : public basic_machine {
+public:
+  /// `name` identifies the state machine in cluster files, data directories and backups.
+  explicit machine(std::string name) : basic_machine{std::move(name)} {
+    static_assert(std::is_default_constructible_v<State>, "The state needs a default constructor.");
+    state_.make = []() -> std::shared_ptr<void> { return std::make_shared<State>(); };
+    if constexpr (requires(const State& state, chunk_writer write) { state.snapshot(write); }) {
+      state_.snapshot = [](const void* state, const chunk_writer& write) { of(state).snapshot(write); };
+      state_.restore = [](void* state, const chunk_reader& read) { of(state).restore(read); };
+    } else {
+      state_.snapshot = [](const void* state, const chunk_writer& write) { write(encoding::encode(of(state))); };
+      state_.restore = [](void* state, const chunk_reader& read) {
+        auto bytes = read();
+        encoding::reader from{bytes};
+        encoding::read(from, of(state));
+        from.expect_end();
+      };
+    }
+    if constexpr (requires(State & state) { state.begin_snapshot(); })
+      state_.begin_snapshot = [](void* state) -> decltype(of(state).begin_snapshot()) { return of(state).begin_snapshot(); };
+    if constexpr (requires(const State& state, status_entries& to) { state.describe(to); })
+      state_.describe = [](const void* state, status_entries& to) { of(state).describe(to); };
+  }
+
+  /// Adds a command. Replicas refuse it until the cluster's version is at least `first`. After a release, a command's name and
+  /// fields must not change. Throws `std::invalid_argument` if the name or the type is in use, or if the name is not in lower
+  /// case.
+  template <class Command>
+  [[nodiscard]] machine command(std::string name, since first = {}) const {
+    constexpr auto count = std::tuple_size_v<decltype(encoding::arguments_of(std::declval<Command>()))>;
+    auto extended = *this;
+    extended.add(
+      {std::move(name), typeid(Command), 1 + int{count}, !internal::applies<State, Command>, first.version, &perform<Command>});
+    return extended;
+  }
+
+  /// Declares a version that changes the behaviour of existing commands, which then check `step::version`.
+  [[nodiscard]] machine version(uint16_t newest) const {
+    auto extended = *this;
+    extended.newest_version_ = newest;
+    return extended;
+  }
+
+  /// Sets the default of the option `keep-notifications`: how many bytes of the latest notifications subscribers can resume
+  /// from. Without this call, it is 1 MiB. The value is fixed when a cluster first starts.
+  [[nodiscard]] machine keep_notifications(size_t bytes) const {
+    auto extended = *this;
+    extended.kept_notification_bytes_ = bytes;
+    return extended;
+  }
+
+private:
+  static auto& of(void* state) { return *static_cast<State*>(state); }
+  static auto& of(const void* state) { return *static_cast<const State*>(state); }
+
+  template <class Command>
+  static reply_value perform(void* state, words command, step* at) {
+    std::optional<Command> decoded;
+    try {
+      decoded.emplace(encoding::from_words<Command>(command));
+    } catch (const decode_error& why) {
+      return undecodable(why);
+    }
+    if constexpr (std::is_void_v<result_of<State, Command>>) {
+      internal::perform(of(state), std::move(*decoded), at);
+      return {reply_value::kind::status, 0, "OK"};
+    } else {
+      return encoding::to_reply(internal::perform(of(state), std::move(*decoded), at));
+    }
+  }
+};
+
+} // namespace synod

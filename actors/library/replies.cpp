@@ -1,0 +1,99 @@
+#include "synod/actors/library/replies.hpp"
+
+#include "synod/actors/client/client.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/messages/reserved_commands.hpp"
+
+namespace synod {
+
+void write_reply(const reply_value& value, reply to) {
+  switch (value.type) {
+    case reply_value::kind::status:
+      return to.status(value.text.c_str());
+    case reply_value::kind::error:
+      return to.error(value.text);
+    case reply_value::kind::integer:
+      return to.integer(value.integer);
+    case reply_value::kind::bulk:
+      return to.bulk(value.text);
+    default:
+      return to.nil();
+  }
+}
+
+reply_value value_of(schema::Reply::Reader reply) {
+  using kind = reply_value::kind;
+  switch (reply.which()) {
+    case schema::Reply::STATUS:
+      return {kind::status, 0, reply.getStatus().cStr()};
+    case schema::Reply::ERROR:
+      return {kind::error, 0, reply.getError().cStr()};
+    case schema::Reply::INTEGER:
+      return {kind::integer, reply.getInteger()};
+    case schema::Reply::BULK:
+      return {kind::bulk, 0, std::string{view(reply.getBulk())}};
+    case schema::Reply::ARRAY: {
+      reply_value all{kind::array};
+      for (auto element : reply.getArray())
+        all.elements.push_back(value_of(element));
+      return all;
+    }
+    default:
+      return {};
+  }
+}
+
+const reply_value& unless_error(const reply_value& reply) {
+  if (reply.type != reply_value::kind::error)
+    return reply;
+  auto& text = reply.text;
+  if (text.starts_with(refused_prefix))
+    throw command_error{text.substr(refused_prefix.size())};
+  if (text == reserved::stale_error)
+    throw stale_token{text};
+  if (text.starts_with("ERR the command was performed")) // Its result is lost.
+    throw outcome_unknown{text};
+  const std::string_view refusals[] = {"ERR unknown command '", "ERR wrong number of arguments for '",
+                                       "ERR the session has ended", undecodable_prefix, not_a_read_error};
+  for (auto start : refusals)
+    if (text.starts_with(start))
+      throw not_performed{text};
+  throw command_error{text};
+}
+
+message<schema::Subscribe> subscribe_of(const call_request& request) {
+  builder<schema::Subscribe> built;
+  request.after.write(built->initAfter());
+  built->setContinues(request.continues);
+  return built.finish();
+}
+
+void complete_subscribe(call_state& call, schema::Notifications::Reader reply) {
+  using outcome = schema::Notifications::Outcome;
+  switch (reply.getOutcome()) {
+    case outcome::DELIVERED:
+    case outcome::AHEAD:
+      return call.succeed({reply_value::kind::bulk,
+                           reply.getOutcome() == outcome::AHEAD,
+                           std::string{view(reply.getPacked())},
+                           {{reply_value::kind::bulk, 0, to_string(position::of(reply.getNext()))}}});
+    case outcome::TRUNCATED:
+      return call.fail(std::make_exception_ptr(truncated{reply.getReason().cStr()}));
+    case outcome::UNKNOWN:
+      return call.fail(std::make_exception_ptr(unknown_position{reply.getReason().cStr()}));
+    default:
+      return call.fail(std::make_exception_ptr(not_performed{reply.getReason().cStr()}));
+  }
+}
+
+std::exception_ptr exception_of(const caf::error& why) {
+  if (why == caf::sec::request_timeout)
+    return std::make_exception_ptr(outcome_unknown{"no majority has answered in time; the command may still be performed"});
+  if (fault_of(why) == client_fault::not_read)
+    return std::make_exception_ptr(stopped{text_of(why)});
+  if (fault_of(why) == client_fault::not_performed)
+    return std::make_exception_ptr(not_performed{text_of(why)});
+  return std::make_exception_ptr(outcome_unknown{text_of(why)});
+}
+
+} // namespace synod

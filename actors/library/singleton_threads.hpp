@@ -1,0 +1,44 @@
+// Runs a function as a singleton.
+#pragma once
+
+#include "synod/actors/library/singleton_election.hpp"
+
+#include <spdlog/logger.h>
+
+#include <thread>
+
+namespace synod {
+
+/// Returns the time of CLOCK_BOOTTIME, which also advances while the host is suspended. Throws `std::system_error`.
+std::chrono::nanoseconds real_boot_clock();
+
+/// One thread runs the election, and a second one runs the function during each tenure. Thread-safe.
+class singleton_threads {
+public:
+  static std::shared_ptr<singleton_threads> start(std::shared_ptr<call_backend> backend, singleton_election::options terms,
+                                                  call_backend::singleton_function run, std::shared_ptr<spdlog::logger> log);
+
+  singleton_threads(singleton_election::options terms, std::shared_ptr<spdlog::logger> log)
+    : name_{terms.name}, log_{std::move(log)}, election_{std::move(terms), real_boot_clock} {}
+  ~singleton_threads();
+
+  bool is_active();
+  /// See `running_singleton::stop`.
+  void stop(bool waits);
+
+private:
+  void elect(const std::shared_ptr<singleton_threads>& self, call_backend& backend, const call_backend::singleton_function& run);
+  void work(tenure& held, const call_backend::singleton_function& run);
+
+  const std::string name_;
+  const std::shared_ptr<spdlog::logger> log_;
+  std::mutex join_mutex_;
+  std::thread elector_;
+  std::mutex mutex_; // for the members below
+  std::condition_variable changed_;
+  singleton_election election_;
+  std::thread::id worker_id_; // while the function runs
+  bool is_stopping_ = false;
+};
+
+} // namespace synod

@@ -1,0 +1,30 @@
+#include "synod/actors/library/typed_client.hpp"
+
+#include "synod/messages/reserved_commands.hpp"
+
+namespace synod {
+
+future<reply_value> basic_client::call_words(std::vector<std::string> words, const call_options& options) const {
+  return {submit(mode::write, std::move(words), options), unless_error};
+}
+
+future<reply_value> basic_client::query_words(std::vector<std::string> words, const call_options& options) const {
+  return {submit(mode::read, std::move(words), options), unless_error};
+}
+
+std::shared_ptr<call_state> basic_client::submit(mode how, std::vector<std::string> words, const call_options& options) const {
+  if (words.empty())
+    throw std::invalid_argument{"a command needs a name"};
+  if (auto* fence = options.fence)
+    words.insert(words.begin(), {std::string{reserved::fenced}, fence->name(), std::to_string(fence->fencing_token())});
+  if (how == mode::positioned_read)
+    words.emplace(words.begin(), reserved::at);
+  auto what = how == mode::write ? call_request::kind::write : call_request::kind::read;
+  return backend_->submit({what, std::move(words), options.timeout});
+}
+
+void basic_client::throw_undecodable(const decode_error& why) {
+  throw outcome_unknown{std::string{"the command was performed, but its result cannot be decoded: "} + why.what()};
+}
+
+} // namespace synod

@@ -1,0 +1,12 @@
+synod_sources(synod
+  connect.cpp
+  embedded_process.cpp
+  local_cluster.cpp
+  node.cpp
+  replica_finder.cpp
+)
+synod_headers(synod
+  connect.hpp
+  local_cluster.hpp
+  node.hpp
+)

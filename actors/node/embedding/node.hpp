@@ -1,0 +1,110 @@
+// A node in the user's process.
+#pragma once
+
+#include "synod/actors/library/typed_client.hpp"
+
+#include <filesystem>
+
+namespace spdlog {
+class logger;
+}
+
+namespace synod {
+
+class embedded_process;
+class registry;
+struct program_hooks;
+
+/// The options that `node` and `local_cluster` have in common.
+struct embedding_options {
+  /// Receives the log, also from the loop's thread, so its sinks should not block. Null: no log.
+  std::shared_ptr<spdlog::logger> logger{};
+  /// Called after an error that the node cannot survive, such as a failed disk or an exception in a role. All roles have then
+  /// stopped. The function runs in the loop's thread, and must not wait. Afterwards, calls fail and `node::wait` throws.
+  ///
+  /// If this is empty, the process writes the reason to standard error and exits at once, with status 1 or 2.
+  std::function<void(const std::string& why)> on_fatal{};
+  client_options client{}; ///< for `client()`
+};
+
+/// The options of a `node`.
+struct node_options : embedding_options {
+  /// The cluster file. If it names no state machine, the node's own applies. Empty: a cluster of one node, without ports.
+  std::filesystem::path config_file{};
+  std::string name{};                     ///< of this node in the cluster file
+  std::filesystem::path data_directory{}; ///< required; created if necessary
+  std::filesystem::path secret_file{};    ///< overrides `secret-file` of the cluster file
+  /// Joins a running cluster as a new node. The constructor then waits until a member answers.
+  bool joins = false;
+
+  /// Reads --config-file, --node, --data-dir, --secret-file, --join, --log-level and --log-json, as synod-node does. Without the
+  /// last two, there is no log. After --help or a wrong option, prints a text and exits the process with status 0 or 2.
+  static node_options parse(int argc, char** argv);
+};
+
+/// The functions that a `node` and the members of a `local_cluster` have in common. Any thread may call them.
+class basic_member {
+public:
+  const std::string& name() const { return name_; }
+
+  /// See `basic_client::singleton`. A clean stop of the node also stops the singleton, and hands it over at once.
+  running_singleton singleton(std::string name, singleton_options options, std::function<void(tenure&)> run) const {
+    return typed_client<>{backend(), nullptr}.singleton(std::move(name), options, std::move(run));
+  }
+
+  /// Starts to use the newest version that all replicas support, like `synod-ctl raise-version`. No node can go back to an
+  /// earlier release afterwards. Waits, and returns a description. Throws `not_performed` if a replica is missing or outdated,
+  /// and `outcome_unknown` after the client's timeout.
+  std::string raise_version() const;
+
+protected:
+  /// \cond
+  basic_member(std::shared_ptr<embedded_process> process, std::string name)
+    : process_{std::move(process)}, name_{std::move(name)} {}
+  std::shared_ptr<call_backend> backend() const;
+  std::shared_ptr<const basic_machine> described() const;
+
+  std::shared_ptr<embedded_process> process_;
+  std::string name_;
+  /// \endcond
+};
+
+/// The part of a `node` that does not depend on its state machine.
+class basic_node : public basic_member {
+public:
+  /// `known`, `described` and `hooks` may be null. The hooks are for Synod's own programs.
+  basic_node(const registry* known, const basic_machine* described, node_options options, const program_hooks* hooks = nullptr);
+  basic_node(const basic_node&) = delete;
+  basic_node& operator=(const basic_node&) = delete;
+  ~basic_node();
+
+  /// Waits until another thread has called `stop`, or until an operator has removed the node. Throws `error` after a fatal error.
+  void wait() const;
+  /// Hands over singletons and the leadership, waits up to a second for running writes, and releases ports and the data
+  /// directory. Later calls do nothing. Throws `std::logic_error` in the loop's thread.
+  void stop();
+};
+
+/// One node of a cluster, in the caller's process. The constructor returns when the roles run and the ports are open, which needs
+/// no other node. Calls then wait for a majority. The destructor calls `stop`.
+///
+/// A node installs no signal handler and prints nothing. Each node has its own threads and its own actor system, so a process can
+/// have several nodes, and an actor system of its own. A crash of the process loses no acknowledged write.
+///
+/// The constructors throw `start_error`, for example if a port is in use or the data directory belongs to another node.
+template <class State = void>
+class node : public basic_node {
+public:
+  node(const machine<State>& described, node_options options) : basic_node{nullptr, &described, std::move(options)} {}
+  /// With further roles. `known` is copied, and usually starts as `built_in()`.
+  node(const registry& known, const machine<State>& described, node_options options)
+    : basic_node{&known, &described, std::move(options)} {}
+  /// With any state machine of `known`. The client then offers `call_words` and `query_words`.
+  node(const registry& known, node_options options) requires std::is_void_v<State>
+    : basic_node{&known, nullptr, std::move(options)} {}
+
+  /// Returns a client that prefers this node's replica. All clients of a node share one session and its limits.
+  typed_client<State> client() const { return {backend(), described()}; }
+};
+
+} // namespace synod

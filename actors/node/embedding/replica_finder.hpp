@@ -1,0 +1,28 @@
+// Keeps a client outside the cluster connected to the replicas.
+#pragma once
+
+#include "synod/actors/role/cluster.hpp"
+
+#include <caf/all.hpp>
+#include <spdlog/logger.h>
+
+namespace synod {
+
+struct replica_finder_options {
+  cluster config;
+  std::string machine; ///< the state machine that the nodes must have; empty: any
+  caf::actor client;   ///< receives a `peer` message for each replica that is reached or lost
+  std::shared_ptr<spdlog::logger> log;
+  std::chrono::milliseconds timeout; ///< for the first replica
+};
+
+/// Spawns an actor that connects to each node with a replica, and reconnects after a loss. A node passes the client's messages on
+/// to its replica. The actor also asks the nodes for their members, so that it finds nodes that the cluster file lacks.
+///
+/// A request with `connect_atom` gets `ok_atom` when the first replica is reached. It fails after the timeout, or when all nodes
+/// have refused.
+///
+/// Bound: one link and one thread for each replica of the cluster file and of the latest configuration.
+caf::actor spawn_replica_finder(caf::actor_system& system, replica_finder_options options);
+
+} // namespace synod

@@ -1,0 +1,4 @@
+synod_sources(synod
+  notification_log.cpp
+  subscribers.cpp
+)

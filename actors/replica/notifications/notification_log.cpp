@@ -1,0 +1,91 @@
+#include "synod/actors/replica/notifications/notification_log.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+position notification_log::emit(std::string_view content) {
+  next_.checksum = checksum_of(next_, content);
+  append({next_, content});
+  ++next_.index;
+  keep(max_kept_bytes_);
+  return last_;
+}
+
+/// The result is never 0, which would disable the check.
+uint64_t notification_log::checksum_of(const position& at, std::string_view content) const {
+  return hash_for_digest(content, last_.checksum ^ (at.slot << 32 | at.slot >> 32) ^ at.index) | 1;
+}
+
+void notification_log::append(const packed_notification& added) {
+  if (segments_.empty() || segments_.back().packed->size() >= segment_bytes) {
+    if (!segments_.empty())
+      segments_.back().packed->shrink_to_fit();
+    segments_.push_back({end_offset_, last_});
+  }
+  added.append_to(*segments_.back().packed);
+  end_offset_ += packed_notification::header_bytes + added.content.size();
+  last_ = added.at;
+}
+
+void notification_log::keep(size_t bytes) {
+  max_kept_bytes_ = bytes;
+  while (kept_bytes() > max_kept_bytes_) {
+    auto oldest = segment_at(kept_offset_);
+    auto rest = std::string_view{*oldest->packed}.substr(kept_offset_ - oldest->offset);
+    auto dropped = *packed_notification::take_from(rest);
+    last_dropped_ = dropped.at;
+    kept_offset_ += packed_notification::header_bytes + dropped.content.size();
+  }
+  while (segments_.size() > 1 && segments_[1].offset <= kept_offset_ && end_offset_ - segments_[1].offset >= buffer_bytes)
+    segments_.pop_front();
+}
+
+std::deque<notification_log::segment>::const_iterator notification_log::segment_at(uint64_t offset) const {
+  return std::prev(std::partition_point(segments_.begin(), segments_.end(), [&](auto& each) { return each.offset <= offset; }));
+}
+
+notification_log::page notification_log::read(const position& after, uint64_t slot_out, bool may_use_buffer) const {
+  using outcome = schema::Notifications::Outcome;
+  if (after > end(slot_out))
+    return {outcome::AHEAD, after};
+  if (after < (may_use_buffer && !segments_.empty() ? segments_.front().before : last_dropped_))
+    return {outcome::TRUNCATED, after};
+  auto follows = [&](const position& previous) { return after.checksum == 0 || after.checksum == previous.checksum; };
+  if (after >= last_)
+    return follows(last_) ? page{outcome::DELIVERED, end(slot_out)} : page{outcome::UNKNOWN, after};
+
+  auto next = std::partition_point(segments_.begin(), segments_.end(), [&](auto& each) { return each.before <= after; });
+  auto previous = std::prev(next)->before;
+  std::string_view wanted = *std::prev(next)->packed;
+  for (auto rest = wanted;; wanted = rest) { // The segment has a later notification, because the next one starts after `after`.
+    auto at = packed_notification::take_from(rest)->at;
+    if (at > after)
+      break;
+    previous = at;
+  }
+  if (!follows(previous))
+    return {outcome::UNKNOWN, after};
+  std::string packed{wanted};
+  for (; next != segments_.end() && packed.size() + next->packed->size() <= page_bytes; ++next)
+    packed += *next->packed;
+  return {outcome::DELIVERED, next == segments_.end() ? end(slot_out) : next->before, std::move(packed)};
+}
+
+std::deque<notification_log::part> notification_log::kept() const {
+  std::deque<part> parts;
+  for (auto next = kept_bytes() > 0 ? segment_at(kept_offset_) : segments_.end(); next != segments_.end(); ++next)
+    parts.push_back({next->packed, parts.empty() ? kept_offset_ - next->offset : 0, next->packed->size()});
+  return parts;
+}
+
+bool notification_log::restore(std::string_view packed) {
+  while (auto next = packed_notification::take_from(packed)) {
+    if (next->at <= last_ || next->at.checksum != checksum_of(next->at, next->content))
+      return false;
+    append(*next);
+  }
+  return packed.empty();
+}
+
+} // namespace synod

@@ -1,0 +1,85 @@
+// The latest notifications of a state machine.
+#pragma once
+
+#include "synod/actors/role/state_machine.hpp"
+#include "synod/messages/position.hpp"
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// Numbers the notifications, and stores the latest ones. The *kept* notifications are part of the replicated state. Older ones
+/// stay in a local buffer, only for subscribers that are already running. All subscribers read the same bytes, so a slow one
+/// costs no memory.
+///
+/// Bounds: `state_machine::kept_notification_bytes` or `buffer_bytes`, whichever is more. The oldest notifications are dropped.
+class notification_log final : public notification_sink {
+public:
+  static constexpr size_t buffer_bytes = 16u << 20;
+  static constexpr size_t page_bytes = 256u << 10;
+
+  /// Sets the slot of the following notifications.
+  void begin_batch(uint64_t slot) { next_ = {slot, 1}; }
+  /// Sets the size of the kept notifications, and drops those beyond it.
+  void keep(size_t bytes);
+  position emit(std::string_view content) override;
+
+  /// Returns the position of a state that has performed the slots below `slot_out`.
+  position end(uint64_t slot_out) const { return {slot_out, 0, last_.checksum}; }
+  /// Returns the position of the last notification that is not kept.
+  const position& last_dropped() const { return last_dropped_; }
+  size_t kept_bytes() const { return end_offset_ - kept_offset_; }
+  /// Returns a hash of all notifications so far, and of which are kept. The hash is 0 before the first one.
+  uint64_t digest() const { return last_.checksum - origin.checksum + kept_bytes(); }
+
+  /// The reply to a subscriber. See `Notifications` in client.capnp.
+  struct page {
+    schema::Notifications::Outcome outcome;
+    position next;
+    std::string packed{};
+  };
+  /// Returns about `page_bytes` of the notifications that follow `after`.
+  page read(const position& after, uint64_t slot_out, bool may_use_buffer) const;
+
+  /// Packed notifications that stay valid while the log changes.
+  struct part {
+    std::shared_ptr<const std::string> segment;
+    size_t begin;
+    size_t end;
+
+    std::string_view packed() const { return std::string_view{*segment}.substr(begin, end - begin); }
+  };
+  /// Returns the kept notifications, for a snapshot.
+  std::deque<part> kept() const;
+  /// Starts to load a snapshot into an empty log.
+  void restore_last_dropped(const position& at) { last_ = last_dropped_ = at; }
+  /// Appends kept notifications from a snapshot. Returns false if they are malformed or do not continue the log.
+  bool restore(std::string_view packed);
+
+private:
+  static constexpr size_t segment_bytes = 16u << 10; // A read scans one segment.
+  static constexpr position origin{0, 0, 1};
+
+  struct segment {
+    uint64_t offset; // counts all bytes that the log has stored before
+    position before; // of the last notification in the previous segment
+    std::shared_ptr<std::string> packed = std::make_shared<std::string>();
+  };
+
+  void append(const packed_notification& added);
+  std::deque<segment>::const_iterator segment_at(uint64_t offset) const;
+  uint64_t checksum_of(const position& at, std::string_view content) const;
+
+  std::deque<segment> segments_;
+  position next_;
+  position last_ = origin;
+  position last_dropped_ = origin;
+  uint64_t kept_offset_ = 0;
+  uint64_t end_offset_ = 0;
+  size_t max_kept_bytes_ = 0;
+};
+
+} // namespace synod

@@ -1,0 +1,3 @@
+synod_sources(synod
+  singleton_table.cpp
+)

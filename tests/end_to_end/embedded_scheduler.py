@@ -1,0 +1,115 @@
+#!/usr/bin/python3
+"""The example scheduler on three hosts under kills, pauses and partitions, and after a restore. Needs root, like hosts.py."""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+from cluster import BIN, EVERY_ROLE, Cluster, Load, check, ctl, wait_until
+from hosts import HOSTS, Hosts
+
+ROLES = EVERY_ROLE + ["scheduler", "change-log"]
+SUBMIT = os.path.join(BIN, "submit")
+
+
+def changes(data_directory):
+    """Returns number, event, id and token of each complete line."""
+    with open(os.path.join(data_directory, "change-log/changes")) as f:
+        return [(int(x[1]), x[2], int(x[3]), int(x[4])) for x in map(str.split, f) if len(x) == 7]
+
+
+def last_token(hosts, name):
+    return max((token for *_, token in changes(os.path.join(hosts.dir, name))), default=0)
+
+
+def holder(hosts):
+    """Waits for the node that holds the singleton. Returns the node and its token."""
+    def active():
+        text = hosts.run("a", os.path.join(BIN, "synod-ctl"), "--config-file=" + hosts.config, "--json", "status")
+        return [(x["node"], x["roles"]["scheduler"]["singleton token"]) for x in json.loads(text)
+                if x.get("roles", {}).get("scheduler", {}).get("singleton active") == "yes"]
+    found = []
+    wait_until(lambda: found.extend(active()) or found, "a node holds the singleton", 60)
+    return found[-1]
+
+
+def faults():
+    with Hosts("scheduler", ROLES, 'state-machine = "jobs"\n[scheduler]\nsingleton-ttl = "2s"\ninterval = "20ms"\n') as hosts:
+        load = Load()
+
+        def schedule(name):
+            while not load.stopping.wait(0.05):
+                try:
+                    hosts.command(name, "SCHEDULE", "job", "100", limit=1)
+                except subprocess.TimeoutExpired:
+                    pass
+
+        def kill(name, number):
+            hosts.processes[name].send_signal(number)
+            check(hosts.processes[name].wait() == (0 if number == signal.SIGTERM else -number), "the exit status")
+
+        for name in HOSTS:
+            load.run(schedule, name)
+        kinds = [(lambda x: kill(x, signal.SIGKILL), hosts.start), (lambda x: kill(x, signal.SIGTERM), hosts.start), (hosts.cut, hosts.heal),
+                 (lambda x: hosts.processes[x].send_signal(signal.SIGSTOP), lambda x: hosts.processes[x].send_signal(signal.SIGCONT))]
+        for begin, end in kinds * 2:
+            victim, token = holder(hosts)
+            witness = next(name for name in HOSTS if name != victim)
+            begin(victim)
+            wait_until(lambda: last_token(hosts, witness) > token, "another node runs jobs", 60)
+            end(victim)
+            wait_until(lambda: last_token(hosts, victim) > token, "the previous holder writes its change log again", 60)
+        load.stop()
+        output = hosts.run("b", SUBMIT, hosts.config, "last", "200", limit=60)
+        check(output.endswith("is finished"), "a client that is no member follows its job: " + output)
+
+        def logs():
+            return [changes(os.path.join(hosts.dir, name)) for name in HOSTS]
+
+        def ids(log, event):
+            return sorted(x[2] for x in log if x[1] == event)
+
+        wait_until(lambda: (all := logs())[0] == all[1] == all[2] and ids(all[0], "scheduled") == ids(all[0], "finished"),
+                   "each job has finished once, and the change logs are equal", 60)
+        log = logs()[0]
+        tokens = [token for *_, token in log if token]
+        check([number for number, *_ in log] == list(range(1, len(log) + 1)), "each change is in the log once")
+        check(tokens == sorted(tokens), "a command with a stale token was performed")
+        print("scheduler: %d changes in %d tenures" % (len(log), len(set(tokens))))
+
+
+def restore():
+    """A change log may continue in a restored cluster only if the backup contains its last change. Tokens keep rising."""
+    with Cluster({"a": ROLES}, program="scheduler", state_machine="jobs", extra='[scheduler]\nsingleton-ttl = "1s"\n') as cluster:
+        def run_job():
+            subprocess.run([SUBMIT, cluster.config, "job", "0"], check=True, stdout=subprocess.DEVNULL, timeout=60)
+            wait_until(lambda: len(log := changes(cluster.data("a"))) > len(before) and log[-1][1] == "finished", "the job is logged")
+            return changes(cluster.data("a"))
+
+        def start_restored(log):
+            shutil.rmtree(cluster.data("a"))
+            ctl("--config-file=" + cluster.config, "--node=a", "restore", backup, cluster.data("a"))
+            shutil.copytree(os.path.join(cluster.dir, log), os.path.join(cluster.data("a"), "change-log"))
+            cluster.launch("a")
+
+        backup, before = os.path.join(cluster.dir, "backup"), []
+        before = run_job()
+        ctl("--config-file=" + cluster.config, "backup", backup)
+        shutil.copytree(os.path.join(cluster.data("a"), "change-log"), os.path.join(cluster.dir, "contained"))
+        check(cluster.terminate("a") == 0, "a clean stop")
+        cluster.start("a")
+        lost = run_job()
+        shutil.copytree(os.path.join(cluster.data("a"), "change-log"), os.path.join(cluster.dir, "lost"))
+        cluster.kill("a")
+        start_restored("lost")
+        check(cluster.processes["a"].wait(60) == 1 and cluster.logged("a", "belongs to another history"), "the position is refused")
+        start_restored("contained")
+        after = run_job()
+        check(after[:len(before)] == before and after[len(before)][0] == len(before) + 1, "the change log continues")
+        check(after[-1][3] > lost[-1][3], "the token has not risen")
+
+
+restore()
+faults()

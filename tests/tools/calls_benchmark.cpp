@@ -1,0 +1,159 @@
+// Measures the calls of a typed client next to requests to the client actor, on three nodes in one process.
+// Usage: calls-benchmark DIRECTORY [ROUNDS]     the directory must not exist, and is deleted at the end
+#include "synod/actors/client/client.hpp"
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/synod.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <ctime>
+#include <deque>
+#include <future>
+
+namespace {
+
+using namespace std::chrono_literals;
+using clock_type = std::chrono::steady_clock;
+
+struct add {
+  int64_t amount;
+};
+
+struct counter {
+  int64_t total = 0;
+  int64_t apply(const add& x) { return total += x.amount; }
+};
+
+/// One second of load. One thread at a time uses the object.
+struct load {
+  size_t in_flight;
+  clock_type::time_point end = clock_type::now() + 1s;
+  std::vector<float> latencies_us{};
+  std::promise<void> finished{};
+
+  /// Records a call. Returns whether another one should follow.
+  bool complete(clock_type::time_point started) {
+    auto now = clock_type::now();
+    latencies_us.push_back(std::chrono::duration<float, std::micro>{now - started}.count());
+    if (now >= end && --in_flight == 0)
+      finished.set_value();
+    return now < end;
+  }
+};
+
+class requester : public caf::event_based_actor {
+public:
+  requester(caf::actor_config& config, const synod::role_context& context) : event_based_actor{config} {
+    auto options = synod::client_options_of(context);
+    options.session.max_in_flight = synod::client_options{}.max_in_flight;
+    client_ = spawn<synod::client, caf::linked>(context.environment, options);
+  }
+
+  caf::behavior make_behavior() override {
+    return {
+      [this](const synod::peer& change) { send(client_, change); },
+      [](synod::status_atom) { return synod::role_status("requester", synod::status_entries{}); },
+      [this](uint64_t address) {
+        auto* running = reinterpret_cast<load*>(address);
+        for (auto left = running->in_flight; left > 0; --left)
+          next(running);
+      },
+    };
+  }
+  void on_exit() override { client_ = nullptr; }
+
+private:
+  void next(load* running) {
+    request(client_, caf::infinite, synod::perform_atom_v, synod::command({"add", "1"}))
+      .then([this, running, started = clock_type::now()](const synod::message<synod::schema::Replies>&) {
+        if (running->complete(started))
+          next(running);
+      });
+  }
+
+  synod::session_actor client_;
+};
+
+void call_with_callback(const synod::typed_client<counter>& client, load& running, std::mutex& mutex) {
+  client.call(add{1}).then([&, started = clock_type::now()](const synod::future<int64_t>& result) {
+    result.get();
+    std::unique_lock guard{mutex}; // The first callbacks may run in the main thread.
+    auto continues = running.complete(started);
+    guard.unlock();
+    if (continues)
+      call_with_callback(client, running, mutex);
+  });
+}
+
+void call_with_futures(const synod::typed_client<counter>& client, load& running) {
+  std::deque<std::pair<clock_type::time_point, synod::future<int64_t>>> calls;
+  while (calls.size() < running.in_flight)
+    calls.emplace_back(clock_type::now(), client.call(add{1}));
+  for (; !calls.empty(); calls.pop_front())
+    if (calls.front().second.get(); running.complete(calls.front().first))
+      calls.emplace_back(clock_type::now(), client.call(add{1}));
+}
+
+double quantile(auto values, double share) {
+  auto wanted = values.begin() + static_cast<long>(share * static_cast<double>(values.size() - 1));
+  std::nth_element(values.begin(), wanted, values.end());
+  return *wanted;
+}
+
+void measure(const std::filesystem::path& directory, int rounds) {
+  caf::actor_addr first_requester;
+  auto known = synod::built_in();
+  known.add(synod::role_definition{"requester", "", {}, [&](const synod::role_context& context) {
+                                     auto spawned = synod::spawn_role<requester>(context, context);
+                                     first_requester = first_requester ? first_requester : spawned->address();
+                                     return spawned;
+                                   }});
+  synod::local_cluster cluster{known, synod::machine<counter>("counter").command<add>("add"), 3, {{}, directory, {"requester"}}};
+  auto client = cluster[0].client();
+  client.call(add{0}).get();
+  std::mutex mutex;
+  const std::pair<const char*, std::function<void(load&)>> ways[] = {
+    {"client actor",
+     [&](load& x) { caf::anon_send(caf::actor_cast<caf::actor>(first_requester), reinterpret_cast<uint64_t>(&x)); }},
+    {"callbacks",
+     [&](load& x) {
+       for (auto left = x.in_flight; left > 0; --left)
+         call_with_callback(client, x, mutex);
+     }},
+    {"futures", [&](load& x) { call_with_futures(client, x); }}};
+  fmt::print(
+    "| in flight | way | calls/s | ratio | median µs | p99 µs | processor µs per call |\n|---|---|---|---|---|---|---|\n");
+  for (size_t in_flight : {1, 64, 1000}) {
+    std::vector<double> rates[3], ratios[3], medians[3], tails[3], costs[3];
+    for (int round = 0; round < rounds; ++round)
+      for (size_t i = 0; i < 3; ++i) {
+        load running{in_flight};
+        auto start = clock_type::now();
+        auto cpu = std::clock();
+        ways[i].second(running);
+        running.finished.get_future().get();
+        std::lock_guard guard{mutex};
+        auto calls = static_cast<double>(running.latencies_us.size());
+        costs[i].push_back(static_cast<double>(std::clock() - cpu) / calls);
+        rates[i].push_back(calls / std::chrono::duration<double>{clock_type::now() - start}.count());
+        ratios[i].push_back(rates[i].back() / rates[0].back());
+        medians[i].push_back(quantile(running.latencies_us, 0.5));
+        tails[i].push_back(quantile(running.latencies_us, 0.99));
+      }
+    for (size_t i = 0; i < 3; ++i)
+      fmt::print("| {} | {} | {:.0f} | {:.2f} | {:.0f} | {:.0f} | {:.1f} |\n", in_flight, ways[i].first, quantile(rates[i], 0.5),
+                 quantile(ratios[i], 0.5), quantile(medians[i], 0.5), quantile(tails[i], 0.5), quantile(costs[i], 0.5));
+  }
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+  if (argc < 2 || argc > 3 || argv[1][0] == '-' || std::filesystem::exists(argv[1])) {
+    fmt::print(stderr, "usage: calls-benchmark NEW-DIRECTORY [ROUNDS]\n");
+    return 2;
+  }
+  measure(argv[1], argc > 2 ? std::max(1, std::atoi(argv[2])) : 5);
+  std::filesystem::remove_all(argv[1]);
+}

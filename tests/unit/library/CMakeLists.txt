@@ -1,0 +1,5 @@
+synod_sources(unit-tests
+  encoding_test.cpp
+  machine_test.cpp
+  singleton_election_test.cpp
+)

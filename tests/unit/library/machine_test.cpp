@@ -1,0 +1,108 @@
+#include "synod/actors/library/machine.hpp"
+
+#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/definition.hpp"
+#include "synod/actors/simulation/checks/history.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::machine_test {
+
+namespace {
+
+struct deposit {
+  std::string account;
+  int32_t amount;
+};
+struct balance {
+  std::string account;
+};
+struct roll {};
+
+struct accounts {
+  std::map<std::string, int64_t> all;
+
+  void apply(const deposit& x) {
+    if (x.amount < 0)
+      throw command_error{"the amount is negative"};
+    all[x.account] += x.amount;
+  }
+  uint64_t apply(roll, step& at) { return at.random(); }
+  std::optional<int64_t> query(const balance& x) const {
+    return all.contains(x.account) ? std::optional{all.at(x.account)} : std::nullopt;
+  }
+};
+
+const auto described =
+  machine<accounts>("accounts").command<deposit>("deposit").command<balance>("balance").command<roll>("roll", since{3});
+
+std::unique_ptr<state_machine> made() {
+  const state_machine_definition definition = described;
+  return definition.make(option_values{definition.options}, 0);
+}
+
+std::string perform(state_machine& subject, std::vector<std::string_view> words) {
+  builder<schema::Reply> output;
+  subject.apply(words, reply{*output});
+  return simulation::reply_text(output->asReader());
+}
+
+} // namespace
+
+TEST_CASE("a typed command is also a command of text arguments") {
+  auto subject = made();
+  CHECK(perform(*subject, {"DEPOSIT", "anna", "5"}) == "OK");
+  CHECK(perform(*subject, {"balance", "anna"}) == "\"5\"");
+  CHECK(perform(*subject, {"balance", "bert"}) == "nil");
+  CHECK(subject->commands()[0].arity == 3);
+  CHECK(subject->commands()[1].access == command_spec::read);
+  CHECK(subject->supported_versions().newest == 3);
+}
+
+TEST_CASE("arguments that do not decode, and a refusal, are error replies that change nothing") {
+  auto subject = made();
+  CHECK(perform(*subject, {"deposit", "anna", "5000000000"}).starts_with("ERR cannot decode the command: expected an integer"));
+  CHECK(perform(*subject, {"deposit", "anna", "-1"}) == "REFUSED the amount is negative");
+  CHECK(perform(*subject, {"balance", "anna"}) == "nil");
+}
+
+TEST_CASE("the default snapshot restores the state, and refuses other bytes") {
+  auto subject = made(), copy = made();
+  perform(*subject, {"deposit", "anna", "5"});
+  std::string bytes;
+  subject->snapshot([&](auto chunk) { bytes += chunk; });
+  CHECK_FALSE(copy->restore([&] { return bytes; }));
+  CHECK(perform(*copy, {"balance", "anna"}) == "\"5\"");
+  CHECK(copy->restore([&] { return bytes + "x"; }));
+}
+
+TEST_CASE("random numbers differ between commands and are equal on all replicas") {
+  auto first = made(), second = made();
+  first->begin_batch(1000, 7);
+  second->begin_batch(1000, 7);
+  perform(*first, {"balance", "anna"});
+  auto number = perform(*first, {"roll"});
+  CHECK(perform(*second, {"roll"}) == number);
+  CHECK(perform(*second, {"roll"}) != number);
+}
+
+TEST_CASE("a command that could never be called is reported when it is added") {
+  auto none = machine<accounts>("accounts");
+  for (auto* name : {"Mixed", "", "synod.at"})
+    CHECK_THROWS_AS(static_cast<void>(none.command<roll>(name)), std::invalid_argument);
+  CHECK_THROWS_AS(static_cast<void>(described.command<roll>("again")), std::invalid_argument);
+  CHECK_THROWS_AS(static_cast<void>(none.command<roll>("x").command<balance>("x")), std::invalid_argument);
+  CHECK_THROWS_AS(none.name_of(typeid(roll)), std::logic_error);
+}
+
+TEST_CASE("arguments that may be Cap'n Proto messages are aligned") {
+  alignas(8) const char bytes[] = "x0123456789abcdef";
+  const std::string_view words[] = {{bytes, 1}, {bytes + 1, 16}, {bytes + 3, 8}};
+  const aligned_arguments copies{words, true};
+  const arguments aligned = copies;
+  CHECK(std::equal(aligned.begin(), aligned.end(), std::begin(words), std::end(words)));
+  CHECK(words_of(as_data(aligned[1])).size() == 2);
+  CHECK(words_of(as_data(aligned[2])).size() == 1);
+}
+
+} // namespace synod::machine_test

@@ -1,0 +1,5 @@
+synod_sources(unit-tests
+  calls_test.cpp
+  node_test.cpp
+  roles_test.cpp
+)
