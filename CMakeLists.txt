@@ -55,7 +55,6 @@ file(MAKE_DIRECTORY ${SYNOD_INCLUDE}/synod)
 foreach(folder actors messages)
   file(CREATE_LINK ${PROJECT_SOURCE_DIR}/${folder} ${SYNOD_INCLUDE}/synod/${folder} SYMBOLIC)
 endforeach()
-file(CREATE_LINK ${PROJECT_SOURCE_DIR}/actors/node/embedding/synod.hpp ${SYNOD_INCLUDE}/synod/synod.hpp SYMBOLIC)
 
 add_subdirectory(messages)
 add_subdirectory(actors)

@@ -23,7 +23,7 @@ constexpr version_range protocol_versions{10, 10};
 ///
 /// 1. The first version.
 /// 2. A transaction that contains an unknown command, or a wrong number of arguments, performs none of its commands.
-/// 3. Notifications, singletons and the other commands of reserved_commands.hpp.
+/// 3. Notifications, singletons and the other commands of reserved_commands.hpp. Snapshots keep empty chunks.
 constexpr version_range rules_versions{1, 3};
 constexpr uint16_t rules_with_checked_transactions = 2;
 constexpr uint16_t rules_with_notifications = 3;

@@ -1,6 +1,7 @@
 #include "synod/actors/client/client.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/status.hpp"
 
@@ -87,6 +88,7 @@ client::behavior_type client::make_behavior() {
 }
 
 void client::on_exit() {
+  is_exiting_ = true;
   session_.end(*this);
   for (auto& [number, pending] : std::exchange(subscriptions_, {}))
     pending.to.deliver(client_error(client_fault::not_read, "the client has stopped"));
@@ -137,7 +139,10 @@ void client::start_timeout(bool is_query, caf::actor_clock::time_point now) {
     request_answered_ = now;
 }
 
-caf::error client::error_of(session_failure failure, std::string_view why) {
+caf::error client::error_of(session_failure failure, std::string_view why) const {
+  if (is_exiting_ && failure == session_failure::session_lost)
+    return client_error(client_fault::outcome_unknown,
+                        "the client has stopped: the command may have been performed, or may be later");
   return client_error(fault_of(failure), failure_text(failure, why));
 }
 
@@ -178,7 +183,7 @@ void client::deliver(ticket origin, schema::Reply::Reader reply) {
 
 void client::fail(ticket origin, session_failure failure, std::string_view why) {
   if (auto failed = pending_.extract(origin.connection))
-    refuse(failed.mapped().to, fault_of(failure), failure_text(failure, why));
+    refuse(failed.mapped().to, fault_of(failure), text_of(error_of(failure, why)));
   else
     events_.ignored("failure of an operation", "no request waits for it", {{"request", origin.connection}});
 }

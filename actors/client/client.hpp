@@ -19,7 +19,7 @@ namespace synod {
 /// The reason why a request to a client got no reply from the state machine.
 enum class client_fault : uint8_t {
   not_performed = 1, ///< never sent: the request is invalid, a limit is reached, or no session could be opened
-  outcome_unknown,   ///< the session was lost: the operations may have been performed, but will not be performed later
+  outcome_unknown,   ///< the session was lost, or the client has stopped: the operations may have been performed
   not_read,          ///< the client stopped before the query was answered
 };
 
@@ -76,11 +76,13 @@ protected:
   void flush() { replicas_.flush(*this, session_); }
   /// Handles `wake_atom`.
   virtual void on_wake() {}
+  virtual void on_peer(const peer& change);
 
   // recipient
   void deliver(ticket origin, schema::Reply::Reader reply) override;
   void fail(ticket origin, session_failure failure, std::string_view why) override;
-  static caf::error error_of(session_failure failure, std::string_view why);
+  caf::error error_of(session_failure failure, std::string_view why) const;
+  bool is_exiting() const { return is_exiting_; }
 
 private:
   using reply_promise = caf::typed_response_promise<message<schema::Replies>>;
@@ -102,7 +104,6 @@ private:
   reply_promise on_request(const operations& requested, bool is_query);
   std::optional<std::string> check_operations(const operations& requested, size_t outstanding_bytes) const;
   void refuse(reply_promise& promise, client_fault fault, const std::string& reason);
-  void on_peer(const peer& change);
   void on_opened(const message<schema::Opened>& opened);
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
@@ -128,6 +129,7 @@ private:
   caf::actor_clock::time_point request_answered_{};
   caf::actor_clock::time_point query_answered_{};
   std::chrono::milliseconds replica_timeout_;
+  bool is_exiting_ = false;
 };
 
 /// Returns the options for a client of this role's node.

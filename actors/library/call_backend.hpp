@@ -41,6 +41,9 @@ public:
                                             singleton_function run) = 0;
 };
 
+/// Returns true if this thread runs the function of a singleton, and its tenure has ended.
+bool has_tenure_ended();
+
 /// Returns the reply, or throws the exception for an error reply.
 const reply_value& unless_error(const reply_value& reply);
 /// \endcond

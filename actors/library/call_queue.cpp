@@ -15,17 +15,14 @@ using steady_time = std::chrono::steady_clock::time_point;
 constexpr size_t word_overhead_bytes = 32;                 // Also keeps the words of a call below `operation::max_texts`.
 constexpr std::chrono::milliseconds timeout_resolution{2}; // Each check scans all calls.
 
-std::exception_ptr stopped_error() {
-  return std::make_exception_ptr(stopped{"the client's node is not running"});
-}
-
 } // namespace
 
 /// The client actor of a queue.
 class call_queue::caller : public client {
 public:
-  caller(caf::actor_config& config, environment_ptr environment, options opts, std::shared_ptr<call_queue> queue)
-    : client{config, std::move(environment), opts}, queue_{std::move(queue)} {}
+  caller(caf::actor_config& config, environment_ptr environment, options opts, std::shared_ptr<call_queue> queue,
+         caf::actor of_elections)
+    : client{config, std::move(environment), opts}, queue_{std::move(queue)}, of_elections_{std::move(of_elections)} {}
 
   const char* name() const override { return "client callback"; }
 
@@ -36,16 +33,21 @@ public:
   }
 
   void on_exit() override {
-    has_stopped_ = true;
+    caf::anon_send_exit(std::exchange(of_elections_, nullptr), caf::exit_reason::user_shutdown);
     for (auto& call : queue_->take(true))
-      complete(call, [&] { call.state->fail(stopped_error()); });
+      complete(call, [&] { call.state->fail(queue_->stop_error()); });
     client::on_exit(); // Fails the reads and writes.
     for (auto& [number, call] : std::exchange(subscribing_, {}))
-      complete(call, [&state = *call.state] { state.fail(stopped_error()); });
+      complete(call, [this, &state = *call.state] { state.fail(queue_->stop_error()); });
     queue_ = nullptr;
   }
 
 private:
+  void on_peer(const peer& change) override {
+    caf::anon_send(of_elections_, change);
+    client::on_peer(change);
+  }
+
   void on_wake() override {
     start_all(queue_->take(false));
     if (auto now = clock().now(); now >= next_check_)
@@ -88,10 +90,10 @@ private:
   }
 
   void fail(ticket origin, session_failure failure, std::string_view why) override {
-    auto is_stop = has_stopped_ && failure != session_failure::session_lost;
+    auto is_stop = is_exiting() && failure != session_failure::session_lost;
     if (auto found = running_.extract(origin.connection))
       complete(found.mapped(),
-               [&] { found.mapped().state->fail(is_stop ? stopped_error() : exception_of(error_of(failure, why))); });
+               [&] { found.mapped().state->fail(is_stop ? queue_->stop_error() : exception_of(error_of(failure, why))); });
   }
 
   /// Frees the call's share of the limits first, because its callback may make the next call.
@@ -139,22 +141,41 @@ private:
   }
 
   std::shared_ptr<call_queue> queue_;
+  caf::actor of_elections_;                 // may be null
   std::map<uint64_t, queued_call> running_; // by the number of the ticket
   std::map<uint64_t, queued_call> subscribing_;
   uint64_t subscribes_ = 0;
   steady_time next_check_ = steady_time::max();
   steady_time drained_at_ = steady_time::max(); // the end of the wait, once a stop was requested
-  bool has_stopped_ = false;
 };
 
 caf::actor call_queue::attach(const environment_ptr& environment, const cluster& config, node_id local_node) {
-  const client::options options{local_node,
-                                {.lifetime = config.options_of("replica").duration("session-lifetime"),
-                                 .max_in_flight = std::max<size_t>(1, options_.max_in_flight)}};
-  auto spawned = caf::actor_cast<caf::actor>(environment->system().spawn<caller>(environment, options, shared_from_this()));
+  client::options options{local_node, {.lifetime = config.options_of("replica").duration("session-lifetime")}};
+  auto of_elections = options;
+  of_elections.session.replica_timeout = std::chrono::milliseconds{250};
+  options.session.max_in_flight = std::max<size_t>(1, options_.max_in_flight);
+  if (!elections_) { // The first start precedes every other use.
+    elections_ = std::make_shared<call_queue>(client_options{}, log_);
+    drift_per_million_ = config.options_of("leader").number("lease-clock-drift");
+  }
+  return spawn_caller(environment, options, elections_->spawn_caller(environment, of_elections, nullptr));
+}
+
+caf::actor call_queue::spawn_caller(const environment_ptr& environment, client::options options, caf::actor of_elections) {
+  auto spawned = environment->system().spawn<caller>(environment, options, shared_from_this(), std::move(of_elections));
   std::lock_guard guard{mutex_};
-  drift_per_million_ = config.options_of("leader").number("lease-clock-drift");
-  return actor_ = spawned;
+  return actor_ = caf::actor_cast<caf::actor>(spawned);
+}
+
+void call_queue::set_final_error(const std::string& text) {
+  std::lock_guard guard{mutex_};
+  final_error_ = text;
+}
+
+std::exception_ptr call_queue::stop_error() {
+  std::lock_guard guard{mutex_};
+  return final_error_.empty() ? std::make_exception_ptr(stopped{"the client's node is not running"})
+                              : std::make_exception_ptr(not_performed{final_error_});
 }
 
 std::shared_ptr<call_state> call_queue::submit(call_request request) {
@@ -165,9 +186,10 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
   auto timeout = request.timeout.value_or(options_.timeout);
   auto deadline = timeout < no_timeout ? std::chrono::steady_clock::now() + std::max(timeout, {}) : steady_time::max();
   auto max_bytes = std::min(options_.max_bytes, client::session_options{}.outstanding_limit_bytes);
-  std::lock_guard guard{mutex_};
+  std::unique_lock guard{mutex_};
   if (!actor_) {
-    state->fail(stopped_error());
+    guard.unlock();
+    state->fail(stop_error());
   } else if (calls_ >= options_.max_calls || bytes_ + bytes > max_bytes) {
     state->fail(std::make_exception_ptr(not_performed{
       fmt::format("the client is at its limit: {} of {} calls and {} of {} bytes have no reply, and this call has {} bytes",
@@ -196,24 +218,21 @@ void call_queue::release(size_t bytes) {
 
 running_singleton call_queue::start_singleton(std::shared_ptr<call_backend> owner, std::string name, singleton_options options,
                                               singleton_function run) {
-  std::unique_lock guard{mutex_};
-  singleton_election::options terms{std::move(name), options.ttl, drift_per_million_};
-  guard.unlock();
-  auto started = singleton_threads::start(std::move(owner), std::move(terms), std::move(run), log_);
-  guard.lock();
+  auto started =
+    singleton_threads::start({owner, elections_.get()}, {std::move(name), options.ttl, drift_per_million_}, std::move(run), log_);
+  std::lock_guard guard{mutex_};
   std::erase_if(singletons_, [](auto& earlier) { return earlier.expired(); });
   singletons_.push_back(started);
   return running_singleton{started};
 }
 
-void call_queue::stop_singletons() {
+void call_queue::stop_singletons(std::chrono::nanoseconds limit) {
   std::unique_lock guard{mutex_};
-  auto all = std::exchange(singletons_, {});
+  auto all = singletons_;
   guard.unlock();
-  for (auto waits : {false, true})
-    for (auto& each : all)
-      if (auto running = each.lock())
-        running->stop(waits);
+  for (auto& each : all)
+    if (auto running = each.lock())
+      running->stop(limit);
 }
 
 } // namespace synod

@@ -22,8 +22,10 @@ public:
 
   /// Spawns the actor, which needs `peer` messages. `local_node` is 0 outside a node.
   caf::actor attach(const environment_ptr& environment, const cluster& config, node_id local_node);
-  /// Stops all singletons, so that they hand over while the actor still runs.
-  void stop_singletons();
+  /// Stops all singletons, and waits at most `limit` for each.
+  void stop_singletons(std::chrono::nanoseconds limit);
+  /// Makes calls fail with `not_performed` and this text instead of `stopped`, once the actor has stopped.
+  void set_final_error(const std::string& text);
 
   std::shared_ptr<call_state> submit(call_request request) override;
   running_singleton start_singleton(std::shared_ptr<call_backend> owner, std::string name, singleton_options options,
@@ -42,15 +44,19 @@ private:
   /// Returns the waiting calls. With `detaches`, later calls fail.
   std::vector<queued_call> take(bool detaches);
   void release(size_t bytes);
+  caf::actor spawn_caller(const environment_ptr& environment, client::options options, caf::actor of_elections);
+  std::exception_ptr stop_error();
 
   const client_options options_;
   const std::shared_ptr<spdlog::logger> log_;
+  std::shared_ptr<call_queue> elections_; // A second session, so that no load delays the renewal of a tenure.
+  int64_t drift_per_million_ = 0;
   std::atomic<size_t> calls_ = 0; // without a reply
   std::atomic<size_t> bytes_ = 0;
   std::mutex mutex_; // for the members below
   caf::actor actor_;
   std::vector<queued_call> waiting_;
-  int64_t drift_per_million_ = 0;
+  std::string final_error_;
   std::vector<std::weak_ptr<singleton_threads>> singletons_;
 };
 

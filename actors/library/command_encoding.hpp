@@ -30,8 +30,8 @@ uint64_t parse_unsigned(std::string_view text, uint64_t max);
 double parse_double(std::string_view text);
 /// Returns the shortest text that `parse_double` turns into `value`.
 std::string double_text(double value);
-/// Returns the name of a type without its namespaces.
-std::string plain_name(const std::type_info& type);
+/// Returns the name of a type with its namespaces.
+std::string type_name(const std::type_info& type);
 
 /// \cond
 namespace internal {
@@ -118,8 +118,12 @@ std::vector<std::string> to_words(const std::string& name, const Command& comman
 template <class Command>
 Command from_words(std::span<const std::string_view> words) {
   Command command{};
-  [[maybe_unused]] auto read_field = [word = words.begin()]<class T>(T& field) mutable { field = from_argument<T>(*++word); };
-  std::apply([&](auto&... fields) { (read_field(fields), ...); }, arguments_of(command));
+  size_t index = 0;
+  try {
+    std::apply([&]<class... Ts>(Ts&... fields) { ((fields = from_argument<Ts>(words[++index])), ...); }, arguments_of(command));
+  } catch (const decode_error& why) {
+    throw decode_error{"argument " + std::to_string(index) + ": " + why.what()};
+  }
   return command;
 }
 
@@ -154,13 +158,13 @@ T from_reply(const reply_value& reply) {
 /// Returns the name that precedes each notification of this type: `Notification::notification_name`, or else the type's own name.
 template <class Notification>
 const std::string& notification_name() {
-  static const std::string name = [] {
+  static const auto* const name = new std::string{[] { // Never freed, because a node may still run while the process exits.
     if constexpr (requires { Notification::notification_name; })
       return std::string{Notification::notification_name};
     else
-      return plain_name(typeid(Notification));
-  }();
-  return name;
+      return type_name(typeid(Notification));
+  }()};
+  return *name;
 }
 
 } // namespace synod::encoding

@@ -57,11 +57,11 @@ std::string_view reader::text() {
   return taken;
 }
 
-size_t reader::enter() {
+size_t reader::enter(size_t element_bytes) {
   auto count = number(rest_.size());
-  if (count > elements_left_ || depth_left_ == 0)
-    throw decode_error{"an argument has more than 1048576 elements, or more than 64 nested containers"};
-  elements_left_ -= count;
+  if (count > bytes_left_ / element_bytes || depth_left_ == 0)
+    throw decode_error{"the elements need more than 64 MiB of memory, or more than 64 containers are nested"};
+  bytes_left_ -= count * element_bytes;
   --depth_left_;
   return count;
 }
@@ -104,11 +104,9 @@ std::string double_text(double value) {
   return value == value ? std::string{text.data(), std::to_chars(text.begin(), text.end(), value).ptr} : "nan";
 }
 
-std::string plain_name(const std::type_info& type) {
+std::string type_name(const std::type_info& type) {
   std::unique_ptr<char, decltype(&std::free)> demangled{abi::__cxa_demangle(type.name(), nullptr, nullptr, nullptr), &std::free};
-  std::string name = demangled ? demangled.get() : type.name();
-  auto scope_end = name.rfind("::", name.find('<'));
-  return scope_end == name.npos ? name : name.substr(scope_end + 2);
+  return demangled ? demangled.get() : type.name();
 }
 
 } // namespace synod::encoding

@@ -43,25 +43,26 @@ struct writer {
 class reader {
 public:
   /// Limits for commands, so that no command can exhaust the memory or the stack of every replica.
-  static constexpr size_t max_command_elements = 1u << 20;
+  static constexpr size_t max_command_bytes = 64u << 20; ///< estimated memory for the elements of one argument
   static constexpr size_t max_command_depth = 64;
 
   explicit reader(std::string_view bytes, bool is_command = false)
     : rest_{bytes},
-      elements_left_{is_command ? max_command_elements : SIZE_MAX},
+      bytes_left_{is_command ? max_command_bytes : SIZE_MAX},
       depth_left_{is_command ? max_command_depth : SIZE_MAX} {}
 
   uint64_t number(uint64_t max = UINT64_MAX);
   std::string_view text();
-  /// Starts a container, and returns its number of elements. Call `leave` after the last one.
-  size_t enter();
+  /// Starts a container, and returns its number of elements, each of which needs about `element_bytes` of memory. Call `leave`
+  /// after the last one.
+  size_t enter(size_t element_bytes);
   void leave() { ++depth_left_; }
   void expect_end() const;
   std::string_view rest() const { return rest_; }
 
 private:
   std::string_view rest_;
-  size_t elements_left_;
+  size_t bytes_left_;
   size_t depth_left_;
 };
 
@@ -159,6 +160,36 @@ auto fields_of(const T& constant) {
     return tie_aggregate(value);
 }
 
+/// Returns a tuple of null pointers to the direct parts of a type: its fields, alternatives or element.
+template <class T>
+constexpr auto parts_of() {
+  if constexpr (is_struct<T>)
+    return []<class... Ts>(std::tuple<Ts...>*) {
+      return std::tuple<std::remove_cvref_t<Ts>*...>{};
+    }(static_cast<decltype(fields_of(std::declval<T>()))*>(nullptr));
+  else if constexpr (is_a<T, std::variant>)
+    return []<class... Ts>(std::variant<Ts...>*) { return std::tuple<Ts*...>{}; }(static_cast<T*>(nullptr));
+  else if constexpr (!has_codec<T> && !is_bytes<T> && (is_container<T> || is_array<T> || is_a<T, std::optional>) )
+    return std::tuple<typename T::value_type*>{};
+  else
+    return std::tuple{};
+}
+
+/// Estimates `sizeof(T)`. Unlike that, the result is the same on every host.
+template <class T>
+constexpr size_t weight() {
+  if constexpr (std::is_scalar_v<T>) {
+    return sizeof(T);
+  } else if constexpr (has_codec<T> || is_container<T>) {
+    return 48;
+  } else {
+    auto sum = std::apply([]<class... Ts>(Ts*...) { return (size_t{0} + ... + weight<Ts>()); }, parts_of<T>());
+    if constexpr (is_array<T>)
+      sum *= std::tuple_size_v<T>;
+    return 8 + sum;
+  }
+}
+
 } // namespace internal
 /// \endcond
 
@@ -226,8 +257,9 @@ void write(writer& to, const T& value) {
     for (const typename T::value_type& element : value)
       encoding::write(to, element);
   } else {
-    static_assert(has_codec<T>, "Synod cannot encode this type. Use numbers, std::string, standard containers and plain structs, "
-                                "or give the class a function fields(). Pointers and views cannot be replicated.");
+    static_assert(has_codec<T>,
+                  "Synod cannot encode this type. Use numbers, std::string, std::vector, std::map and plain structs, "
+                  "or give the class a function fields(). Pointers and views cannot be replicated.");
   }
 }
 
@@ -283,7 +315,7 @@ void read(reader& from, T& value) {
     std::apply([&](auto&... fields) { (read_or_zero(left-- > 0, fields), ...); }, all);
   } else if constexpr (is_container<T>) {
     value.clear();
-    for (auto left = from.enter(); left > 0; --left) {
+    for (auto left = from.enter(32 + weight<typename T::value_type>()); left > 0; --left) {
       auto element = [] {
         if constexpr (requires { typename T::mapped_type; })
           return std::pair<typename T::key_type, typename T::mapped_type>{};
@@ -295,6 +327,30 @@ void read(reader& from, T& value) {
     }
     from.leave();
   } // `write` reports any other type.
+}
+
+/// Returns a text that changes if the fields of a type change, down to a few levels.
+template <class T, int Levels = 5>
+std::string shape_of() {
+  using namespace internal;
+  if constexpr (std::is_enum_v<T>) {
+    return shape_of<std::underlying_type_t<T>>();
+  } else if constexpr (std::is_arithmetic_v<T>) {
+    auto is_unsigned = std::is_unsigned_v<T> || std::is_same_v<T, char>;
+    return (std::is_floating_point_v<T> ? "f" : is_unsigned ? "u" : "i") + std::to_string(8 * sizeof(T));
+  } else if constexpr (is_a<T, std::chrono::duration> || is_a<T, std::chrono::time_point>) {
+    return "time/" + std::to_string(T::period::num) + "/" + std::to_string(T::period::den);
+  } else if constexpr (is_bytes<T> || has_codec<T> || Levels == 0) {
+    return "bytes";
+  } else {
+    std::string text = is_struct<T> ? "struct" : is_container<T> ? "list" : is_a<T, std::variant> ? "variant" : "optional";
+    if constexpr (is_array<T>)
+      text = "array" + std::to_string(std::tuple_size_v<T>);
+    text += "(";
+    std::apply([&]<class... Ts>(Ts*...) { ((text += (text.back() == '(' ? "" : " ") + shape_of<Ts, Levels - 1>()), ...); },
+               parts_of<T>());
+    return text + ")";
+  }
 }
 
 /// Returns the bytes of a value.

@@ -2,8 +2,6 @@
 
 #include "synod/actors/role/loop_activity.hpp"
 
-#include <algorithm>
-
 namespace synod {
 
 void check_may_wait(const char* what) {
@@ -31,7 +29,7 @@ bool call_state::wait_for(std::chrono::nanoseconds limit) {
   if (is_complete_ || limit.count() <= 0)
     return is_complete_;
   check_may_wait("future::get or future::wait_for");
-  return completed_.wait_for(guard, std::min<std::chrono::nanoseconds>(limit, no_timeout), [this] { return is_complete_; });
+  return completed_.wait_for(guard, limit, [this] { return is_complete_; });
 }
 
 const reply_value& call_state::get() {

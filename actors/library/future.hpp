@@ -41,6 +41,14 @@ void check_may_wait(const char* what);
 /// A duration without a limit, for timeouts.
 constexpr std::chrono::hours no_timeout{24 * 365 * 100};
 
+/// Returns a duration of any type, limited to the range from 0 to `no_timeout`.
+template <class Rep, class Period>
+constexpr std::chrono::nanoseconds bounded(std::chrono::duration<Rep, Period> length) {
+  if (std::chrono::duration<double>{length} >= no_timeout)
+    return no_timeout;
+  return length > length.zero() ? std::chrono::ceil<std::chrono::nanoseconds>(length) : std::chrono::nanoseconds{0};
+}
+
 /// The result of a call. Copies share the call, and any thread may use them. Destroying a future neither waits nor cancels.
 ///
 /// Roles and callbacks run in the loop's thread, which also produces the results. A wait in that thread throws
@@ -56,7 +64,10 @@ public:
   /// Returns whether `get` would return without waiting.
   bool is_ready() const { return state_->wait_for({}); }
   /// Waits at most `limit`, and returns `is_ready()`.
-  bool wait_for(std::chrono::nanoseconds limit) const { return state_->wait_for(limit); }
+  template <class Rep, class Period>
+  bool wait_for(std::chrono::duration<Rep, Period> limit) const {
+    return state_->wait_for(bounded(limit));
+  }
 
   /// Calls `callback(future)` once, when the future is ready. The callback runs in the loop's thread, so it must be short. If
   /// the future is ready already, it runs in this call. For a `role_client`, it runs as a handler of the role.

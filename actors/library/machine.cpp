@@ -34,7 +34,8 @@ public:
       all.push_back({.name = command.name.c_str(),
                      .arity = command.arity,
                      .access = command.is_read ? command_spec::read : command_spec::write,
-                     .since = command.since});
+                     .since = command.since,
+                     .shape = command.shape.c_str()});
     return all;
   }
 
@@ -127,7 +128,7 @@ const std::string& basic_machine::name_of(const std::type_info& command) const {
   for (auto& known : commands_)
     if (known.type == command)
       return known.name;
-  auto type = encoding::plain_name(command);
+  auto type = encoding::type_name(command);
   throw std::logic_error{"the machine '" + name_ + "' lacks this command; add .command<" + type + ">(NAME) to it"};
 }
 

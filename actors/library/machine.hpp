@@ -31,8 +31,8 @@ public:
 
   /// Sends a notification to all subscribers of its type. Throws `std::length_error` if its encoding exceeds 1 MiB.
   ///
-  /// The name of the type is part of the replicated state. To rename the type, keep the old name in a member
-  /// `static constexpr auto notification_name`.
+  /// The name of the type, with its namespaces, is part of the replicated state. To rename or move the type, keep the old name in
+  /// a member `static constexpr auto notification_name`.
   template <class Notification>
   void emit(const Notification& notification) {
     encoding::writer to;
@@ -112,6 +112,7 @@ protected:
     int arity;
     bool is_read;
     uint16_t since;
+    std::string shape;
     reply_value (*perform)(void* state, words command, step* at);
   };
 
@@ -182,14 +183,14 @@ public:
   }
 
   /// Adds a command. Replicas refuse it until the cluster's version is at least `first`. After a release, a command's name and
-  /// fields must not change. Throws `std::invalid_argument` if the name or the type is in use, or if the name is not in lower
-  /// case.
+  /// fields must not change; nodes check that. Throws `std::invalid_argument` if the name or the type is in use, or if the name
+  /// is not in lower case.
   template <class Command>
   [[nodiscard]] machine command(std::string name, since first = {}) const {
     constexpr auto count = std::tuple_size_v<decltype(encoding::arguments_of(std::declval<Command>()))>;
     auto extended = *this;
-    extended.add(
-      {std::move(name), typeid(Command), 1 + int{count}, !internal::applies<State, Command>, first.version, &perform<Command>});
+    extended.add({std::move(name), typeid(Command), 1 + int{count}, !internal::applies<State, Command>, first.version,
+                  encoding::shape_of<Command>(), &perform<Command>});
     return extended;
   }
 

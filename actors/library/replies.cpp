@@ -49,6 +49,8 @@ const reply_value& unless_error(const reply_value& reply) {
   auto& text = reply.text;
   if (text.starts_with(refused_prefix))
     throw command_error{text.substr(refused_prefix.size())};
+  if (text == command_failed_error)
+    throw command_error{text + " (a node has a log only with the option `logger` or --log-level)"};
   if (text == reserved::stale_error)
     throw stale_token{text};
   if (text.starts_with("ERR the command was performed")) // Its result is lost.

@@ -9,6 +9,16 @@
 
 namespace synod {
 
+namespace {
+
+thread_local const tenure* tenure_of_thread = nullptr;
+
+} // namespace
+
+bool has_tenure_ended() {
+  return tenure_of_thread && !tenure_of_thread->is_held();
+}
+
 std::chrono::nanoseconds real_boot_clock() {
   timespec now{};
   if (::clock_gettime(CLOCK_BOOTTIME, &now) != 0) // With a frozen clock, a lease would never expire.
@@ -45,12 +55,14 @@ void singleton_threads::elect(const std::shared_ptr<singleton_threads>& self, ca
     }
     if (is_stopping_ && !election_.current() && !release_by)
       release_by = std::chrono::steady_clock::now() + singleton_election::release_time;
-    if (election_.has_stopped() || (release_by && std::chrono::steady_clock::now() >= *release_by))
-      return;
+    if (election_.has_stopped() || (release_by && std::chrono::steady_clock::now() >= *release_by)) {
+      has_ended_ = true;
+      return changed_.notify_all();
+    }
     auto wall_clock = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
     if (auto request = election_.next_call(wall_clock)) {
       call = backend.submit(std::move(*request));
-      call->then([self] { self->changed_.notify_one(); }); // A missed notification only costs one tick.
+      call->then([self] { self->changed_.notify_all(); }); // A missed notification only costs one tick.
     }
   }
 }
@@ -60,6 +72,7 @@ void singleton_threads::work(tenure& held, const call_backend::singleton_functio
     std::lock_guard guard{mutex_}; // Waits until `worker_id_` is set.
     log_->info("singleton {} is active on this node: token={}", name_, held.fencing_token());
   }
+  tenure_of_thread = &held;
   try {
     run(held);
   } catch (...) {
@@ -69,7 +82,7 @@ void singleton_threads::work(tenure& held, const call_backend::singleton_functio
   std::lock_guard guard{mutex_};
   election_.on_finished();
   worker_id_ = {};
-  changed_.notify_one();
+  changed_.notify_all();
 }
 
 bool singleton_threads::is_active() {
@@ -78,13 +91,14 @@ bool singleton_threads::is_active() {
   return held && held->is_held();
 }
 
-void singleton_threads::stop(bool waits) {
+void singleton_threads::stop(std::chrono::nanoseconds limit) {
   {
-    std::lock_guard guard{mutex_};
+    std::unique_lock guard{mutex_};
     is_stopping_ = true;
     election_.stop();
-    changed_.notify_one();
-    if (!waits || loop_activity::current || worker_id_ == std::this_thread::get_id())
+    changed_.notify_all();
+    if (limit == limit.zero() || loop_activity::current || worker_id_ == std::this_thread::get_id()
+        || !changed_.wait_for(guard, limit, [this] { return has_ended_; }))
       return;
   }
   if (std::lock_guard guard{join_mutex_}; elector_.joinable() && elector_.get_id() != std::this_thread::get_id())
@@ -105,7 +119,7 @@ bool running_singleton::is_active() const {
 
 void running_singleton::stop() {
   if (threads_)
-    threads_->stop(true);
+    threads_->stop(no_timeout);
 }
 
 } // namespace synod

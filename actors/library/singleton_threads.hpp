@@ -23,8 +23,8 @@ public:
   ~singleton_threads();
 
   bool is_active();
-  /// See `running_singleton::stop`.
-  void stop(bool waits);
+  /// Like `running_singleton::stop`, but waits at most `limit`.
+  void stop(std::chrono::nanoseconds limit);
 
 private:
   void elect(const std::shared_ptr<singleton_threads>& self, call_backend& backend, const call_backend::singleton_function& run);
@@ -39,6 +39,7 @@ private:
   singleton_election election_;
   std::thread::id worker_id_; // while the function runs
   bool is_stopping_ = false;
+  bool has_ended_ = false;
 };
 
 } // namespace synod

@@ -41,7 +41,12 @@ void subscription_state::consume(const call_state* call, const reply_value& repl
   for (std::string_view packed = unless_error(reply).text; auto next = packed_notification::take_from(packed);) {
     encoding::reader from{next->content};
     auto name = from.text();
-    use(next->at, name, from);
+    try {
+      use(next->at, name, from);
+    } catch (const decode_error& why) {
+      throw decode_error{"cannot decode the notification " + std::string{name} + " at " + to_string(next->at) + ": "
+                         + why.what()};
+    }
   }
   std::lock_guard guard{mutex_};
   if (call != pending_.get())
@@ -58,7 +63,7 @@ void subscription_state::advance(const reply_value& reply) {
                            + "; it may have been restored from a backup"};
   if (phase_ != phase::verifying)
     after_ = reported;
-  phase_ = phase_ == phase::starting && reply.integer == 1 && after_.checksum != 0 ? phase::verifying : phase::running;
+  phase_ = reply.integer == 1 && after_.checksum != 0 ? phase::verifying : phase::running;
 }
 
 void subscription_state::close() {

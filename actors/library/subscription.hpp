@@ -49,7 +49,8 @@ private:
 /// each value is a `std::variant`. The subscription changes to another replica if its own is lost.
 ///
 /// A subscriber asks for each batch, so a slow one never slows a replica. It gets `truncated` if it falls behind by more than the
-/// kept notifications, or 16 MiB if that is more. An error ends the subscription. Copies share one subscription.
+/// kept notifications, or 16 MiB if that is more. An error ends the subscription. Copies share one subscription, which one thread
+/// at a time may read.
 ///
 ///     for (auto& batch : client.subscribe<changed>(stored_position))
 ///       for (auto& [change, position] : batch)
@@ -80,7 +81,8 @@ public:
   /// Ends an iteration, also in another thread. `next` then fails with `stopped`.
   void close() const { state_->close(); }
 
-  /// Waits for each batch that is not empty. The iteration ends after `close`, or when the node stops. Other errors are thrown.
+  /// Waits for each batch that is not empty. The iteration ends after `close`, or when the node stops. In the function of a
+  /// singleton, it also ends with the tenure. Other errors are thrown.
   class iterator {
   public:
     explicit iterator(const subscription& of) : of_{of} { ++*this; }
@@ -89,8 +91,9 @@ public:
     bool operator==(std::default_sentinel_t) const { return current_.empty(); }
     iterator& operator++() {
       try {
-        for (current_.clear(); current_.empty();)
-          current_ = of_.next().get();
+        for (current_.clear(); current_.empty() && !has_tenure_ended();)
+          if (auto coming = of_.next(); coming.wait_for(std::chrono::milliseconds{50}))
+            current_ = coming.get();
       } catch (const stopped&) { // The empty batch marks the end.
       }
       return *this;

@@ -1,7 +1,5 @@
 #include "synod/actors/library/tenure.hpp"
 
-#include "synod/actors/library/future.hpp"
-
 #include <algorithm>
 
 namespace synod {
@@ -11,11 +9,11 @@ bool tenure::is_held() const {
   return clock_() < until_;
 }
 
-bool tenure::wait_for(std::chrono::nanoseconds pause) const {
+bool tenure::wait(time pause) const {
   check_may_wait("tenure::wait_for");
   std::unique_lock guard{mutex_};
   auto now = clock_();
-  for (auto end = now + std::min<time>(pause, no_timeout); now < std::min(end, until_); now = clock_())
+  for (auto end = now + pause; now < std::min(end, until_); now = clock_())
     ended_.wait_for(guard, std::min(end, until_) - now);
   return now < until_;
 }

@@ -1,6 +1,8 @@
 // The time for which one node holds a singleton.
 #pragma once
 
+#include "synod/actors/library/future.hpp"
+
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -39,11 +41,15 @@ public:
   /// Returns false once the tenure has expired, or its node is stopping. The result then never changes again.
   bool is_held() const;
   /// Waits for `pause`, or until the tenure ends. Returns `is_held()`. Throws `std::logic_error` in the loop's thread.
-  bool wait_for(std::chrono::nanoseconds pause) const;
+  template <class Rep, class Period>
+  bool wait_for(std::chrono::duration<Rep, Period> pause) const {
+    return wait(bounded(pause));
+  }
 
 private:
   friend class singleton_election;
 
+  bool wait(time pause) const;
   /// Has no effect after the end.
   void extend(time until);
   void end();

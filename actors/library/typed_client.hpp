@@ -12,8 +12,7 @@ struct call_options {
   /// After `limit`, the call fails with `outcome_unknown`. That cancels nothing.
   template <class Rep, class Period>
   call_options(std::chrono::duration<Rep, Period> limit)
-    : timeout{std::chrono::duration<double>{limit} < no_timeout ? std::chrono::ceil<std::chrono::milliseconds>(limit)
-                                                                : no_timeout} {}
+    : timeout{std::chrono::ceil<std::chrono::milliseconds>(bounded(limit))} {}
   /// The call fails with `stale_token` if the singleton was released, or has another holder, when the replicas perform it.
   call_options(const tenure& holder) : fence{&holder} {}
   call_options(const tenure& holder, std::chrono::milliseconds limit) : timeout{limit}, fence{&holder} {}

@@ -34,7 +34,7 @@ struct role_context {
   /// True if the role stored data in this data directory in an earlier incarnation. `spawn` must fail if that data is missing.
   bool has_stored = false;
   remote_actors actors{};                        ///< looks up and spawns actors on any node
-  std::string role = "role";                     ///< the role's name
+  std::string role{};                            ///< the role's name
   std::shared_ptr<const synod::tenure> tenure{}; ///< set if the role runs as a singleton (library/singleton.hpp)
 };
 

@@ -62,8 +62,8 @@ actor_host::actor_host(caf::scheduled_actor& self, environment_ptr environment, 
 
 void actor_host::install_role_handlers(caf::scheduled_actor& self) {
   install_error_handlers(self, host_environment_);
-  self.set_down_handler([this](caf::down_msg& down) {
-    host_environment_->log().warn("role {} has no down handler for an actor that has stopped: {}", host_name_,
+  self.set_down_handler([this](caf::scheduled_actor* by, caf::down_msg& down) {
+    host_environment_->log().warn("role {} has no down handler for an actor that has stopped: {}", by->name(),
                                   text_of(down.reason));
   });
   // CAF would stop the role, and with it the node.

@@ -49,12 +49,12 @@ protected:
 template <class Actor>
 class hosted_actor : public observed<Actor>, public actor_host {
 public:
-  /// `name` appears in the log.
+  /// `name` appears in the log. If it is empty, the actor's own name does.
   template <class... Ts>
   hosted_actor(caf::actor_config& config, environment_ptr environment, const std::string& name, Ts&&... args)
     : observed<Actor>{config, std::forward<Ts>(args)...}, actor_host{*this, std::move(environment), name} {}
 
-  const char* name() const override { return host_name_; }
+  const char* name() const override { return *host_name_ ? host_name_ : observed<Actor>::name(); }
 
   using observed<Actor>::enqueue;
   void enqueue(caf::mailbox_element_ptr incoming, caf::execution_unit* unit) override {

@@ -133,6 +133,9 @@ struct command_spec {
   /// The version of the state machine that introduced the command. Replicas refuse the command while an earlier version is in
   /// use. After a release, `name`, `arity`, `access` and `since` must never change.
   uint16_t since = 1;
+  /// Optional: one line that describes the arguments. Nodes refuse each other if it differs. A node also refuses to start if a
+  /// write with a shape has changed or is missing, because its log may contain that command.
+  const char* shape = nullptr;
 
   /// Returns whether `arity` allows this number of arguments, including the name.
   bool accepts_count(size_t arguments) const {

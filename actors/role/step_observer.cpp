@@ -12,7 +12,8 @@ bool refuse_wait(caf::abstract_actor& requester, caf::message_id response) {
   if (!activity || !requester.getf(caf::abstract_actor::is_blocking_flag))
     return false;
   auto* role = loop_activity::running_role();
-  auto why = fmt::format("{}{} must not wait for another actor, because all roles share one thread; use request(...).then(...)",
+  auto why = fmt::format("{}{} must not wait for another actor, because all roles share one thread; use request(...).then(...). "
+                         "Instead of CAF's remote_spawn, use synod::remote_actors",
                          role ? "role " : "an actor", role ? role : "");
   if (activity->warn)
     activity->warn("refused a request: " + why);

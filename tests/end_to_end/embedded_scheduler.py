@@ -7,7 +7,7 @@ import shutil
 import signal
 import subprocess
 
-from cluster import BIN, EVERY_ROLE, Cluster, Load, check, ctl, wait_until
+from cluster import BIN, EVERY_ROLE, Cluster, Load, check, ctl, free_ports, wait_until
 from hosts import HOSTS, Hosts
 
 ROLES = EVERY_ROLE + ["scheduler", "change-log"]
@@ -111,5 +111,17 @@ def restore():
         check(after[-1][3] > lost[-1][3], "the token has not risen")
 
 
+def join():
+    with Cluster({"a": ROLES}, program="scheduler", state_machine="jobs") as cluster:
+        cluster.layout["b"], cluster.address["b"] = [role for role in ROLES if role != "gateway"], free_ports(1)[0]
+        cluster.write_config(cluster.config, cluster.layout)
+        subprocess.run([SUBMIT, cluster.config, "job", "0"], check=True, stdout=subprocess.DEVNULL, timeout=60)
+        cluster.launch("b", "--join")
+        check(cluster.processes["b"].stdout.readline().startswith("ready"), "an embedded node joins")
+        ctl("--config-file=" + cluster.config, "--node=a", "add-node", "b")
+        wait_until(lambda: not cluster.problems() and len(changes(cluster.data("b"))) == 3, "the new node has all changes", 60)
+
+
+join()
 restore()
 faults()

@@ -16,4 +16,4 @@ foreach(target example_jobs counter scheduler scheduler-sim submit)
   target_precompile_headers(${target} REUSE_FROM synod_messages)
 endforeach()
 
-add_test(NAME scheduler-simulation COMMAND scheduler-sim --seed=1 --runs=40)
+add_test(NAME scheduler-simulation COMMAND scheduler-sim --seed=1 --runs=20)

@@ -41,12 +41,11 @@ private:
 /// The actors of a client outside the cluster.
 class outside_client {
 public:
-  outside_client(const cluster& config, const basic_machine* described, const connect_options& options) {
-    auto log = logger_or_none(options.logger);
+  outside_client(const cluster& config, const connect_options& options) : log_{logger_or_none(options.logger)} {
+    auto& log = log_;
     loop_scheduler::of(system_).on_warning([log](const std::string& what) { log->warn("{}", what); });
     queue = std::make_shared<call_queue>(options.client, log);
     caller_ = queue->attach(std::make_shared<outside_environment>(system_, log), config, 0);
-    finder_ = spawn_replica_finder(system_, {config, described ? described->name() : "", caller_, log, options.timeout});
   }
 
   ~outside_client() {
@@ -54,10 +53,14 @@ public:
     caf::anon_send_exit(caller_, caf::exit_reason::normal);
     waiter->wait_for(caller_); // The actor closes its session, for which it needs the links.
     caf::anon_send_exit(finder_, caf::exit_reason::user_shutdown);
-    waiter->wait_for(finder_);
   }
 
-  caf::error await_first_replica() {
+  caf::error await_first_replica(const cluster& config, const std::string& machine, std::chrono::milliseconds timeout) {
+    auto give_up = [calls = queue, to = caller_](const std::string& why) {
+      calls->set_final_error(why);
+      caf::anon_send_exit(to, caf::exit_reason::user_shutdown);
+    };
+    finder_ = spawn_replica_finder(system_, {config, machine, caller_, log_, bounded(timeout), give_up});
     caf::error problem;
     caf::scoped_actor {
       system_
@@ -67,6 +70,7 @@ public:
   }
 
 private:
+  std::shared_ptr<spdlog::logger> log_;
   system_config settings_;
   caf::actor_system system_{settings_};
   caf::actor caller_;
@@ -81,7 +85,7 @@ void destroy_outside_loop(outside_client* ended) {
   if (loop_activity::current)
     std::thread{[ended] { delete ended; }}.detach();
   else
-    delete ended;
+    run_in_own_thread([ended] { delete ended; });
 }
 
 } // namespace
@@ -89,16 +93,20 @@ void destroy_outside_loop(outside_client* ended) {
 std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& config_file, const basic_machine* described,
                                               const connect_options& options) try {
   check_may_wait("connect");
-  auto config = read_cluster(config_file, built_in().accept_unknown(), options.secret_file);
+  auto config = read_cluster(absolute_or_empty(config_file), built_in().accept_unknown(), absolute_or_empty(options.secret_file));
   if (!config)
     throw start_error{text_of(config.error()), true};
-  std::shared_ptr<outside_client> started{new outside_client{*config, described, options}, destroy_outside_loop};
-  throw_start_error(started->await_first_replica());
+  std::shared_ptr<outside_client> started;
+  run_in_own_thread([&] {
+    probe_threads();
+    started = {new outside_client{*config, options}, destroy_outside_loop};
+    throw_start_error(started->await_first_replica(*config, described ? described->name() : "", options.timeout));
+  });
   return {started, started->queue.get()};
 } catch (const start_error&) {
   throw;
-} catch (const std::runtime_error& why) { // The process has too few threads or descriptors.
-  throw start_error{why.what(), false};
+} catch (const std::runtime_error&) { // The process has too few threads or descriptors.
+  throw start_error{text_of(std::current_exception()), false};
 }
 
 } // namespace synod

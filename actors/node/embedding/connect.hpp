@@ -8,7 +8,7 @@ namespace synod {
 /// The options of `connect`.
 struct connect_options {
   std::filesystem::path secret_file{};       ///< overrides `secret-file` of the cluster file
-  std::chrono::milliseconds timeout{10'000}; ///< for reaching the first replica
+  std::chrono::milliseconds timeout{10'000}; ///< for reaching the first replica; a frozen node can add 4 s
   std::shared_ptr<spdlog::logger> logger{};  ///< null: no log
   client_options client{};
 };
@@ -21,6 +21,9 @@ std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& confi
 /// Connects to the replicas that a cluster file names, and waits for the first one. The process needs the cluster's secret, so it
 /// is trusted like a node. The client then reconnects by itself, and learns of new members. Its threads stop with the last copy
 /// of the client and of its subscriptions.
+///
+/// After a restore of the cluster, its sessions have other ids. The client then stops, and its calls fail with `not_performed`.
+/// Connect again to use the restored cluster.
 ///
 /// Throws `start_error` if the file is wrong, if the cluster has another state machine, or if no replica accepts the client
 /// within the timeout.

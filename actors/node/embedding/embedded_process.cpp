@@ -8,6 +8,7 @@
 
 #include <unistd.h>
 
+#include <future>
 #include <random>
 #include <thread>
 
@@ -16,6 +17,28 @@ namespace synod {
 void throw_start_error(const caf::error& problem) {
   if (problem)
     throw start_error{text_of(problem), problem == caf::sec::invalid_argument};
+}
+
+std::filesystem::path absolute_or_empty(const std::filesystem::path& path) {
+  return path.empty() ? path : std::filesystem::absolute(path);
+}
+
+std::filesystem::path make_temporary_directory(const std::string& prefix) {
+  std::error_code missing;
+  std::string pattern = (std::filesystem::temp_directory_path(missing) / (prefix + "-XXXXXX")).string();
+  if (missing || !::mkdtemp(pattern.data()))
+    throw start_error{"cannot create a temporary directory " + pattern, false};
+  return pattern;
+}
+
+void run_in_own_thread(const std::function<void()>& work) {
+  std::future<void> done;
+  try {
+    done = std::async(std::launch::async, work);
+  } catch (const std::system_error&) { // There are no further threads. This one must then also destroy the system.
+    return work();
+  }
+  done.get();
 }
 
 std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> given) {
@@ -31,7 +54,8 @@ embedded_process::embedded_process(const registry* known, const basic_machine* d
   : known_{std::make_unique<registry>(known ? *known : built_in())},
     described_{described ? std::make_shared<const basic_machine>(*described) : nullptr},
     options_{std::move(options)},
-    hooks_{hooks ? *hooks : program_hooks{library_options()}} {
+    hooks_{hooks ? *hooks : program_hooks{library_options()}},
+    is_program_{hooks != nullptr} {
   if (!described)
     return;
   known_->add(*described);
@@ -50,6 +74,7 @@ process::options embedded_process::library_options() {
   };
   if (options_.on_fatal)
     made.on_fatal = [this](const std::string& why) {
+      stop_singletons({});
       try {
         options_.on_fatal(why);
       } catch (...) {
@@ -94,10 +119,14 @@ cluster embedded_process::without_ports(size_t size, const std::vector<std::stri
 }
 
 void embedded_process::start(std::shared_ptr<const cluster> config, const std::function<caf::error(process&)>& start_nodes) try {
-  process_ = std::make_unique<process>(*known_, config, hooks_.process_options);
-  if (hooks_.before_start)
-    hooks_.before_start(*process_, *config);
-  auto problem = start_nodes(*process_);
+  caf::error problem;
+  run([&] {
+    probe_threads();
+    process_ = std::make_unique<process>(*known_, config, hooks_.process_options);
+    if (hooks_.before_start)
+      hooks_.before_start(*process_, *config);
+    problem = start_nodes(*process_);
+  });
   if (std::lock_guard guard{mutex_}; failure_)
     problem = runtime_failure(*failure_);
   throw_start_error(problem);
@@ -109,8 +138,8 @@ void embedded_process::start(std::shared_ptr<const cluster> config, const std::f
     throw;
   } catch (const start_error&) {
     throw;
-  } catch (const std::runtime_error& why) { // The process has too few threads or descriptors.
-    throw start_error{why.what(), false};
+  } catch (const std::runtime_error&) { // The process has too few threads or descriptors.
+    throw start_error{text_of(std::current_exception()), false};
   }
 }
 
@@ -127,7 +156,7 @@ void embedded_process::with_process(const char* caller, const std::function<void
   std::lock_guard guard{process_mutex_};
   if (!process_)
     throw stopped{"the node has stopped"};
-  use(*process_);
+  run([&] { use(*process_); });
 }
 
 /// The node repeats its checks and its proposal whenever it is asked, as by synod-ctl.
@@ -168,21 +197,36 @@ void embedded_process::wait() {
 }
 
 void embedded_process::stop() {
+  constexpr std::chrono::seconds handover_time{3};
   check_may_wait("node::stop");
+  stop_singletons({});
+  stop_singletons(handover_time); // A function may wait for a call, which fails only when the roles stop.
+  {
+    std::lock_guard stopping{process_mutex_};
+    run([this] {
+      if (process_ && !process_->stop()) { // The remaining actors still use these objects.
+        static_cast<void>(process_.release());
+        static_cast<void>(new std::shared_ptr{shared_from_this()});
+      } else if (!is_program_) { // Synod's programs exit next, and their other threads may still use the process.
+        process_.reset();
+      }
+    });
+    remove_temporary();
+  }
+  note_end(std::nullopt);
+  stop_singletons(no_timeout);
+}
+
+void embedded_process::stop_singletons(std::chrono::nanoseconds limit) {
   std::unique_lock guard{mutex_};
   auto queues = queues_;
   guard.unlock();
   for (auto& [node, queue] : queues)
-    queue->stop_singletons();
-  if (std::lock_guard stopping{process_mutex_}; process_ && !process_->stop()) {
-    // The remaining actors still use these objects.
-    static_cast<void>(process_.release());
-    static_cast<void>(new std::shared_ptr{shared_from_this()});
-  } else if (!hooks_.on_failure) { // Synod's programs exit next, and their other threads may still use the process.
-    process_.reset();
-  }
-  remove_temporary();
-  note_end(std::nullopt);
+    queue->stop_singletons(limit);
+}
+
+void embedded_process::run(const std::function<void()>& work) const {
+  is_program_ ? work() : run_in_own_thread(work);
 }
 
 void embedded_process::stop_at_end() noexcept {

@@ -9,8 +9,12 @@ namespace synod {
 
 /// Throws `problem` as a `start_error`, if it is an error.
 void throw_start_error(const caf::error& problem);
+std::filesystem::path absolute_or_empty(const std::filesystem::path& path);
 /// Creates a directory whose name starts with `prefix`. Throws `start_error`.
 std::filesystem::path make_temporary_directory(const std::string& prefix);
+/// Runs `work` in a new thread, and waits for it. CAF keeps a reference to an actor system in each thread that has spawned one of
+/// its actors, and the system's destructor waits for that reference. Threads of the user must therefore never spawn.
+void run_in_own_thread(const std::function<void()>& work);
 /// Returns `given`, or a logger that writes nothing.
 std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> given);
 
@@ -48,11 +52,14 @@ private:
   cluster checked(caf::expected<cluster> config) const;
   void note_end(std::optional<std::string> failure);
   void remove_temporary() const;
+  void stop_singletons(std::chrono::nanoseconds limit);
+  void run(const std::function<void()>& work) const;
 
   std::unique_ptr<registry> known_;
   std::shared_ptr<const basic_machine> described_; // may be null
   embedding_options options_;
   program_hooks hooks_;
+  bool is_program_; // one of Synod's own
   std::filesystem::path temporary_;
 
   std::mutex process_mutex_;

@@ -29,18 +29,13 @@ void read_stored_settings(cluster& config, const std::filesystem::path& all) {
 
 } // namespace
 
-std::filesystem::path make_temporary_directory(const std::string& prefix) {
-  std::error_code missing;
-  std::string pattern = (std::filesystem::temp_directory_path(missing) / (prefix + "-XXXXXX")).string();
-  if (missing || !::mkdtemp(pattern.data()))
-    throw start_error{"cannot create a temporary directory " + pattern, false};
-  return pattern;
-}
-
 basic_local_cluster::basic_local_cluster(const registry* known, const basic_machine* described, size_t size,
                                          local_cluster_options options, const program_hooks* hooks)
   : process_{std::make_shared<embedded_process>(known, described, options, hooks)} {
   check_may_wait("the constructor of a local_cluster");
+  if (!hooks) // The program may change its working directory later.
+    for (auto* path : {&options.config_file, &options.data_directory})
+      *path = absolute_or_empty(*path);
   auto config = hooks && hooks->config        ? *hooks->config
                 : options.config_file.empty() ? process_->without_ports(size, options.roles, options.settings)
                                               : process_->read(options.config_file);

@@ -88,6 +88,9 @@ std::shared_ptr<const basic_machine> basic_member::described() const {
 basic_node::basic_node(const registry* known, const basic_machine* described, node_options options, const program_hooks* hooks)
   : basic_member{std::make_shared<embedded_process>(known, described, options, hooks), options.name} {
   check_may_wait("the constructor of a node");
+  if (!hooks) // The program may change its working directory later.
+    for (auto* path : {&options.config_file, &options.data_directory, &options.secret_file})
+      *path = absolute_or_empty(*path);
   auto config = cluster_of(*process_, options);
   auto connects = !options.config_file.empty();
   if (!connects)

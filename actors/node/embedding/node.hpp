@@ -81,7 +81,8 @@ public:
   /// Waits until another thread has called `stop`, or until an operator has removed the node. Throws `error` after a fatal error.
   void wait() const;
   /// Hands over singletons and the leadership, waits up to a second for running writes, and releases ports and the data
-  /// directory. Later calls do nothing. Throws `std::logic_error` in the loop's thread.
+  /// directory. Returns after the functions of singletons have returned. Later calls do nothing. Throws `std::logic_error` in the
+  /// loop's thread.
   void stop();
 };
 

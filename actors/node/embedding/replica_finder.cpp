@@ -59,6 +59,7 @@ private:
     connector_actor connector;
     bool is_in_file;
     bool is_busy = false;
+    bool is_replaced = false;
     caf::strong_actor_ptr node{}; // null while disconnected
     caf::error problem = runtime_failure("it does not answer");
   };
@@ -91,6 +92,12 @@ private:
     auto machine = machine_in(hello.getSharedSettings().cStr());
     if (!options_->machine.empty() && machine != options_->machine)
       return on_failure(key, invalid_input("it has the state machine '" + machine + "', expected '" + options_->machine + "'"));
+    auto origin = origin_in(hello.getSharedSettings().cStr());
+    origin_ = origin_.value_or(origin);
+    targets_.at(key).is_replaced =
+      origin != origin_ || tokens_.try_emplace(hello.getId(), hello.getToken()).first->second != hello.getToken();
+    if (targets_.at(key).is_replaced)
+      return on_replaced(key);
     auto& to = targets_.at(key);
     to.is_busy = false;
     if (std::exchange(to.node, node) != node) {
@@ -102,6 +109,16 @@ private:
     if (auto members = configurations_of(hello.getConfigurations());
         !members.empty() && members.latest().number() >= configuration_)
       learn(members.latest());
+  }
+
+  /// The client's session must never reach another cluster, where its id may belong to another client.
+  void on_replaced(const std::string& key) {
+    on_failure(key, invalid_input("its data was restored or erased"));
+    auto is_replaced = [](auto& entry) { return entry.second.is_replaced; };
+    auto is_connected = [](auto& entry) { return entry.second.node != nullptr; };
+    if (2 * static_cast<size_t>(std::count_if(targets_.begin(), targets_.end(), is_replaced)) > targets_.size()
+        && std::none_of(targets_.begin(), targets_.end(), is_connected))
+      options_->give_up("the cluster was restored or erased; connect again");
   }
 
   void learn(const configuration& members) {
@@ -163,6 +180,8 @@ private:
   std::shared_ptr<const replica_finder_options> options_;
   std::shared_ptr<cluster_keys> keys_;
   std::map<std::string, target> targets_; // by address
+  std::optional<std::string> origin_;     // of the first node that has answered
+  std::map<node_id, uint64_t> tokens_;    // of the data directories that the nodes had at first
   node_id last_number_ = 0;
   uint64_t configuration_ = 0;
   uint64_t ticks_ = 0;

@@ -13,7 +13,9 @@ struct replica_finder_options {
   std::string machine; ///< the state machine that the nodes must have; empty: any
   caf::actor client;   ///< receives a `peer` message for each replica that is reached or lost
   std::shared_ptr<spdlog::logger> log;
-  std::chrono::milliseconds timeout; ///< for the first replica
+  std::chrono::nanoseconds timeout; ///< for the first replica
+  std::function<void(const std::string& why)>
+    give_up; ///< called when another cluster has replaced the one that was reached first
 };
 
 /// Spawns an actor that connects to each node with a replica, and reconnects after a loss. A node passes the client's messages on

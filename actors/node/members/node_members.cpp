@@ -32,8 +32,10 @@ bool node_manager::learn(const configurations& reported) {
   options_.log->info("configuration {}: {}", reported.latest().number(), fmt::join(names, ", "));
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
   hello_ = hello_exchange{config_, options_.self, options_.token, options_.known, options_.own_release};
-  if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token)
+  if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token) {
     options_.fatal("node: " + replaced_directory_error(own->name, options_.token, own->token));
+    return true;
+  }
   update_links();
   store_identities([] {});
   store_members();
@@ -119,7 +121,7 @@ void node_manager::note_hello(node_id other, const schema::Hello::Reader& hello)
   link.name = hello.getNode().cStr();
   link.joiner = member{other, link.name, hello.getHost().cStr(), hello.getPort(), {}, 0, link.token};
   for (auto role : hello.getRoles())
-    if (role != actor_directory_name)
+    if (role != actor_directory_name && role != embedded_client_name)
       link.joiner->roles.emplace_back(role.cStr());
   std::sort(link.joiner->roles.begin(), link.joiner->roles.end());
 }

@@ -9,7 +9,9 @@ namespace synod {
 release::release(const state_machine& machine) : newest_{rules_versions.newest, machine.supported_versions().newest} {
   constexpr const char* kinds[] = {"read", "write", "timed"}; // Peers compare these texts, so they must never change.
   for (auto& command : machine.commands())
-    commands_.emplace(fmt::format("{}, arity {}, {}", command.name, command.arity, kinds[command.access]), command.since);
+    commands_.emplace(fmt::format("{}, arity {}, {}{}{}", command.name, command.arity, kinds[command.access],
+                                  command.shape ? ", " : "", command.shape ? command.shape : ""),
+                      command.since);
 }
 
 void release::write(schema::Hello::Builder hello) const {

@@ -5,6 +5,7 @@
 #include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/stored_commands.hpp"
 #include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/node/transport/bounded_reader.hpp"
 #include "synod/actors/node/transport/link_handshake.hpp"
@@ -238,9 +239,12 @@ caf::error hosted_node::start() {
   auto& start = environment_->start;
   auto& loop = loop_scheduler::of(options_.system);
   loop.on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
-  if (auto machine = environment_->make_state_machine(); auto problem = check_commands(machine->commands()))
+  auto machine = environment_->make_state_machine();
+  if (auto problem = check_commands(machine->commands()))
     return invalid_input(*problem);
   if (auto problem = environment_->open())
+    return problem;
+  if (auto problem = check_stored_commands(environment_->files(), start.path(), *machine))
     return problem;
   record([own = self()](auto& recorder) { recorder.on_start(own.name, own.roles); });
   identity who{start.config(), self().id, start.directory().incarnation()};

@@ -3,5 +3,6 @@ synod_sources(synod
   disk_ring.cpp
   local_disk.cpp
   local_file.cpp
+  stored_commands.cpp
   verify.cpp
 )

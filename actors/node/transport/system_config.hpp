@@ -22,4 +22,7 @@ public:
   explicit system_config(const registry& known);
 };
 
+/// Throws `std::system_error` if the process cannot start the threads of an actor system. CAF cannot recover from that error.
+void probe_threads();
+
 } // namespace synod

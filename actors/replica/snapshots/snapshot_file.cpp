@@ -332,7 +332,8 @@ state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& o
     machine_{state.machine->begin_snapshot()},
     sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)},
     notifications_{state.notifications.kept()},
-    others_digest_{state.notifications.digest() + state.singletons.digest()} {
+    others_digest_{state.notifications.digest() + state.singletons.digest()},
+    writes_empty_chunks_{state.has_reserved_commands()} {
   write_identity(*head_, origin, {slot_out_, token_}, state.members);
   head_->setFormatVersion(snapshot_format_version);
   head_->setLogTime(state.log_time);
@@ -421,6 +422,8 @@ std::vector<snapshot_record> state_snapshot::next_notifications() {
 
 std::vector<snapshot_record> state_snapshot::next_chunks() {
   auto chunk = machine_->next();
+  while (chunk.empty() && !writes_empty_chunks_ && machine_->is_empty_chunk())
+    chunk = machine_->next();
   std::vector<snapshot_record> records;
   for (auto is_chunk = !chunk.empty() || machine_->is_empty_chunk(); is_chunk; is_chunk = !chunk.empty()) {
     auto part = chunk.substr(0, max_chunk_bytes);

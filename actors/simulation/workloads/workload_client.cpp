@@ -78,8 +78,9 @@ operation workload_client::draw_user_operation() {
     std::accumulate(command.begin(), command.end(), size_t{0}, [](size_t sum, auto& word) { return sum + word.size(); });
   if (found.error || size > workload::max_command_bytes)
     context_.checks->fail("workload",
-                          "the workload generated a command that is unknown, too large or has the wrong number of arguments: "
-                            + describe(op));
+                          fmt::format("the workload generated a wrong command: {}: {}",
+                                      found.error.value_or(fmt::format("it has more than {} bytes", workload::max_command_bytes)),
+                                      describe(op)));
   op.reads = found.command && found.command->access == command_spec::read;
   return op;
 }

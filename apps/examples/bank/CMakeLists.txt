@@ -1,7 +1,7 @@
 # A separate project that uses an installed Synod:
 #   cmake -B build -DCMAKE_PREFIX_PATH=PREFIX_OF_SYNOD && cmake --build build
 cmake_minimum_required(VERSION 3.25)
-project(bank LANGUAGES CXX)
+project(bank LANGUAGES C CXX)
 find_package(synod REQUIRED)
 
 add_library(bank STATIC auditor.cpp bank.cpp offices.cpp payer.cpp)

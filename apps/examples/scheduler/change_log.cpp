@@ -110,10 +110,14 @@ private:
   size_t bytes_;
 };
 
-caf::error create_log(synod::disk& files, const std::filesystem::path& path) {
+caf::error create_unless_present(synod::disk& files, const std::filesystem::path& path) {
   if (auto failure = files.make_directory(path.parent_path()))
     return failure;
-  return synod::write_atomically(files, path, std::span<const std::byte>{});
+  auto names = files.list(path.parent_path());
+  if (!names)
+    return names.error();
+  auto is_present = std::count(names->begin(), names->end(), path.filename()) > 0;
+  return is_present ? caf::error{} : synod::write_atomically(files, path, std::span<const std::byte>{});
 }
 
 } // namespace
@@ -146,7 +150,8 @@ caf::expected<log_content> read_change_log(synod::disk& files, const std::filesy
 synod::role_definition change_log_role() {
   return {"change-log", "writes each change to a file", {}, [](const synod::role_context& context) -> caf::expected<caf::actor> {
             auto& host = *context.environment;
-            if (auto failure = context.has_stored ? caf::error{} : create_log(host.files(), path_in(host.data_directory())))
+            if (auto failure =
+                  context.has_stored ? caf::error{} : create_unless_present(host.files(), path_in(host.data_directory())))
               return failure;
             auto stored = read_change_log(host.files(), host.data_directory());
             return stored ? synod::spawn_role<change_log>(context, context, *stored) : stored.error();

@@ -104,6 +104,12 @@ TEST_CASE("the encoding never changes, because logs and snapshots contain it") {
         == std::vector<std::string>{"set", "-2", "hi", "\x01\xac\x02", "0.5", "1"});
 }
 
+TEST_CASE("the shape of a type never changes, because nodes and data directories compare it") {
+  using sample = std::tuple<colour, std::map<std::string, std::optional<double>>, std::array<char, 2>, std::chrono::milliseconds>;
+  CHECK(shape_of<sample>() == "struct(i8 list(struct(bytes optional(f64))) array2(u8) time/1/1000)");
+  CHECK(shape_of<tree>() == "struct(list(struct(list(struct(bytes)))))");
+}
+
 TEST_CASE("a hash table has the same bytes whatever its history") {
   std::unordered_map<int, int> few, many{1000};
   for (int i = 0; i < 50; ++i) {
@@ -153,9 +159,10 @@ TEST_CASE("a command can exhaust neither the stack nor the memory") {
     deep += "\x01\x01";
   CHECK_THROWS_AS(from_argument<tree>(deep + '\0'), decode_error);
   writer wide;
-  wide.number(reader::max_command_elements + 1);
-  wide.bytes.append(reader::max_command_elements + 1, '\0');
-  CHECK_THROWS_AS(from_argument<std::vector<everything>>(wide.bytes), decode_error);
+  wide.text(std::string(5000, '\0'));
+  using large = std::vector<std::optional<std::array<char, 16384>>>;
+  CHECK(from_argument<std::vector<int>>(wide.bytes).size() == 5000);
+  CHECK_THROWS_AS(from_argument<large>(wide.bytes), decode_error);
   for (auto* text : {"", "128", "1x", " 1", "1.0"})
     CHECK_THROWS_AS(from_argument<int8_t>(text), decode_error);
   CHECK_THROWS_AS(from_argument<unsigned>("-1"), decode_error);

@@ -61,7 +61,8 @@ TEST_CASE("a typed command is also a command of text arguments") {
 
 TEST_CASE("arguments that do not decode, and a refusal, are error replies that change nothing") {
   auto subject = made();
-  CHECK(perform(*subject, {"deposit", "anna", "5000000000"}).starts_with("ERR cannot decode the command: expected an integer"));
+  CHECK(perform(*subject, {"deposit", "anna", "5000000000"})
+          .starts_with("ERR cannot decode the command: argument 2: expected an integer"));
   CHECK(perform(*subject, {"deposit", "anna", "-1"}) == "REFUSED the amount is negative");
   CHECK(perform(*subject, {"balance", "anna"}) == "nil");
 }

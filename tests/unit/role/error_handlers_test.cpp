@@ -78,7 +78,7 @@ TEST_CASE_FIXTURE(fixture, "unexpected messages, errors and exit messages do not
 TEST_CASE_FIXTURE(fixture, "an exception in a role stops the process with the reason") {
   caf::anon_send(subject, peer{1, "poison", nullptr});
   run();
-  CHECK(environment_->ended == "fragile: cannot take it");
+  CHECK(environment_->ended == "role fragile: cannot take it");
 }
 
 } // namespace synod::error_handlers_test

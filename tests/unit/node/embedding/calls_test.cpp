@@ -187,6 +187,15 @@ TEST_CASE("a singleton moves when its node is lost, and its stale token is refus
   CHECK(client.call(value{}).get() == 1);
 }
 
+TEST_CASE("a client at its limit does not keep a singleton from starting") {
+  auto options = with_snapshots();
+  options.client.max_calls = 0;
+  local_cluster cluster{counting, 1, options};
+  std::promise<void> started;
+  auto job = cluster[0].singleton("job", {1h}, [&](tenure&) { started.set_value(); });
+  CHECK_NOTHROW(awaited(started));
+}
+
 TEST_CASE("a singleton works with the key-value store, and a clean stop does not wait for the ttl") {
   local_cluster cluster{built_in(), 3, with_snapshots()};
   std::promise<void> started[2];

@@ -62,6 +62,57 @@ TEST_CASE("a node that cannot start throws, and the process can try again") {
   CHECK(running.client().call(add{1}).get() == 1);
 }
 
+TEST_CASE("any thread may stop a node or drop a client, even while a singleton waits for notifications") {
+  cluster_on_ports cluster{"a"};
+  node subject{counting, cluster.options("a")};
+  std::promise<void> started;
+  auto job = subject.singleton("job", {}, [&](tenure&) {
+    started.set_value();
+    for (auto& batch : subject.client().subscribe<changed>({}))
+      static_cast<void>(batch);
+  });
+  awaited(started);
+  std::optional outside = connect(cluster.file, counting, {.timeout = std::chrono::milliseconds::max()});
+  CHECK(outside->call(value{}).wait_for(std::chrono::hours::max()));
+  auto stopping = std::async(std::launch::async, [&] {
+    outside.reset();
+    job.stop();
+    subject.stop();
+  });
+  subject.wait();
+  CHECK(stopping.wait_for(patience) == std::future_status::ready);
+}
+
+TEST_CASE("a node refuses to start if a command that its log may contain has changed") {
+  struct add_twice {
+    int64_t first, second;
+  };
+  struct later : counter {
+    using counter::apply;
+    auto fields() { return std::tie(total); }
+    void apply(add_twice) {}
+  };
+  cluster_on_ports cluster{"a"};
+  auto none = machine<later>("counter");
+  node{counting, cluster.options("a")}.client().call(add{1});
+  CHECK_THROWS_AS(node(none, cluster.options("a")), start_error);
+  CHECK_THROWS_AS(node(none.command<add_twice>("add"), cluster.options("a")), start_error);
+  CHECK_NOTHROW(node(none.command<add>("add").command<add_twice>("twice", since{2}), cluster.options("a")));
+  CHECK_NOTHROW(node(counting, cluster.options("a")));
+}
+
+TEST_CASE("a client that is no member never takes its session to another cluster") {
+  cluster_on_ports cluster{"a"};
+  std::optional<node<counter>> subject{std::in_place, counting, cluster.options("a")};
+  auto outside = connect(cluster.file, counting);
+  CHECK(outside.call(add{1}).get() == 1);
+  subject.reset();
+  std::filesystem::remove_all(cluster.options("a").data_directory);
+  subject.emplace(counting, cluster.options("a"));
+  CHECK(subject->client().call(add{5}).get() == 5);
+  CHECK_THROWS_WITH_AS(outside.call(value{}, patience).get(), "the cluster was restored or erased; connect again", not_performed);
+}
+
 TEST_CASE("a fatal error calls the handler, stops the node, and leaves the process running") {
   struct explode {};
   struct fragile : counter {

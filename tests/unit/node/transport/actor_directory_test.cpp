@@ -128,7 +128,7 @@ TEST_CASE_FIXTURE(fixture, "blocking calls from a role fail at once") {
     CHECK(!middleman.remote_lookup(caf::atom("name"), worker->node()));
     CHECK(!middleman.open(0));
     caf::scoped_actor blocking{first.process.system};
-    CHECK(text_of(ask<int32_t>(blocking, *worker, 6, 2).second).starts_with("a role must not wait"));
+    CHECK(text_of(ask<int32_t>(blocking, *worker, 6, 2).second).starts_with("an actor must not wait"));
     then(middleman.remote_spawn<calculator>(worker->node(), "divider", caf::make_message(1)));
   });
   CHECK(error_of(spawned).ends_with("use synod::remote_actors"));

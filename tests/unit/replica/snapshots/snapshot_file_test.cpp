@@ -220,6 +220,7 @@ TEST_CASE_FIXTURE(fixture, "empty chunks are restored, unless the state machine 
     std::vector<std::string> restored;
   };
   state.machine = std::make_unique<with_gaps>();
+  state.version = {rules_with_notifications, 1};
   write();
   CHECK(check_snapshot(*files, path, origin));
   for (auto counts : {true, false}) {
