@@ -175,6 +175,46 @@ constexpr auto parts_of() {
     return std::tuple{};
 }
 
+template <class T>
+constexpr bool is_supported =
+  has_codec<
+    T> || std::is_integral_v<T> || std::is_enum_v<T> || std::is_same_v<T, float> || std::is_same_v<T, double> || is_a<T, std::chrono::duration> || is_a<T, std::chrono::time_point> || is_a<T, std::optional> || is_a<T, std::variant> || is_array<T> || is_struct<T> || is_container<T>;
+
+/// Returns a null pointer to the first type within `Ts` that has no encoding, or `nullptr`. Searches a few levels.
+template <int Levels, class... Ts>
+constexpr auto find_unsupported(std::tuple<Ts*...>) {
+  if constexpr (sizeof...(Ts) == 0 || Levels == 0)
+    return nullptr;
+  else
+    return []<class First, class... Rest>(First*, Rest*...) {
+      if constexpr (!is_supported<First>)
+        return static_cast<First*>(nullptr);
+      else if constexpr (auto inner = find_unsupported<Levels - 1>(parts_of<First>()); !std::is_null_pointer_v<decltype(inner)>)
+        return inner;
+      else
+        return find_unsupported<Levels>(std::tuple<Rest*...>{});
+    }(static_cast<Ts*>(nullptr)...);
+}
+
+template <class Type>
+constexpr bool report_unsupported(Type*) {
+  static_assert(sizeof(Type*) == 0,
+                "Synod cannot encode this type. Use numbers, std::string, std::vector, std::map and plain structs, "
+                "or give the class a function fields(). Pointers and views cannot be replicated.");
+  return false;
+}
+
+/// Reports a type without an encoding before any code uses it, which keeps the compiler's message short.
+template <class T>
+constexpr bool check_type() {
+  if constexpr (std::is_void_v<T>)
+    return true;
+  else if constexpr (constexpr auto found = find_unsupported<6>(std::tuple<T*>{}); std::is_null_pointer_v<decltype(found)>)
+    return true;
+  else
+    return report_unsupported(found);
+}
+
 /// Estimates `sizeof(T)`. Unlike that, the result is the same on every host.
 template <class T>
 constexpr size_t weight() {
@@ -257,9 +297,7 @@ void write(writer& to, const T& value) {
     for (const typename T::value_type& element : value)
       encoding::write(to, element);
   } else {
-    static_assert(has_codec<T>,
-                  "Synod cannot encode this type. Use numbers, std::string, std::vector, std::map and plain structs, "
-                  "or give the class a function fields(). Pointers and views cannot be replicated.");
+    report_unsupported(static_cast<T*>(nullptr));
   }
 }
 

@@ -78,8 +78,17 @@ auto perform([[maybe_unused]] State& state, [[maybe_unused]] Command command, [[
   else if constexpr (answers<State, Command>)
     return std::as_const(state).query(std::move(command));
   else
-    static_assert(applies<State, Command>,
-                  "The state has no function for this command. Add apply(const Command&), or query(const Command&) const.");
+    return 0; // `check_command` reports this.
+}
+
+/// Reports a wrong command before any code uses it, which keeps the compiler's message short.
+template <class State, class Command>
+constexpr bool check_command() {
+  constexpr bool has_function = applies<State, Command> || answers<State, Command>;
+  static_assert(has_function,
+                "The state has no function for this command. Add apply(const Command&), or query(const Command&) const.");
+  using result = decltype(perform(std::declval<State&>(), std::declval<Command>(), nullptr));
+  return has_function && encoding::internal::check_type<Command>() && encoding::internal::check_type<result>();
 }
 
 } // namespace internal
@@ -167,7 +176,7 @@ public:
     if constexpr (requires(const State& state, chunk_writer write) { state.snapshot(write); }) {
       state_.snapshot = [](const void* state, const chunk_writer& write) { of(state).snapshot(write); };
       state_.restore = [](void* state, const chunk_reader& read) { of(state).restore(read); };
-    } else {
+    } else if constexpr (encoding::internal::check_type<State>()) {
       state_.snapshot = [](const void* state, const chunk_writer& write) { write(encoding::encode(of(state))); };
       state_.restore = [](void* state, const chunk_reader& read) {
         auto bytes = read();
@@ -187,10 +196,12 @@ public:
   /// is not in lower case.
   template <class Command>
   [[nodiscard]] machine command(std::string name, since first = {}) const {
-    constexpr auto count = std::tuple_size_v<decltype(encoding::arguments_of(std::declval<Command>()))>;
     auto extended = *this;
-    extended.add({std::move(name), typeid(Command), 1 + int{count}, !internal::applies<State, Command>, first.version,
-                  encoding::shape_of<Command>(), &perform<Command>});
+    if constexpr (internal::check_command<State, Command>()) {
+      constexpr int count = std::tuple_size_v<decltype(encoding::arguments_of(std::declval<Command>()))>;
+      extended.add({std::move(name), typeid(Command), 1 + count, !internal::applies<State, Command>, first.version,
+                    encoding::shape_of<Command>(), &perform<Command>});
+    }
     return extended;
   }
 

@@ -103,7 +103,10 @@ public:
 private:
   template <class Command>
   std::vector<std::string> words_of(const Command& command) const {
-    return encoding::to_words(machine_->name_of(typeid(Command)), command);
+    if constexpr (internal::check_command<State, Command>())
+      return encoding::to_words(machine_->name_of(typeid(Command)), command);
+    else
+      return {};
   }
 
   template <class Result>

@@ -235,6 +235,8 @@ void invariants::on_notifications(uint32_t from, schema::Notifications::Reader s
   };
   if (sent.getOutcome() == outcome::UNKNOWN || (sent.getOutcome() == outcome::TRUNCATED && !reference_.may_be_truncated(after)))
     return report(fmt::format("with a false error: {}", sent.getReason().cStr()));
+  if (sent.getOutcome() == outcome::AHEAD && next == after && sent.getPacked().size() == 0)
+    return;
   auto& all = reference_.notifications();
   std::string expected;
   for (auto each = std::partition_point(all.begin(), all.end(), [&](auto& entry) { return entry.first <= after; });

@@ -195,6 +195,54 @@ TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes l
   FAIL("no seed produced a stale read with drift beyond the bound");
 }
 
+TEST_CASE("the simulator names the slot at which a replica first differs") {
+  struct count {};
+  struct unreliable {
+    int64_t calls = 0;
+    uintptr_t address = 0;
+    void apply(count) { address = ++calls >= 10 ? reinterpret_cast<uintptr_t>(this) : 0; }
+  };
+  auto described = machine<unreliable>("unreliable").command<count>("count");
+  auto known = built_in();
+  known.add(described);
+  auto counts = examples(described, count{});
+  run_options options;
+  options.user_workload = &counts;
+  options.faults.reset();
+  auto result = run(options, known);
+  REQUIRE(result.broken);
+  CHECK(result.broken->text.find("differs from the reference first after slot ") != std::string::npos);
+}
+
+TEST_CASE("a workload places its roles, sets their options and inspects them") {
+  struct idle_role : caf::event_based_actor {
+    idle_role(caf::actor_config& config, int64_t given) : event_based_actor{config}, option{given} {}
+    caf::behavior make_behavior() override {
+      return {[this](status_atom) { return role_status("idle", {{"option", option}}); }};
+    }
+    int64_t option;
+  };
+  auto known = built_in();
+  known.add(role_definition{"idle", "", {{"size", option_spec::kind::number, "1", ""}}, [](const role_context& context) {
+                              return spawn_role<idle_role>(context, context.options.number("size"));
+                            }});
+  workload with_role{"key-value", {}, {"idle"}, [](auto&, auto) { return std::vector<std::string>{"INCR", "n"}; }, {}};
+  with_role.role_options["idle"]["size"] = "7";
+  with_role.places = [](auto&, auto& node) { return node.name == "b"; };
+  run_options options;
+  options.user_workload = &with_role;
+  options.faults.reset();
+  options.virtual_time = std::chrono::seconds{1};
+  with_role.check_roles = [](auto&, auto roles) {
+    return roles[0].node + roles[0].status.at("option") + std::to_string(roles.size());
+  };
+  CHECK(run(options, known).broken.value_or(violation{}).text == "b71");
+  with_role.check_step = [](auto roles) {
+    return roles.empty() ? std::nullopt : std::optional{std::to_string(dynamic_cast<const idle_role&>(roles[0].actor).option)};
+  };
+  CHECK(run(options, known).broken.value_or(violation{}).text == "7");
+}
+
 TEST_CASE("a failing seed is reproducible and can be minimized") {
   auto known = with_acceptor(mutant_roles().front().role().spawn);
   auto first = run(seed(1), known, {true, nullptr});
