@@ -16,6 +16,7 @@ synod_headers(synod
   call_backend.hpp
   capnp_messages.hpp
   command_encoding.hpp
+  encoded_types.hpp
   encoding.hpp
   errors.hpp
   future.hpp

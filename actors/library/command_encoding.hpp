@@ -37,9 +37,9 @@ std::string type_name(const std::type_info& type);
 namespace internal {
 
 template <class T>
-concept is_integer = !has_codec<T> && std::is_integral_v<T> && !std::is_same_v<T, char>;
+constexpr bool is_integer = !has_codec<T> && std::is_integral_v<T> && !std::is_same_v<T, char>;
 template <class T>
-concept is_real = std::is_same_v<T, float> || std::is_same_v<T, double>;
+constexpr bool is_real = std::is_same_v<T, float> || std::is_same_v<T, double>;
 /// A codec may provide the bytes of a whole argument.
 template <class T>
 concept has_own_argument = has_codec<T> && requires(const T& value) {

@@ -1,4 +1,4 @@
-// One node's side of the competition for a singleton.
+// A node's side of the competition for a singleton.
 #pragma once
 
 #include "synod/actors/library/call_backend.hpp"

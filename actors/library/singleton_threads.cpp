@@ -36,7 +36,7 @@ std::shared_ptr<singleton_threads> singleton_threads::start(std::shared_ptr<call
 }
 
 singleton_threads::~singleton_threads() {
-  if (elector_.joinable()) // Nobody has waited, so the thread itself has held the last reference.
+  if (elector_.joinable()) // No caller has waited, so the thread itself has held the last reference.
     elector_.detach();
 }
 

@@ -12,7 +12,7 @@ namespace synod {
 /// Returns the time of CLOCK_BOOTTIME, which also advances while the host is suspended. Throws `std::system_error`.
 std::chrono::nanoseconds real_boot_clock();
 
-/// One thread runs the election, and a second one runs the function during each tenure. Thread-safe.
+/// Runs the election in one thread, and the function in a second one during each tenure. Thread-safe.
 class singleton_threads {
 public:
   static std::shared_ptr<singleton_threads> start(std::shared_ptr<call_backend> backend, singleton_election::options terms,

@@ -25,7 +25,7 @@ struct counter {
   int64_t apply(const add& x) { return total += x.amount; }
 };
 
-/// One second of load. One thread at a time uses the object.
+/// A second of load, which one thread at a time may use.
 struct load {
   size_t in_flight;
   clock_type::time_point end = clock_type::now() + 1s;

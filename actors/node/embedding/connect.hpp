@@ -1,4 +1,4 @@
-// A client in a process that is no member of the cluster.
+// A client in a process outside the cluster.
 #pragma once
 
 #include "synod/actors/node/embedding/node.hpp"

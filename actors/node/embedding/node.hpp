@@ -86,7 +86,7 @@ public:
   void stop();
 };
 
-/// One node of a cluster, in the caller's process. The constructor returns when the roles run and the ports are open, which needs
+/// A node of a cluster, in the caller's process. The constructor returns when the roles run and the ports are open, which needs
 /// no other node. Calls then wait for a majority. The destructor calls `stop`.
 ///
 /// A node installs no signal handler and prints nothing. Each node has its own threads and its own actor system, so a process can

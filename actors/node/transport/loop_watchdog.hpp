@@ -11,7 +11,7 @@
 namespace synod {
 
 /// Samples the loop's activity from its own thread, so that it can also name a role that never returns. The watchdog counts its
-/// own samples instead of time, because a paused process is no fault of a role.
+/// own samples instead of time, so that it blames no role for a paused process.
 class loop_watchdog {
 public:
   static constexpr std::chrono::milliseconds interval{200};

@@ -107,7 +107,7 @@ void reference::apply_to_singleton(arguments command) {
   auto& known = singletons_[std::string{command[1]}];
   if (command.size() < 3 || command[2] != known.token)
     return;
-  if (command[0] == reserved::acquire && command[3] == std::to_string(known.renewals))
+  if (command[0] == reserved::acquire && command.size() == 6 && command[3] == std::to_string(known.renewals))
     known = {std::string{command[4]}, 0, true};
   known.renewals += command[0] == reserved::renew && known.is_held;
   known.is_held &= command[0] != reserved::release;
@@ -203,7 +203,7 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
 void reference::apply(arguments command, reply result, uint64_t& sum) {
   if (reserved::includes(command) && command.size() > 1) {
     sum = add_to_sum(sum, command); // No client has sent this, so it must not count as one of their commands.
-    if (command[0] != reserved::fenced)
+    if (command[0] != reserved::fenced || command.size() <= reserved::fence_words)
       return apply_to_singleton(command);
     if (auto& known = singletons_[std::string{command[1]}]; !known.is_held || command[2] != known.token)
       return result.error(reserved::stale_error);

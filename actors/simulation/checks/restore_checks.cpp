@@ -82,7 +82,7 @@ void restore_checks::add_operations(const message<schema::Pvalue>& pvalue, schem
       auto command = all->what() == kind::command ? all->texts() : all->command(i);
       if (!reserved::includes(command))
         known.commands.push_back(add_to_sum(0, command));
-      else if (command[0] == reserved::fenced)
+      else if (command[0] == reserved::fenced && command.size() > reserved::fence_words)
         known.commands.push_back(add_to_sum(0, command.subspan(reserved::fence_words)));
       sum = add_to_sum(sum, command);
       known.text = fmt::format("'{:.60}' (session {}, cid {}, slot {})", fmt::format("{}", fmt::join(command, " ")),

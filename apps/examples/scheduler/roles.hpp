@@ -20,7 +20,7 @@ inline synod::registry all_roles() {
   return known;
 }
 
-/// A line of the change log: POSITION NUMBER EVENT ID TOKEN NAME CHECKSUM. The event "skipped" stands for all changes up to
+/// A line of the change log: POSITION NUMBER EVENT ID TOKEN NAME CHECKSUM. The event "skipped" replaces all changes up to
 /// NUMBER that the cluster no longer kept.
 struct log_line {
   synod::position position;
