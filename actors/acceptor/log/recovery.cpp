@@ -262,10 +262,14 @@ caf::error log_recovery::remove_unused() {
     return caf::none;
   if (auto failure = segments_.set_extent(files_, {numbers_.front(), numbers_[end_.index]}))
     return failure;
-  for (; numbers_.size() > end_.index + 1; numbers_.pop_back())
+  for (; numbers_.size() > end_.index + 1; numbers_.pop_back()) {
     if (auto failure = files_.remove(segments_.path_of(numbers_.back())))
       return failure;
-  return files_.sync_directory(segments_.directory());
+    // A power failure could keep only the second of two unsynced removals. That gap would look like damage.
+    if (auto failure = files_.sync_directory(segments_.directory()))
+      return failure;
+  }
+  return caf::none;
 }
 
 /// Makes the replayed end of the log durable. Rewrites records that may be unsynced, because the kernel does not retry a failed

@@ -326,6 +326,32 @@ TEST_CASE_FIXTURE(releasing_fixture, "the log survives a power failure while seg
   }
 }
 
+TEST_CASE("the log survives a power failure while a start removes two unused segments") {
+  constexpr uint64_t max_operations = 16, repetitions = 20;
+  for (uint64_t seed = 0; seed < max_operations * repetitions; ++seed) {
+    simulation::simulated_disk device{seed, 7};
+    device.behaviour().torn = true;
+    log_segments::options options{"/log", "test", "a", 64 << 10};
+    auto files = device.plug();
+    {
+      opened_log opened{*files, options};
+      REQUIRE(opened.log);
+      opened.log->append(record_kind::pvalue, numbered(1));
+      REQUIRE(!opened.log->settle());
+    }
+    log_segments segments{options};
+    REQUIRE(segments.find_extent(*files));
+    REQUIRE(!segments.prepare(*files, 3, segments.segment_bytes()));
+    files = device.plug();
+    device.unplug_after(seed % max_operations);
+    opened_log{*files, options};
+    device.cut_power();
+    files = device.plug();
+    INFO("seed: ", seed);
+    REQUIRE(opened_log{*files, options}.found == numbers(1, 1));
+  }
+}
+
 TEST_CASE_FIXTURE(fixture, "on a full disk, records wait for their segment until a retry succeeds") {
   auto x = open();
   auto& log = *x.log;
