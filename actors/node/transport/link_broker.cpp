@@ -49,6 +49,16 @@ bool apply_link_message(const caf::message& content, caf::abstract_actor* receiv
   return true;
 }
 
+/// An exit message ends the link to its source. CAF removes the link only when the receiver handles the message. A down message
+/// for the source may arrive before that, and its proxy would then send a second exit message.
+void unlink_on_exit(const caf::message& content, caf::abstract_actor* receiver) {
+  if (!content.match_elements<caf::exit_msg>())
+    return;
+  auto source = caf::actor_cast<caf::strong_actor_ptr>(content.get_as<caf::exit_msg>(0).source);
+  if (auto* linked = source ? dynamic_cast<caf::actor_proxy*>(source->get()) : nullptr)
+    linked->remove_link(receiver);
+}
+
 /// CAF writes exit reasons without `message_writer`, so details with an infinity are converted to text first.
 void make_sendable(caf::actor_system& system, caf::error& reason) {
   if (!reason)
@@ -415,6 +425,7 @@ void link_broker::deliver(link& from, const header& frame, caf::strong_actor_ptr
                                          : refuse(sender, number, problem);
     content = caf::make_message(problem); // The receiver waits for it.
   }
+  unlink_on_exit(content, receiver->get());
   if (!apply_link_message(content, receiver->get()))
     receiver->enqueue(caf::make_mailbox_element(std::move(sender), number, std::move(stages), std::move(content)), &loop_.unit());
 }

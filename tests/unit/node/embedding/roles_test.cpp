@@ -91,6 +91,13 @@ Result outcome_of(bool has_links, std::function<void(scripted_role&, const caf::
   return awaited(result);
 }
 
+/// Asks how many texts `other` has received. Repeats the request while the link is full.
+void ask_for_texts(scripted_role& self, const caf::actor& other, const std::function<void(int)>& on_reply) {
+  self.request(other, patience, caf::get_atom::value)
+    .then([on_reply](int texts) { on_reply(texts); },
+          [&self, other, on_reply](caf::error&) { ask_for_texts(self, other, on_reply); });
+}
+
 } // namespace
 
 TEST_CASE("a sender learns of each message that a full link drops, and its monitor gets a down message") {
@@ -105,15 +112,7 @@ TEST_CASE("a sender learns of each message that a full link drops, and its monit
       self.monitor(other);
       for (int i = 0; i < 1000; ++i)
         self.send(other, std::string(50'000, 'x'));
-      auto ask = [&self, other, seen, &result](auto again) -> void {
-        self.request(other, patience, caf::get_atom::value)
-          .then(
-            [seen, &result](int texts) {
-              result.set_value({seen->errors, seen->downs, texts});
-            },
-            [again](caf::error&) { again(again); }); // The link is still full.
-      };
-      ask(ask);
+      ask_for_texts(self, other, [seen, &result](int texts) { result.set_value({seen->errors, seen->downs, texts}); });
     });
     CHECK(errors > 600);
     CHECK(errors + arrived == 1000);
@@ -143,7 +142,7 @@ TEST_CASE("a sender learns that its type is not registered") {
           != std::string::npos);
 }
 
-TEST_CASE("a role learns of the failure of a linked actor on another node, and stops although it has its own exit handler") {
+TEST_CASE("a role learns once of the failure of a linked actor on another node, and stops although it has its own exit handler") {
   for (auto has_links : {true, false})
     for (auto has_exit_handler : {true, false})
       CHECK(outcome_of<std::string>(has_links,
