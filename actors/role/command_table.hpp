@@ -4,13 +4,12 @@
 #include "synod/actors/role/state_machine.hpp"
 
 #include <algorithm>
-#include <array>
+#include <bit>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
-#include <unordered_map>
 #include <vector>
 
 namespace synod {
@@ -49,19 +48,17 @@ public:
     std::ranges::stable_sort(rows_, {}, name_of);
     auto same_name = [](const Row& first, const Row& second) { return name_of(first) == name_of(second); };
     rows_.erase(std::unique(rows_.begin(), rows_.end(), same_name), rows_.end()); // Clang 14 cannot compile `ranges::unique`.
+    buckets_.resize(std::bit_ceil(4 * rows_.size() + 1));
     for (size_t i = 0; i < rows_.size(); ++i)
-      indexes_.emplace(name_of(rows_[i]), i);
+      buckets_[bucket_of(name_of(rows_[i]))] = {name_of(rows_[i]), i};
   }
 
   /// Returns the command with this name, or null if there is none.
   const Row* find(std::string_view name) const {
     if (name.size() > max_name_bytes)
       return nullptr;
-    std::array<char, max_name_bytes> lower;
-    for (size_t i = 0; i < name.size(); ++i)
-      lower[i] = name[i] >= 'A' && name[i] <= 'Z' ? static_cast<char>(name[i] | 0x20) : name[i];
-    auto found = indexes_.find({lower.data(), name.size()});
-    return found == indexes_.end() ? nullptr : &rows_[found->second];
+    auto& found = buckets_[bucket_of(name)];
+    return found.name.data() ? &rows_[found.index] : nullptr;
   }
 
   /// Finds the command with this name, and checks `argument_count`, which includes the name.
@@ -89,8 +86,29 @@ private:
   }
   static std::string_view name_of(const Row& row) { return spec_of(row).name; }
 
+  static char lowered(char letter) { return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter | 0x20) : letter; }
+
+  /// Returns the bucket with this name, or a free one. Each command is looked up several times on its way. With an
+  /// `unordered_map`, that took 9 % of the processor time under a pipelined load.
+  size_t bucket_of(std::string_view name) const {
+    size_t hash = 0;
+    for (auto letter : name)
+      hash = hash * 131 + static_cast<uint8_t>(letter | 0x20);
+    for (;; ++hash) {
+      auto stored = buckets_[hash &= buckets_.size() - 1].name;
+      if (!stored.data()
+          || std::equal(name.begin(), name.end(), stored.begin(), stored.end(), [](char a, char b) { return lowered(a) == b; }))
+        return hash;
+    }
+  }
+
+  struct bucket {
+    std::string_view name{};
+    size_t index = 0; // in `rows_`
+  };
+
   std::vector<Row> rows_;
-  std::unordered_map<std::string_view, size_t> indexes_; // in `rows_`, by name
+  std::vector<bucket> buckets_; // open addressing; at most a quarter is used
 };
 
 } // namespace synod
