@@ -62,6 +62,15 @@ struct Reply {
     array @5 :List(Reply);
     noArray @6 :Void;        # the null array of RESP2: a transaction that was not performed
   }
+  shape @7 :Shape;           # what `bulk` or `array` means, for protocols with more types; a reader may ignore it
+  enum Shape {
+    plain @0;
+    decimal @1;              # `bulk` is a floating-point number
+    set @2;                  # `array` has distinct elements in no particular order
+    map @3;                  # `array` has keys and values in turn
+    pairs @4;                # the same, but the order matters, and keys may repeat
+    nestedMap @5;            # each element of `array` is an array of a key and its value
+  }
 }
 
 struct Replies {

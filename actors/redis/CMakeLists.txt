@@ -1,4 +1,5 @@
-add_subdirectory(commands)
 add_subdirectory(gateway)
 add_subdirectory(protocol)
-add_subdirectory(store)
+add_subdirectory(waiting)
+synod_folders(commands commands)
+synod_folders(store collections events store)

@@ -18,6 +18,7 @@ synod_sources(synod
   replica_role.cpp
   replica_snapshots.cpp
   replica_status.cpp
+  replica_turns.cpp
   request_table.cpp
   sessions.cpp
   state_comparison.cpp

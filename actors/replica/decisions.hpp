@@ -29,6 +29,8 @@ public:
     return slot == slot_out || (slot < slot_out + limits_.slots && bytes_ + pvalue.size_bytes() <= limits_.bytes);
   }
   bool has(slot_number slot) const { return all_.contains(slot); }
+  /// Requires `has(slot)`.
+  const message<schema::Pvalue>& at(slot_number slot) const { return all_.at(slot); }
   /// Removes and returns the decision for `slot_out`. Requires `has(slot_out)`.
   message<schema::Pvalue> next(slot_number slot_out);
 

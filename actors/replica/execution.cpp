@@ -48,14 +48,35 @@ execution::execution(replicated_state initial) : state_{std::move(initial)}, com
 
 replicated_state execution::install(replicated_state later) {
   commands_ = command_table<>{later.machine->commands()}; // The names belong to the state machine.
+  batch_.reset();
+  counted_work_ = later.machine->work();
   return std::exchange(state_, std::move(later));
 }
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
+  check_invariant(decided->getSlot() == slot_out(), "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
+                  slot_out());
+  if (!batch_)
+    begin_batch(decided);
+  for (auto requests = decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
+    if (!can_perform() || !perform_request(requests[batch_->request], to)) {
+      batch_->was_interrupted = true;
+      return {};
+    }
+  state_.machine->emit_to(nullptr);
+  ++state_.slot_out; // R4
+  auto done = *std::exchange(batch_, std::nullopt);
+  last_batch_work_ = done.work;
+  if (done.was_interrupted) // Ends the turn, or reads would never find a moment between two batches.
+    batch_work_ = state_machine::work_per_turn;
+  return std::move(done.outcomes);
+}
+
+void execution::begin_batch(const message<schema::Pvalue>& decided) {
   auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version, notifications, singletons] = state_;
-  check_invariant(decided->getSlot() == slot_out, "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
-                  slot_out);
   auto batch = decided->getValue();
+  auto requests = batch.getRequests().size();
+  check_invariant(requests <= max_requests, "batch", "slot {} has {} requests", slot_out, requests);
   adopt_version(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
   notifications.begin_batch(slot_out);
@@ -64,25 +85,35 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
   fails_ = batch.getFailed();
-  auto requests = batch.getRequests();
-  check_invariant(requests.size() <= max_requests, "batch", "slot {} has {} requests", slot_out, requests.size());
-  std::vector<outcome> outcomes;
-  outcomes.reserve(requests.size());
-  auto id = slot_out * max_requests;
-  for (auto request : requests) {
-    if (request.isOpen()) {
-      open(request.getOpen(), id, outcomes);
-    } else if (request.isConfiguration()) {
-      perform_configuration(request.getConfiguration());
-      outcomes.push_back({outcome::kind::configured});
-    } else {
-      perform_commands(request.getCommands(), to, outcomes);
-    }
-    ++id;
+  batch_ = unfinished_batch{};
+  batch_->outcomes.reserve(requests);
+  count_batch_work();
+}
+
+/// Returns false if commands of the request remain for the next turn.
+bool execution::perform_request(schema::Request::Reader request, replies& to) {
+  auto& outcomes = batch_->outcomes;
+  if (request.isOpen()) {
+    open(request.getOpen(), slot_out() * max_requests + batch_->request, outcomes);
+  } else if (request.isConfiguration()) {
+    perform_configuration(request.getConfiguration());
+    outcomes.push_back({outcome::kind::configured});
+  } else {
+    batch_->is_in_request = !perform_commands(request.getCommands(), to, outcomes);
   }
-  machine->emit_to(nullptr);
-  ++slot_out; // R4
-  return outcomes;
+  return !batch_->is_in_request;
+}
+
+/// Returns the state machine's work since the last call.
+uint64_t execution::take_work() {
+  auto before = std::exchange(counted_work_, state_.machine->work());
+  return counted_work_ - before;
+}
+
+void execution::count_batch_work() {
+  auto work = take_work();
+  batch_work_ += work;
+  batch_->work += work;
 }
 
 /// Stops the process if this release cannot perform the batch, because other replicas would get another result.
@@ -128,42 +159,47 @@ void execution::open(schema::Open::Reader opening, uint64_t id, std::vector<outc
   outcomes.push_back({outcome::kind::opened, opened.value_or(0), opening.getNumber()});
 }
 
-/// Performs commands from the session's next cid on. Skips duplicates, and commands whose predecessors are missing.
-void execution::perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes) {
+/// Performs commands from the session's next cid on. Skips duplicates, and commands whose predecessors are missing. Returns false
+/// if the turn ends first. The next call then skips the performed commands like duplicates.
+bool execution::perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes) {
   using turn = session_table::turn;
   auto& sessions = state_.sessions;
   auto session = commands.getSession();
   auto count = commands.getOperations().getCount();
   auto first = commands.getFirstCid();
-  if (auto lost = commands.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING)
+  auto is_resumed = batch_->is_in_request;
+  if (auto lost = commands.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING && !is_resumed)
     sessions.resume_after_loss(session, first, lost == schema::Operations::Lost::SESSION, state_.log_time);
   auto next = sessions.next_cid(session);
   auto skip = next > first ? static_cast<unsigned>(std::min<uint64_t>(next - first, count)) : 0u;
-  skipped_ += skip;
-  if (skip == count)
-    return outcomes.push_back({outcome::kind::performed, session, next});
+  skipped_ += is_resumed ? 0 : skip;
+  if (skip == count) {
+    outcomes.push_back({outcome::kind::performed, session, next});
+    return true;
+  }
   if (auto position = sessions.turn_of(session, first + skip); position != turn::now) {
     skipped_ += count - skip;
-    return outcomes.push_back({position == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
+    outcomes.push_back({position == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
+    return true;
   }
   auto keep_results = sessions.keeps_results(session);
   auto cid = first + skip;
-  if (!to.wanted(session)) {
-    for_each(commands.getOperations(), skip, [&](auto& op) {
-      apply(session, cid++, keep_results, op, reply{});
-      return true;
-    });
-  } else {
-    reply_packer<commands_format> replies{{session, first}, skip, count - skip, to};
-    for_each(commands.getOperations(), skip, [&](auto& op) {
-      apply(session, cid++, keep_results, op, replies.next());
-      return true;
-    });
-    replies.finish();
-  }
+  std::optional<reply_packer<commands_format>> replies;
+  if (to.wanted(session))
+    replies.emplace(commands_format{session, first}, skip, count - skip, to, &command_replies_);
+  for_each(commands.getOperations(), skip, [&](auto& op) {
+    apply(session, cid++, keep_results, op, replies ? replies->next() : reply{});
+    count_batch_work();
+    return can_perform() || !sessions.known(session); // A closed session has no next cid to resume from.
+  });
+  if (replies)
+    replies->finish();
+  if (cid < first + count)
+    return false;
   outcomes.push_back({outcome::kind::performed, session, first + count});
   if (!sessions.known(session)) // A command has closed the session.
     outcomes.push_back({outcome::kind::ended, session});
+  return true;
 }
 
 /// Calls `use` for each operation from index `first` on, until it returns false. Reads ahead, so that the state machine can
@@ -204,11 +240,10 @@ void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
   // results.
   reply_budget budget{output.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
   builder<schema::Reply> built;
-  auto failed_before = state_.commands_failed;
   apply_operation(session, requested, reply{*built, budget});
   if (budget.exceeded())
     return output.error(commands_format::too_large);
-  auto result = state_.commands_failed == failed_before ? built.finish() : compact_copy(built->asReader());
+  auto result = !budget.has_replaced() ? built.finish() : compact_copy(built->asReader());
   output.copy(*result);
   if (budget.taken() <= session_table::result_limit_bytes)
     state_.sessions.keep(session, cid, std::move(result));
@@ -244,9 +279,12 @@ void execution::apply_transaction(const operation& requested, reply result) {
   for (auto& [key, version] : requested.watched())
     if (state_.machine->version(key) != version)
       return result.no_array();
+  if (auto error = state_.machine->begin_transaction(requested))
+    return result.error(*error);
   result.array(requested.commands());
   for (size_t i = 0; i < requested.commands(); ++i)
     apply_command(requested.command(i), result.element(i));
+  state_.machine->end_transaction();
 }
 
 void execution::apply_command(arguments command, reply result) {
@@ -259,7 +297,7 @@ void execution::apply_command(arguments command, reply result) {
 void execution::apply_to_machine(arguments command, reply result) {
   if (fails_) {
     ++state_.commands_failed;
-    return result.error(command_failed_error);
+    return result.replace_by_error(command_failed_error, result.taken());
   }
   if (auto error = check(command))
     return result.error(*error);
@@ -297,15 +335,18 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
   auto& op = ahead_.front(); // Reuse its buffer.
   for (operation_reader all{query.getOperations()}; all.next(op);)
     whole |= op.what() == operation::kind::versions;
-  reply_packer<query_format> replies{{query.getNumber()}, first, count - first, sink};
+  reply_packer<query_format> replies{{query.getNumber()}, first, count - first, sink, &query_replies_};
   auto i = first;
   for_each(query.getOperations(), first, [&](auto& next) {
+    if (!can_read() && (i == first || !whole))
+      return false;
     if (replies.at_boundary() && !whole) {
       replies.finish();
       if (!sink.can_send())
         return false;
     }
     answer_operation(next, replies.next());
+    read_work_ += take_work();
     ++i;
     return true;
   });

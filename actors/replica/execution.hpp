@@ -84,9 +84,19 @@ public:
   virtual ~execution() = default;
 
   /// Performs the batch that is decided for slot_out (R2, R3) and increments slot_out. Returns the outcomes in request order.
+  /// If the turn's work is used up before the end, returns nothing. Call it again with the same batch after `begin_turn`.
   virtual std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
 
-  /// Answers a query's operations from index `first` on, while flow control allows. Returns the index of the first
+  /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
+  bool is_in_batch() const { return batch_.has_value(); }
+  /// Allows `state_machine::work_per_turn` for batches, and the same for reads.
+  void begin_turn() { batch_work_ = read_work_ = 0; }
+  bool can_perform() const { return batch_work_ < state_machine::work_per_turn; }
+  bool can_read() const { return read_work_ < state_machine::work_per_turn && !is_in_batch(); }
+  /// Returns the work of the batch that was completed last.
+  uint64_t last_batch_work() const { return last_batch_work_; }
+
+  /// Answers a query's operations from index `first` on, while flow control and `can_read` allow. Returns the index of the first
   /// unanswered operation. A query that reads key versions is answered completely, so that versions and values come from the same
   /// state.
   unsigned answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink);
@@ -116,11 +126,23 @@ protected:
   virtual bool passes_fence(arguments command) const;
 
 private:
+  struct unfinished_batch {
+    unsigned request = 0;       // index of the next request
+    bool is_in_request = false; // some commands of that request are performed
+    bool was_interrupted = false;
+    uint64_t work = 0;
+    std::vector<outcome> outcomes{};
+  };
+
+  void begin_batch(const message<schema::Pvalue>& decided);
+  bool perform_request(schema::Request::Reader request, replies& to);
+  uint64_t take_work();
+  void count_batch_work();
   void adopt_version(schema::Batch::Reader batch);
   std::optional<std::string> check(arguments command) const;
   void perform_configuration(schema::Configuration::Reader proposed);
   void open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes);
-  void perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes);
+  bool perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes);
   template <class Use>
   void for_each(schema::Operations::Reader all, unsigned first, Use use);
   void apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply result);
@@ -142,6 +164,13 @@ private:
   bool fails_ = false;                                         // the batch is marked as failed
   std::array<operation, state_machine::max_prefetched> ahead_; // operations that were read ahead
   std::vector<arguments> prefetched_;
+  recent_replies command_replies_;
+  recent_replies query_replies_;
+  std::optional<unfinished_batch> batch_;
+  uint64_t counted_work_ = state_.machine->work();
+  uint64_t batch_work_ = 0; // in this turn
+  uint64_t read_work_ = 0;  // in this turn
+  uint64_t last_batch_work_ = 0;
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;
   uint64_t reads_ = 0;

@@ -70,6 +70,8 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::StateDigest>& report) { on_state_digest(report); },
     [](const io_completed& completion) { completion.then(completion.failure); },
     [this](wake_atom) {
+      if (resumes_at_ && clock().now() >= *resumes_at_)
+        resume_work();
       propose();
       serve_reads();
       schedule_expiry();
@@ -173,25 +175,32 @@ void replica::perform_decided() {
     auto now = clock().now();
     if (cannot_perform_now(now))
       break; // The next ack, tick or installed snapshot resumes the loop.
-    auto decided = decisions_.next(slot_out());
-    proposer_.on_decided(decided, now);
+    auto decided = decisions_.at(slot_out());
+    if (!execution_->is_in_batch())
+      proposer_.on_decided(decided, now);
     perform(decided, now);
   }
   if (slot_out() != before)
     after_performing(); // Proposes again, because the window has moved.
+  if (!execution_->can_perform())
+    yield();
 }
 
 // perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
 void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
   command_sink to{*this};
   auto version_before = execution_->state().version;
-  update_requests(execution_->perform(decided, to), decided->getSlot());
+  auto outcomes = execution_->perform(decided, to);
   perform_times_.add(clock().now() - now);
   if (auto version = execution_->state().version; version != version_before && version_before.is_set())
     environment_->log().info("replica: version {} is in use from slot {}", to_string(version), decided->getSlot());
+  if (execution_->is_in_batch())
+    return; // The next turn continues.
+  decisions_.next(decided->getSlot());
+  update_requests(outcomes, decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
-  snapshots_.performed(decided.size_bytes());
+  snapshots_.performed(decided.size_bytes(), execution_->last_batch_work());
   if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
     start_comparison(mark, now);
   auto skipped = followers_.next(decided.size_bytes(), now, [&](auto& size_byte, uint64_t ack_offset) {
@@ -260,6 +269,8 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
     return "a joining replica needs a snapshot first";
   if (clients_.should_pause(now))
     return "a client must acknowledge earlier replies first";
+  if (!execution_->can_perform())
+    return "other actors run first";
   return std::nullopt;
 }
 
@@ -278,6 +289,7 @@ void replica::after_performing() {
   serve_subscribers();
   schedule_expiry();
   take_snapshot();
+  step_in_background();
   if (catch_up_.is_leader_range_done(slot_out())) {
     report_performed(); // The leader needs the new slot_out before it can decide the next range.
     ask(catch_up_.continue_with_leader(slot_out(), target()));

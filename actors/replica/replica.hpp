@@ -73,6 +73,7 @@ namespace synod {
 ///     replica_snapshots.cpp  taking, serving, fetching and installing snapshots; Durable
 ///     replica_comparison.cpp Compare, StateDigest
 ///     replica_peers.cpp      peers, acks, the timer, progress reports
+///     replica_turns.cpp      yielding to other actors during long work
 ///     replica_status.cpp     status, and the history of a slot
 ///     replica_role.cpp       options, and recovery at the start
 ///
@@ -178,6 +179,12 @@ private:
   void update_requests(const std::vector<execution::outcome>& outcomes, slot_number slot);
   void after_performing();
 
+  // -- long work
+
+  void yield();
+  void resume_work();
+  void step_in_background();
+
   // -- log time, reconfiguration, the active leader
 
   void schedule_expiry();
@@ -231,6 +238,7 @@ private:
   void serve_reads();
   void answer(read_rounds::read query);
   void serve_held(const caf::strong_actor_ptr& client);
+  void serve_all_held();
   void hold(read_rounds::read query);
 
   // -- notifications
@@ -353,7 +361,8 @@ private:
   latency_histogram perform_times_;
   std::map<std::string, int64_t> logged_options_ = options_.file_options;
   log_throttle failure_log_{[this](const std::string& line) { environment_->log().error("replica: {}", line); }};
-  time_point wakes_at_{}; // when the next wake_atom arrives
+  time_point wakes_at_{};                // when the next wake_atom arrives
+  std::optional<time_point> resumes_at_; // set by `yield`
 };
 
 } // namespace synod

@@ -15,14 +15,14 @@ void replica::on_subscribe(const message<schema::Subscribe>& request) {
 void replica::serve_subscribers() {
   if (is_quarantined())
     subscribers_.clear();
-  if (subscribers_.size() > 0)
+  if (subscribers_.size() > 0 && !execution_->is_in_batch())
     for (auto& [client, reply] : subscribers_.take_replies(notification_source()))
       send(caf::actor_cast<subscriber_actor>(client), reply);
 }
 
 subscribers::source replica::notification_source() const {
   auto& state = execution_->state();
-  return {state.notifications, slot_out(), state.has_reserved_commands(), has_leader(), clock().now()};
+  return {state.notifications, slot_out(), state.has_reserved_commands(), has_leader(), clock().now(), execution_->is_in_batch()};
 }
 
 } // namespace synod

@@ -90,10 +90,11 @@ void replica::on_tick() {
   auto now = clock().now();
   failure_log_.flush(now);
   send_acks(*this, acks_, options_.node);
+  if (!resumes_at_)
+    execution_->begin_turn(); // Light work never needs to yield.
   perform_decided();
   serve_reads();
-  for (auto& query : reads_.holding())
-    serve_held(query);
+  serve_all_held();
   serve_subscribers();
   requests_.send_again(proposes(), next_cids_known(), now);
   if (proposes())

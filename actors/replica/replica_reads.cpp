@@ -96,7 +96,7 @@ void replica::serve_reads() {
         send(to->handle, built);
   };
   ask();
-  while (auto next = reads_.take(slot_out()))
+  for (std::optional<read_rounds::read> next; execution_->can_read() && (next = reads_.take(slot_out()));)
     reads_.holds(next->from) ? hold(std::move(*next)) : answer(std::move(*next));
   ask(); // After a reconfiguration, `take` may have sent queries back for another round.
   for (auto next : {reads_.next_round_time(), reads_.retry_time()})
@@ -112,23 +112,31 @@ void replica::answer(read_rounds::read query) {
   query_sink sink{*this, query};
   query.first = execution_->answer(*query.content, query.first, sink);
   query.first < query.content->getOperations().getCount() ? hold(std::move(query)) : reads_.done(query);
+  if (!execution_->can_read())
+    yield();
 }
 
 void replica::hold(read_rounds::read query) {
-  events_.delayed("Query", "the client must acknowledge earlier replies first",
+  events_.delayed("Query",
+                  execution_->can_read() ? "the client must acknowledge earlier replies first" : "other actors run first",
                   {{"number", query.content->getNumber()}, {"answered", query.first}});
   reads_.hold(std::move(query));
 }
 
 /// Answers a client's held queries while flow control allows.
 void replica::serve_held(const caf::strong_actor_ptr& client) {
-  while (clients_.can_send_query_replies(client, clock().now())) {
+  while (execution_->can_read() && clients_.can_send_query_replies(client, clock().now())) {
     auto next = reads_.take_held(client);
     if (!next)
       return;
     answer(std::move(*next));
   }
   reads_.end_turn(client);
+}
+
+void replica::serve_all_held() {
+  for (auto& client : reads_.holding())
+    serve_held(client);
 }
 
 } // namespace synod

@@ -33,11 +33,14 @@ void replica::on_repeated(const request& request, const caf::strong_actor_ptr& c
 }
 
 /// Returns true if the request was already performed, and then replies with the kept results. Clients repeat requests when they
-/// switch replicas.
+/// switch replicas. During a long batch, the first part of a request may be performed, and is then answered in the same way.
 bool replica::answer_if_performed(const request& request, const caf::strong_actor_ptr& client) {
-  if (!execution_->is_performed(*request))
-    return false;
   auto& sessions = execution_->sessions();
+  auto commands = request->isCommands() ? request->getCommands() : schema::Commands::Reader{};
+  auto session = commands.getSession(), first = commands.getFirstCid();
+  auto is_whole = execution_->is_performed(*request);
+  if (!is_whole && !(execution_->is_in_batch() && sessions.next_cid(session) > first && sessions.keeps_results(session)))
+    return false;
   if (request->isOpen()) {
     auto number = request->getOpen().getNumber();
     send(caf::actor_cast<client_actor>(client), opened_reply(number, *sessions.opened_by(number)));
@@ -45,11 +48,9 @@ bool replica::answer_if_performed(const request& request, const caf::strong_acto
   }
   if (!clients_.can_send_refusals(client)) {
     report_request(event_kind::ignored, request, "it was already performed, and flow control allows no reply to this client");
-    return true;
+    return is_whole;
   }
-  auto commands = request->getCommands();
-  auto session = commands.getSession(), first = commands.getFirstCid();
-  auto count = commands.getOperations().getCount();
+  auto count = is_whole ? commands.getOperations().getCount() : static_cast<unsigned>(sessions.next_cid(session) - first);
   command_sink to{*this, client};
   reply_packer<commands_format> replies{{session, first}, 0, count, to};
   for (unsigned i = 0; i < count; ++i) {
@@ -60,7 +61,7 @@ bool replica::answer_if_performed(const request& request, const caf::strong_acto
       reply.error("ERR the command was performed, its result is no longer kept");
   }
   replies.finish();
-  return true;
+  return is_whole;
 }
 
 /// Redirects a new session to another replica while this one is lagging, because its replies would be late. Returns true if it

@@ -25,14 +25,16 @@ void replica::take_snapshot() {
     return; // The snapshots stay as they are, because the operator may find that this replica was the correct one.
   auto now = clock().now();
   snapshots_.expire_pins(now);
-  if (snapshots_.due(slot_out(), now)) {
+  if (snapshots_.due(slot_out(), now) && !execution_->is_in_batch()) {
     snapshots_.begin(std::make_unique<state_snapshot>(execution_->state(), options_.snapshots.origin,
                                                       std::max<uint64_t>(1, environment_->random())));
     events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested", {{"slot_out", slot_out()}});
   }
   if (snapshots_.exceeds_memory_limit()) {
-    environment_->log().warn("replica: snapshot aborted: the state changes faster than the disk writes; retrying later");
-    snapshots_.give_up(now);
+    environment_->log().warn("replica: snapshot aborted: the state changes faster than the disk writes; retrying with "
+                             "more memory: held_bytes={}",
+                             snapshots_.held_bytes());
+    snapshots_.give_up_for_memory(now);
   }
   if (auto work = snapshots_.next_work())
     submit(std::move(*work), [this](auto& failure) {

@@ -105,6 +105,7 @@ void replica::describe_clients(status_entries& to) const {
 void replica::describe_snapshots(status_entries& to) const {
   to.gauge("durable below", snapshots_.durable_below(), "All lower slots are in two snapshots")
     .counter("snapshots taken", snapshots_.taken(), "Completed snapshots")
+    .counter("snapshots aborted", snapshots_.aborted_for_memory(), "Snapshots that retained too much memory")
     .gauge("snapshot bytes", in_bytes(snapshots_.bytes()), "Size of the snapshots on disk")
     .gauge("snapshot bytes held", in_bytes(snapshots_.held_bytes()), "Memory that the snapshot in progress retains")
     .gauge("max snapshot pause us", snapshots_.max_stall(), "The longest step of a snapshot, during which commands waited")

@@ -50,6 +50,11 @@ public:
   virtual void send(builder<typename Format::schema>& part) = 0;
 };
 
+/// A message that outgrows its first allocation is copied as a whole. The previous message predicts the size of the next one.
+struct recent_replies {
+  size_t mean_bytes = 0;
+};
+
 /// Collects the replies to consecutive operations. Sends a message when it has `max_replies` or has reached `full_bytes`.
 ///
 /// A reply above `reply_limit_bytes` is replaced by `Format::too_large`. If flow control blocks the client, all replies of a
@@ -60,9 +65,10 @@ public:
   static constexpr unsigned max_replies = 1024;
   static constexpr size_t full_bytes = 1u << 20;
 
-  /// Prepares for `count` replies, starting with the operation at index `first` of the request or query.
-  reply_packer(Format format, unsigned first, unsigned count, reply_sink<Format>& sink)
-    : format_{format}, first_{first}, left_{count}, sink_{sink} {}
+  /// Prepares for `count` replies, starting with the operation at index `first` of the request or query. `recent`, if given,
+  /// carries the size of replies from one packer to the next.
+  reply_packer(Format format, unsigned first, unsigned count, reply_sink<Format>& sink, recent_replies* recent = nullptr)
+    : format_{format}, first_{first}, left_{count}, sink_{sink}, recent_{recent} {}
 
   /// Returns whether the next reply starts a new message.
   bool at_boundary() {
@@ -85,6 +91,8 @@ public:
     leave_out_if_too_large();
     check_invariant(bytes() + sizeof(capnp::word) <= message_limit_bytes, "reply", "{} replies take {} bytes", used_, bytes());
     (*built_)->setReplyCount(used_);
+    if (recent_)
+      recent_->mean_bytes = bytes() / used_;
     if (Format::client_too_slow && !sink_.can_send())
       refuse(Format::client_too_slow);
     else
@@ -109,7 +117,9 @@ private:
   }
 
   void init(unsigned count) {
-    built_ = std::make_unique<message_builder>(64 + expected_reply_bytes * count);
+    auto each = recent_ && recent_->mean_bytes > 4 * expected_reply_bytes ? recent_->mean_bytes / 16 * 17 : 0;
+    built_ = std::make_unique<message_builder>(64 + expected_reply_bytes * count
+                                               + std::min({each * count, full_bytes + each, 2 * full_bytes}));
     format_.begin(**built_, first_);
     replies_ = (*built_)->initReplies(count);
   }
@@ -141,6 +151,7 @@ private:
   unsigned first_; // index of the first operation in the current message
   unsigned left_;
   reply_sink<Format>& sink_;
+  recent_replies* recent_;
   std::unique_ptr<message_builder> built_;
   capnp::List<schema::Reply>::Builder replies_;
   unsigned used_ = 0;

@@ -89,6 +89,7 @@ void aligned_arguments::align() {
 void reply::copy(schema::Reply::Reader other) {
   if (!fits(other.totalSize().wordCount * sizeof(capnp::word)))
     return;
+  target_->setShape(other.getShape());
   switch (other.which()) {
     case schema::Reply::NIL:
       return target_->setNil();

@@ -35,11 +35,17 @@ public:
   /// Returns the charged bytes, including those of dropped content.
   size_t taken() const { return taken_; }
   /// Restores an earlier value of `taken()`.
-  void back_to(size_t taken) { taken_ = taken; }
+  void back_to(size_t taken) {
+    taken_ = taken;
+    has_replaced_ = true;
+  }
+  /// Returns whether `back_to` was called. The message may then contain unreachable bytes.
+  bool has_replaced() const { return has_replaced_; }
 
 private:
   size_t limit_;
   size_t taken_ = 0;
+  bool has_replaced_ = false;
 };
 
 /// The maximum size of the reply to a command or transaction. Leaves space for the other fields within the message size limit.
@@ -90,6 +96,11 @@ public:
     if (fits(size * element_bytes))
       elements_ = target_->initArray(static_cast<unsigned>(size));
   }
+  /// States what the array or the bulk string means, so that a gateway can use a more specific type of its protocol.
+  void shape(schema::Reply::Shape meaning) {
+    if (target_)
+      target_->setShape(meaning);
+  }
   reply element(size_t index) { return elements_ ? reply{(*elements_)[static_cast<unsigned>(index)], budget_} : reply{}; }
 
   /// Returns the bytes charged to the shared budget.
@@ -98,6 +109,7 @@ public:
   void replace_by_error(const char* text, size_t taken) {
     if (budget_)
       budget_->back_to(taken);
+    shape(schema::Reply::Shape::PLAIN);
     error(text);
   }
 
@@ -220,6 +232,25 @@ public:
   /// If this throws a `std::exception`, the client gets an error, `what()` is logged, and earlier changes remain. A command must
   /// therefore throw on all replicas or on none. `std::bad_alloc` and `std::system_error` stop the process.
   virtual void apply(arguments command, reply result) = 0;
+
+  /// Called before and after the commands of a transaction. An override can give these commands one common limit. If
+  /// `begin_transaction` returns an error, that is the reply, and none of the commands is performed.
+  virtual std::optional<std::string> begin_transaction(const operation& transaction) {
+    (void) transaction;
+    return std::nullopt;
+  }
+  virtual void end_transaction() {}
+
+  /// Returns the total work of this object's commands and queries. A unit is about a nanosecond. The replica lets other actors
+  /// run after `work_per_turn` units, even within a batch. It also takes snapshots by work, which limits the time of a replay.
+  /// The result need not be equal on all replicas.
+  virtual uint64_t work() const { return 0; }
+  static constexpr uint64_t work_per_turn = 4'000'000;
+
+  /// Takes one step of about a millisecond of postponed work, such as freeing a deleted value. Returns whether more work remains.
+  /// The replica calls this after commands, until it returns false. Steps differ between replicas, so they must not change any
+  /// reply or snapshot.
+  virtual bool background_step() { return false; }
 
   /// Returns whether each argument whose size is a multiple of 8 must also start at such an address, as a Cap'n Proto message
   /// must. The replica copies arguments to achieve that. Return false to save the copies.

@@ -81,6 +81,7 @@ struct run_options {
   uint64_t seed = 1;
   std::optional<unsigned> nodes; ///< number of acceptors; by default 3, 5 or 7
   std::optional<unsigned> clients;
+  bool always_has_data_types = false; ///< otherwise a third of the runs have `data_type_clients`
   fault_set faults = fault_set{}.set();
   bool draws_faults = true; ///< true: a run has about half of `faults`; false: all of them
   /// For tests only: makes `fault::drift` exceed the configured bound. The active leader's lease clock is slower by this factor,
@@ -108,6 +109,7 @@ struct plan {
   /// If set, the state machine has the commands of orders.hpp, and all hosts start with this release.
   std::optional<orders_release> first_release;
   unsigned clients = 0;
+  bool has_data_types = false;
   duration latency{0};
   duration jitter{0};
   uint64_t bytes_per_second = 0; ///< per direction between two nodes; 0: unlimited

@@ -39,8 +39,12 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     ->check(CLI::Range(1, 86400))
     ->capture_default_str();
   if (!options.user_workload)
+    app.add_flag(
+      "--data-types", options.always_has_data_types,
+      "Add clients that use collections, blocking commands and subscriptions to every run (default: to a third of the runs)");
+  if (!options.user_workload)
     app.add_option("--scenario", story_name, "Run this scenario, or 'all', instead of random clients and faults")
-      ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds");
+      ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds", "--data-types");
   app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
   app.add_option("--export", export_file, "Write one run to this HTML file, which shows it step by step in a browser")
     ->excludes("--trace");

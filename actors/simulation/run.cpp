@@ -5,6 +5,7 @@
 #include "synod/actors/simulation/faults/disasters.hpp"
 #include "synod/actors/simulation/faults/nemesis.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/workloads/data_type_clients.hpp"
 #include "synod/actors/simulation/workloads/resp_client.hpp"
 #include "synod/actors/simulation/workloads/session_client.hpp"
 #include "synod/actors/simulation/workloads/steady_client.hpp"
@@ -47,6 +48,11 @@ public:
     }
     steady_ = std::make_unique<steady_client>(context);
     all.push_back(steady_.get());
+    std::erase_if(gateways, [this](auto node) { return hosts[node]->is_idle(); });
+    if (drawn.has_data_types && !gateways.empty()) {
+      data_types_ = std::make_unique<data_type_clients>(context, static_cast<uint32_t>(hosts.size() + all.size()), gateways);
+      all.push_back(data_types_.get());
+    }
     connect(all);
     std::vector<simulated_host*> targets;
     for (auto& host : hosts)
@@ -71,13 +77,20 @@ public:
     }
     net->on_start(static_cast<uint32_t>(hosts.size() + clients_.size()));
     steady_->start();
+    if (data_types_) {
+      net->on_start(static_cast<uint32_t>(hosts.size() + clients_.size() + 1));
+      data_types_->start();
+    }
     run_until(drawn.options.virtual_time, [] { return false; });
     steady_->finish();
+    if (data_types_)
+      data_types_->finish();
     nemesis_->stop();
     for (auto& client : clients_)
       client->finish();
     wait_until_idle("operations are still pending");
     wait_for_operator();
+    check_listeners();
     check_reads_after_restart();
     for (auto& client : clients_)
       client->send_final_operations();
@@ -86,6 +99,8 @@ public:
     check_convergence();
     if (!checks->broken())
       check_histories(histories_, *checks, drawn.options.user_workload, undecided_);
+    if (data_types_)
+      data_types_->check_end();
     nemesis_->shut_down();
     disasters_.restore_all(acknowledged_in(histories_));
     for (auto& client : clients_)
@@ -127,6 +142,15 @@ private:
       if (auto before = std::exchange(performed, slots_performed()); before == performed)
         checks->fail("liveness", fmt::format("synod-ctl has made no progress for {} s after the faults have ended: {}",
                                              liveness_limit.count(), *nemesis_->waiting_command()));
+  }
+
+  void check_listeners() {
+    if (!data_types_)
+      return;
+    data_types_->wake_listeners();
+    if (!run_until(time.now() + liveness_limit, [this] { return data_types_->describe_pending().empty(); }))
+      checks->fail("liveness", data_types_->describe_pending() + " still waits, although its gateway has served a write for it");
+    data_types_->stop();
   }
 
   /// Kills all nodes and restarts a majority. Each restarted replica must answer a read before any client writes, because a write
@@ -267,6 +291,7 @@ private:
   client_histories histories_;
   std::vector<std::unique_ptr<workload_client>> clients_;
   std::unique_ptr<steady_client> steady_;
+  std::unique_ptr<data_type_clients> data_types_;
   std::unique_ptr<nemesis> nemesis_;
   disasters disasters_{*this};
   uint64_t undecided_ = 0;

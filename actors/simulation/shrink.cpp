@@ -46,6 +46,8 @@ std::string command_line(const run_options& options) {
                           options.virtual_time.count());
   if (options.clients)
     text += fmt::format(" --clients={}", *options.clients);
+  if (options.always_has_data_types)
+    text += " --data-types";
   if (options.nodes)
     text += fmt::format(" --nodes={}", *options.nodes);
   return text;

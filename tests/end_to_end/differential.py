@@ -58,6 +58,9 @@ class Peer:
         self.close()
         for each in self.control:
             each("FLUSHALL")
+        deadline = time.monotonic() + PATIENCE
+        while any(self.control[0]("PUBSUB", what) for what in ["CHANNELS", "SHARDCHANNELS", "NUMPAT"]):
+            check(time.monotonic() < deadline, "the subscriptions of closed connections are still counted")
 
     def close(self):
         for sock, _ in self.connections.values():
@@ -115,6 +118,19 @@ TIMES = {b"ttl": 2, b"pttl": 3000, b"expiretime": 2, b"pexpiretime": 3000}  # to
 # Replies that are specific to each server. DBSIZE includes expired keys that are not removed yet.
 SERVER_SPECIFIC = {b"time", b"info", b"randomkey", b"dbsize", b"command", (b"client", b"id"), (b"client", b"list"), (b"client", b"info"),
                  (b"client", b"help"), (b"command", b"count"), (b"command", b"help"), (b"config", b"help")}
+UNORDERED = {b"smembers", b"sinter", b"sunion", b"sdiff", b"spop", b"hkeys", b"hvals"}
+RANDOM = {b"srandmember", b"hrandfield", b"zrandmember"}
+
+
+def without_times(reply):
+    """Removes times and the figures of Redis's radix tree from a reply of XINFO or XPENDING."""
+    kind, items = reply
+    if not isinstance(items, list):
+        return reply
+    if [x[0] for x in items] in ([b"$", b"$", b":", b":"], [b"$", b":", b":"]):  # a pending entry
+        return items[:-2] + items[-1:]
+    hidden = {(b"$", x) for x in [b"idle", b"seen-time", b"radix-tree-keys", b"radix-tree-nodes"]}
+    return kind, [without_times(x) for i, x in enumerate(items) if i == 0 or isinstance(items[i - 1][1], list) or items[i - 1] not in hidden]
 
 
 def same(command, a, b):
@@ -129,12 +145,25 @@ def same(command, a, b):
         return a[1].replace(b"(proto-max-bulk-len)", b"(value-limit)") == b[1]  # Synod's option has a different name.
     if name in TIMES and a[0] == b":":
         return min(a[1], b[1]) > 0 and abs(a[1] - b[1]) <= TIMES[name]
+    if name in RANDOM and a[0] == b"$":
+        return (a[1] is None) == (b[1] is None)
     if (name in SERVER_SPECIFIC and both is None) or name in (b"info",) or both in SERVER_SPECIFIC:
         return True
     if not isinstance(a[1], list) or not isinstance(b[1], list):
         return False
     if name == b"hello" or a[1][:1] == [(b"$", b"server")]:
         return [x for x in a[1] if x[0] != b":"] == [x for x in b[1] if x[0] != b":"]  # Ignore the client id.
+    if name in UNORDERED or (name == b"pubsub" and b"channels" in both[1]):
+        return sorted(a[1]) == sorted(b[1])
+    if name == b"hgetall":
+        return settings(a[1]) == settings(b[1])
+    if name in (b"sscan", b"hscan", b"zscan"):
+        members = {b"sscan": sorted, b"hscan": settings, b"zscan": lambda items: [(x, float(y[1])) for x, y in settings(items)]}[name]
+        return members(a[1][1][1]) == members(b[1][1][1]) or a[1][0] != b[1][0] or any(x.lower() == b"count" for x in command)
+    if name in RANDOM:
+        return [x[0] for x in a[1]] == [x[0] for x in b[1]]
+    if name in (b"xinfo", b"xpending"):
+        return without_times(a) == without_times(b)
     if name == b"keys":
         return sorted(a[1]) == sorted(b[1])
     if name == b"scan":  # Cursors differ, so compare only scans that return all keys at once.
@@ -208,6 +237,10 @@ def run_once(steps, theirs, ours):
             send = ("send", step[1], [[b"PEXPIRE", step[2], b"20"]])
         else:
             send = step
+        if step[0] == "count":  # RESET does not wait until the cluster has counted its change.
+            send, deadline = ("send", *step[1:]), time.monotonic() + 2
+            while not same(step[2][0], theirs.send(*step[1:])[0], ours.send(*step[1:])[0]) and time.monotonic() < deadline:
+                pass
         if send[0] == "send":
             commands, replies = send[2], (theirs.send(*send[1:]), ours.send(*send[1:]))
         else:
@@ -296,7 +329,7 @@ class RedisServer:
     def __enter__(self):
         self.dir = tempfile.mkdtemp(prefix="redis-test-")
         self.port = free_ports(1)[0]
-        self.process = subprocess.Popen(["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--databases", "1",
+        self.process = subprocess.Popen(["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", 
                                          "--dir", self.dir], executable=REDIS_SERVER, stdout=subprocess.DEVNULL)
         deadline = time.monotonic() + PATIENCE
         while True:

@@ -1,6 +1,26 @@
 synod_sources(synod
+  bit_fields.cpp
+  bits.cpp
+  channels.cpp
   config.cpp
+  hashes.cpp
   info.cpp
   keys.cpp
+  lists.cpp
+  parsing.cpp
+  replies.cpp
+  scanning.cpp
+  set_algebra.cpp
+  sets.cpp
+  sorted_set_algebra.cpp
+  sorted_set_ranges.cpp
+  sorted_sets.cpp
+  stream_access.cpp
+  stream_claims.cpp
+  stream_groups.cpp
+  stream_info.cpp
+  stream_reads.cpp
+  streams.cpp
   strings.cpp
+  table.cpp
 )

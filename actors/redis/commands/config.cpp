@@ -1,10 +1,9 @@
 // The settings of CONFIG that are replicated state. A gateway passes CONFIG GET and CONFIG SET on under these names.
-#include "synod/actors/redis/protocol/redis_text.hpp"
-#include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/redis/commands/parsing.hpp"
+#include "synod/actors/redis/commands/replies.hpp"
+#include "synod/actors/redis/commands/table.hpp"
 
 namespace synod::key_value {
-
-using namespace redis;
 
 namespace {
 
@@ -13,43 +12,86 @@ std::optional<int64_t> parse_memory(std::string_view text) {
   constexpr std::pair<std::string_view, int64_t> units[] = {
     {"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1 << 10}, {"m", 1'000'000}, {"mb", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30}};
   auto digits = std::min(text.size(), text.find_first_not_of("0123456789"));
-  auto bytes = parse_integer(text.substr(0, digits));
+  auto bytes = redis::parse_integer(text.substr(0, digits));
   for (auto [unit, factor] : units)
-    if (bytes && equals_ignoring_case(text.substr(digits), unit) && !__builtin_mul_overflow(*bytes, factor, &*bytes))
+    if (bytes && is(text.substr(digits), unit) && !__builtin_mul_overflow(*bytes, factor, &*bytes))
       return bytes;
   return std::nullopt;
 }
 
-/// config|get PATTERN...: replies with the names and values of the matching settings.
-void config_get(const machine& m, arguments args, reply result) {
-  auto bytes_left = setting_pattern_bytes;
-  auto name = matching_setting(args.subspan(1), "maxmemory", bytes_left);
-  if (bytes_left == 0)
-    return result.error(errors::slow_patterns);
-  result.array(name ? 2 : 0);
-  if (!name)
-    return;
-  result.element(0).bulk(*name);
-  result.element(1).bulk(std::to_string(m.bounds().store_bytes));
+size_t memory_in(std::string_view name, std::string_view value) {
+  auto bytes = parse_memory(value);
+  if (!bytes)
+    refuse(errors::invalid_setting(name, "argument must be a memory value"));
+  return static_cast<size_t>(*bytes);
 }
 
-/// config|set NAME VALUE. A limit below the present size is allowed, and deletes nothing.
+/// A limit below the present size is allowed, and deletes nothing.
+void set_max_memory(machine& m, std::string_view name, std::string_view value) {
+  if (memory_in(name, value) == 0)
+    refuse(errors::invalid_setting(
+      name, "0 is refused, because a store without a limit could exhaust the memory of all replicas at once"));
+  m.set_store_limit(memory_in(name, value));
+}
+
+void set_event_filter(machine& m, std::string_view name, std::string_view value) {
+  auto filter = event_filter::parse(value);
+  if (!filter)
+    refuse(errors::invalid_setting(name, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."));
+  m.events().filter = *filter;
+}
+
+void set_feed_limit(machine& m, std::string_view name, std::string_view value) {
+  if (memory_in(name, value) > m.bounds().store_bytes)
+    refuse(errors::invalid_setting(name, "argument must not exceed maxmemory"));
+  m.events().feed.set_limit(memory_in(name, value));
+  m.events().wake(0, change_feed::key, value_type::stream); // Waiting readers may have to get an error.
+}
+
+struct decided_setting {
+  uint16_t since;
+  std::string (*get)(const machine&);
+  void (*set)(machine&, std::string_view name, std::string_view value);
+};
+
+/// In the order of `decided_setting_names`.
+constexpr decided_setting decided_settings[] = {
+  {version_with_config, [](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
+  {version_with_collections, [](const machine& m) { return m.events().filter.text(); }, set_event_filter},
+  {version_with_collections, [](const machine& m) { return std::to_string(m.events().feed.limit_bytes()); }, set_feed_limit},
+};
+static_assert(std::size(decided_settings) == std::size(decided_setting_names));
+
+bool is_in_use(const machine& m, const decided_setting& setting) {
+  return setting.since <= std::max(m.version_in_use(), version_with_config);
+}
+
+/// config|get PATTERN...: replies with the names and values of the matching settings.
+void config_get(const machine& m, arguments args, reply result) {
+  auto bytes_left = redis::setting_pattern_bytes;
+  std::vector<std::string> texts;
+  for (size_t i = 0; i < std::size(decided_settings) && is_in_use(m, decided_settings[i]); ++i)
+    if (auto name = redis::matching_setting(args.subspan(1), decided_setting_names[i], bytes_left))
+      texts.insert(texts.end(), {std::string{*name}, decided_settings[i].get(m)});
+  m.budget().spend(redis::setting_pattern_bytes - bytes_left, cost::pattern_byte);
+  if (bytes_left == 0)
+    return result.error(errors::slow_patterns);
+  write_texts(m, std::vector<std::string_view>{texts.begin(), texts.end()}, result);
+}
+
+/// config|set NAME VALUE
 void config_set(machine& m, arguments args, reply result) {
-  if (!equals_ignoring_case(args[1], "maxmemory"))
-    return result.error(errors::unknown_setting(args[1]));
-  auto bytes = parse_memory(args[2]);
-  if (!bytes)
-    return result.error(errors::invalid_setting("maxmemory", "argument must be a memory value"));
-  if (*bytes == 0)
-    return result.error(errors::invalid_setting("maxmemory", "0 is refused, because a store without a limit could exhaust the "
-                                                             "memory of all replicas at once"));
-  m.set_store_limit(static_cast<size_t>(*bytes));
-  result.status("OK");
+  for (size_t i = 0; i < std::size(decided_settings) && is_in_use(m, decided_settings[i]); ++i)
+    if (is(args[1], decided_setting_names[i])) {
+      decided_settings[i].set(m, decided_setting_names[i], args[2]);
+      return result.status("OK");
+    }
+  result.error(errors::unknown_setting(args[1]));
 }
 
 constexpr command config_table[] = {
-  {{.name = "config|get", .arity = -2, .access = command_spec::read, .since = machine::version_with_config}, nullptr, config_get},
-  {{.name = "config|set", .arity = 3, .access = command_spec::write, .since = machine::version_with_config}, config_set},
+  {{.name = "config|get", .arity = -2, .access = command_spec::read, .since = version_with_config}, nullptr, config_get},
+  {{.name = "config|set", .arity = 3, .access = command_spec::write, .since = version_with_config}, config_set},
 };
 
 } // namespace

@@ -1,10 +1,10 @@
 // Commands that work on keys regardless of their values, such as DEL, EXPIRE and SCAN.
-#include "synod/actors/redis/protocol/redis_text.hpp"
-#include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/redis/commands/keys.hpp"
+
+#include "synod/actors/redis/commands/scanning.hpp"
+#include "synod/actors/redis/commands/table.hpp"
 
 namespace synod::key_value {
-
-using namespace redis;
 
 namespace {
 
@@ -13,7 +13,7 @@ namespace {
 void del(machine& m, arguments args, reply result) {
   int64_t count = 0;
   for (auto key : args.subspan(1))
-    count += m.data().erase(key);
+    count += delete_key(m, key);
   result.integer(count);
 }
 
@@ -25,22 +25,45 @@ void exists(const machine& m, arguments args, reply result) {
 }
 
 void type(const machine& m, arguments args, reply result) {
-  result.status(m.data().find(args[1]) ? "string" : "none");
+  auto* stored = m.data().find(args[1]);
+  result.status(stored ? name_of(stored->type()) : "none");
 }
 
 /// Writes an error and returns true if the store is full and the new name is longer, because that would grow the store.
 bool refuses_longer_name(const machine& m, arguments args, reply result) {
-  auto refuses = args[2].size() > args[1].size() && m.is_full();
+  auto refuses = args[2].size() > args[1].size() && m.refuses_growth();
   if (refuses)
     result.error(errors::out_of_memory);
   return refuses;
 }
 
-void rename_to(machine& m, arguments args, const entry& source) {
-  std::string value{source.value()};
+/// Gives a key of a database the value and the deadline of an entry, and reports the events. An empty `removal_event` keeps that
+/// entry. A collection is not copied, because trees share their nodes.
+void transfer(machine& m, const entry& source, size_t database, std::string_view key, std::string_view removal_event,
+              std::string_view event) {
+  m.budget().spend(2 * source.value().size(), cost::byte);
+  auto copied = source.copy(source.value().size(), false);
   auto expires = source.expires();
-  m.data().erase(args[1]);
-  m.data().put(args[2], value, expires);
+  if (!removal_event.empty()) {
+    m.data().erase(copied->key());
+    m.notify(event_class::generic, removal_event, copied->key());
+  }
+  m.select(database);
+  if (copied->is_string())
+    m.data().put(key, copied->value(), expires);
+  else
+    m.data().put(key, copied->type(), std::move(copied->items()), expires);
+  m.notify(event_class::generic, event, key);
+}
+
+void rename_to(machine& m, arguments args, const entry& source) {
+  transfer(m, source, m.selected(), args[2], "rename_from", "rename_to");
+}
+
+size_t database_in(const machine& m, std::string_view argument) {
+  if (auto problem = redis::check_database_index(argument, m.has_collections() ? database_count : 1))
+    refuse(*problem);
+  return count_in(argument);
 }
 
 void rename(machine& m, arguments args, reply result) {
@@ -66,139 +89,107 @@ void renamenx(machine& m, arguments args, reply result) {
   result.integer(1);
 }
 
+constexpr const char* same_objects = "ERR source and destination objects are the same";
+
 void copy(machine& m, arguments args, reply result) {
   bool replace = false;
+  auto database = m.selected();
   for (size_t i = 3; i < args.size(); ++i) {
-    if (equals_ignoring_case(args[i], "replace")) {
+    if (is(args[i], "replace"))
       replace = true;
-    } else if (equals_ignoring_case(args[i], "db") && i + 1 < args.size()) {
-      if (auto problem = check_database_index(args[++i]))
-        return result.error(*problem);
-    } else {
+    else if (is(args[i], "db") && i + 1 < args.size())
+      database = database_in(m, args[++i]);
+    else
       return result.error(errors::syntax);
-    }
   }
-  if (args[1] == args[2])
-    return result.error("ERR source and destination objects are the same");
+  if (args[1] == args[2] && database == m.selected())
+    return result.error(same_objects);
   auto* stored = m.data().find(args[1]);
-  if (!stored || (!replace && m.data().find(args[2])))
+  if (!stored || (!replace && m.database(database).find(args[2])))
     return result.integer(0);
-  std::string value{stored->value()};
-  m.data().put(args[2], value, stored->expires());
+  transfer(m, *stored, database, args[2], "", "copy_to");
+  result.integer(1);
+}
+
+void move_key(machine& m, arguments args, reply result) {
+  auto database = database_in(m, args[2]);
+  if (database == m.selected())
+    return result.error(same_objects);
+  auto* stored = m.data().find(args[1]);
+  if (!stored || m.database(database).find(args[1]))
+    return result.integer(0);
+  transfer(m, *stored, database, args[1], "move_from", "move_to");
   result.integer(1);
 }
 
 // -- all keys -----------------------------------------------------------------
 
 void dbsize(const machine& m, arguments, reply result) {
-  result.integer(static_cast<int64_t>(m.data().size()));
+  write_count(m.data().size(), result);
 }
 
-template <class Use>
-void each_key(const store& data, Use use) {
-  for (size_t i = 0; i < store::shard_count; ++i)
-    for (auto* stored : store::sorted(data.at(i)))
-      if (!data.expired(*stored))
-        use(stored->key());
+/// Returns the live entries of a shard, in the order of their keys.
+std::vector<const entry*> live_entries(const machine& m, const shard& all) {
+  m.budget().spend(cost::empty_shard + all.size() * cost::argument, 1);
+  if (all.empty())
+    return {};
+  auto live = store::sorted(all);
+  std::erase_if(live, [&](auto* stored) { return m.data().expired(*stored); });
+  return live;
 }
 
-/// Matches keys against a pattern with a work budget, so that an expensive pattern cannot block the replica. The budget is some
-/// tens of milliseconds, plus an amount proportional to the size of the keys.
-class search {
-public:
-  explicit search(std::string_view pattern) : pattern_{pattern} {}
-
-  bool finds(std::string_view key) {
-    bytes_left_ += 64 + 4 * key.size();
-    return matches(pattern_, key, bytes_left_);
-  }
-  bool given_up() const { return bytes_left_ == 0; }
-
-  static constexpr const char* takes_too_long = "ERR the pattern takes too long to match";
-
-private:
-  std::string_view pattern_;
-  uint64_t bytes_left_ = 1u << 24;
-};
-
-void write_keys(const std::vector<std::string_view>& found, reply result) {
-  result.array(found.size());
-  for (size_t i = 0; i < found.size(); ++i)
-    result.element(i).bulk(found[i]);
+/// Collects the matching keys of whole shards from `cursor` on. Returns the index of the next shard.
+size_t find_keys(const machine& m, size_t cursor, const scan_options& options, std::vector<std::string_view>& found) {
+  pattern_search search{m, options.pattern};
+  auto& data = m.data();
+  for (size_t visited = 0; cursor < shard_count && visited < options.count; visited += data.at(cursor++).size())
+    for (auto* stored : live_entries(m, data.at(cursor)))
+      if ((!options.type || is(*options.type, name_of(stored->type()))) && search.finds(stored->key()))
+        found.push_back(stored->key());
+  return cursor;
 }
 
 void keys(const machine& m, arguments args, reply result) {
+  if (m.data().size() > m.budget().left() / cost::argument)
+    refuse("ERR the database has too many keys for KEYS (work limit); use SCAN");
+  scan_options all{{}, false};
+  all.pattern = args[1];
+  all.count = SIZE_MAX;
   std::vector<std::string_view> found;
-  search matcher{args[1]};
-  each_key(m.data(), [&](std::string_view key) {
-    if (!matcher.given_up() && matcher.finds(key))
-      found.push_back(key);
-  });
-  matcher.given_up() ? result.error(search::takes_too_long) : write_keys(found, result);
+  find_keys(m, 0, all, found);
+  write_texts(m, found, result);
 }
 
 /// The cursor is the index of the next shard, so it is valid on every replica. A reply always covers whole shards.
 void scan(const machine& m, arguments args, reply result) {
-  auto begin = parse_cursor(args[1]);
-  if (!begin)
-    return result.error("ERR invalid cursor");
-  std::string_view pattern = "*";
-  int64_t count = 10;
-  bool strings = true;
-  for (size_t i = 2; i < args.size(); i += 2) {
-    if (i + 1 == args.size())
-      return result.error(errors::syntax);
-    if (equals_ignoring_case(args[i], "match")) {
-      pattern = args[i + 1];
-    } else if (equals_ignoring_case(args[i], "count")) {
-      auto number = parse_integer(args[i + 1]);
-      if (!number)
-        return result.error(errors::not_an_integer);
-      if (*number < 1)
-        return result.error(errors::syntax);
-      count = *number;
-    } else if (equals_ignoring_case(args[i], "type")) {
-      strings = equals_ignoring_case(args[i + 1], "string");
-    } else {
-      return result.error(errors::syntax);
-    }
-  }
+  auto cursor = scan_cursor_in(args[1]);
   std::vector<std::string_view> found;
-  int64_t visited = 0;
-  search matcher{pattern};
-  auto cursor = *begin;
-  for (; cursor < store::shard_count && visited < count; ++cursor)
-    for (auto* stored : store::sorted(m.data().at(cursor))) {
-      ++visited;
-      if (strings && !m.data().expired(*stored) && !matcher.given_up() && matcher.finds(stored->key()))
-        found.push_back(stored->key());
-    }
-  if (matcher.given_up())
-    return result.error(search::takes_too_long);
-  result.array(2);
-  result.element(0).bulk(cursor >= store::shard_count ? "0" : std::to_string(cursor));
-  write_keys(found, result.element(1));
+  cursor = find_keys(m, cursor, {args.subspan(2), true}, found);
+  write_texts(m, found, array_writer{result, 2}.field(cursor >= shard_count ? "0" : std::to_string(cursor)));
 }
 
 /// Picks a key from the first non-empty shard after a random position. The choice is only roughly uniform.
 void randomkey(const machine& m, arguments, reply result) {
-  auto begin = m.random() % store::shard_count;
-  for (size_t i = 0; i < store::shard_count; ++i) {
-    auto& shard = m.data().at((begin + i) % store::shard_count);
-    std::vector<std::string_view> live;
-    for (auto* stored : store::sorted(shard))
-      if (!m.data().expired(*stored))
-        live.push_back(stored->key());
-    if (!live.empty())
-      return result.bulk(live[m.random() % live.size()]);
-  }
+  auto& data = m.data();
+  auto begin = m.random() % shard_count;
+  for (size_t i = 0; i < shard_count; ++i)
+    if (auto live = live_entries(m, data.at((begin + i) % shard_count)); !live.empty())
+      return result.bulk(live[m.random() % live.size()]->key());
   result.nil();
 }
 
+/// The keys are freed later, in steps.
+template <bool IsForAll>
 void flush(machine& m, arguments args, reply result) {
-  if (args.size() > 2 || (args.size() == 2 && !equals_ignoring_case(args[1], "async") && !equals_ignoring_case(args[1], "sync")))
+  if (args.size() > 2 || (args.size() == 2 && !is(args[1], "async") && !is(args[1], "sync")))
     return result.error(errors::syntax);
-  m.data().clear();
+  auto indexes = IsForAll && m.has_collections() ? m.used_databases() : std::vector{m.selected()};
+  for (auto index : indexes)
+    m.budget().spend(m.database(index).size() > 0 ? shard_count : 0, cost::step);
+  for (auto index : indexes)
+    m.database(index).clear(!m.has_collections());
+  if (m.has_collections())
+    m.events().flushed(IsForAll ? std::nullopt : std::optional{m.selected()});
   result.status("OK");
 }
 
@@ -211,13 +202,13 @@ struct expire_conditions {
 std::optional<expire_conditions> parse_conditions(arguments args, reply result) {
   expire_conditions found;
   for (auto word : args.subspan(3)) {
-    if (equals_ignoring_case(word, "nx"))
+    if (is(word, "nx"))
       found.nx = true;
-    else if (equals_ignoring_case(word, "xx"))
+    else if (is(word, "xx"))
       found.xx = true;
-    else if (equals_ignoring_case(word, "gt"))
+    else if (is(word, "gt"))
       found.gt = true;
-    else if (equals_ignoring_case(word, "lt"))
+    else if (is(word, "lt"))
       found.lt = true;
     else {
       result.error("ERR Unsupported option " + std::string{word});
@@ -239,12 +230,12 @@ void expire_at(machine& m, arguments args, bool seconds, bool absolute, reply re
   auto conditions = parse_conditions(args, result);
   if (!conditions)
     return;
-  auto number = parse_integer(args[2]);
+  auto number = redis::parse_integer(args[2]);
   if (!number)
     return result.error(errors::not_an_integer);
   auto expires = *number;
   if ((seconds && __builtin_mul_overflow(expires, int64_t{1000}, &expires))
-      || (!absolute && __builtin_add_overflow(expires, m.data().now(), &expires)))
+      || (!absolute && __builtin_add_overflow(expires, m.now(), &expires)))
     return result.error(errors::invalid_expire(args[0]));
   auto* stored = m.data().find(args[1]);
   if (!stored)
@@ -254,10 +245,10 @@ void expire_at(machine& m, arguments args, bool seconds, bool absolute, reply re
       || (conditions->gt && (!has_expiry || expires <= stored->expires()))
       || (conditions->lt && has_expiry && expires >= stored->expires()))
     return result.integer(0);
-  if (expires <= m.data().now())
-    m.data().erase(args[1]);
+  if (expires <= m.now())
+    delete_key(m, args[1]);
   else
-    m.data().set_expiry(args[1], expires);
+    change_expiry(m, *stored, expires);
   result.integer(1);
 }
 
@@ -281,7 +272,7 @@ void persist(machine& m, arguments args, reply result) {
   auto* stored = m.data().find(args[1]);
   auto had_expiry = stored && stored->expires() != 0;
   if (had_expiry)
-    m.data().set_expiry(args[1], 0);
+    change_expiry(m, *stored, 0);
   result.integer(had_expiry);
 }
 
@@ -295,11 +286,11 @@ void write_deadline(const machine& m, arguments args, reply result, Convert conv
 }
 
 void ttl(const machine& m, arguments args, reply result) {
-  write_deadline(m, args, result, [&](int64_t expires) { return (expires - m.data().now() + 500) / 1000; });
+  write_deadline(m, args, result, [&](int64_t expires) { return (expires - m.now() + 500) / 1000; });
 }
 
 void pttl(const machine& m, arguments args, reply result) {
-  write_deadline(m, args, result, [&](int64_t expires) { return expires - m.data().now(); });
+  write_deadline(m, args, result, [&](int64_t expires) { return expires - m.now(); });
 }
 
 void expiretime(const machine& m, arguments args, reply result) {
@@ -311,6 +302,21 @@ void pexpiretime(const machine& m, arguments args, reply result) {
 }
 
 } // namespace
+
+bool delete_key(machine& m, std::string_view key) {
+  auto existed = m.data().erase(key);
+  if (existed)
+    m.notify(event_class::generic, "del", key);
+  return existed;
+}
+
+void change_expiry(machine& m, const entry& stored, int64_t expires) {
+  if (stored.may_expire() != (expires != 0)) // The entry changes its layout.
+    m.budget().spend(stored.value().size(), cost::byte);
+  std::string key{stored.key()};
+  m.data().set_expiry(key, expires);
+  m.notify(event_class::generic, expires != 0 ? "expire" : "persist", key);
+}
 
 std::span<const command> key_commands() {
   constexpr auto r = command_spec::read;
@@ -326,12 +332,13 @@ std::span<const command> key_commands() {
     {{"rename", 3, w, 1, 2, 1}, rename},
     {{"renamenx", 3, w, 1, 2, 1}, renamenx},
     {{"copy", -3, w, 1, 2, 1}, copy, nullptr, true},
+    row::writes("move", 3, move_key),
     {{"keys", 2, r}, nullptr, keys},
     {{"scan", -2, r}, nullptr, scan},
     {{"randomkey", 1, r}, nullptr, randomkey},
     {{"dbsize", 1, r}, nullptr, dbsize},
-    {{"flushdb", -1, w}, flush},
-    {{"flushall", -1, w}, flush},
+    {{"flushdb", -1, w}, flush<false>},
+    {{"flushall", -1, w}, flush<true>},
     {{"expire", -3, w, 1, 1, 1}, expire},
     {{"pexpire", -3, w, 1, 1, 1}, pexpire},
     {{"expireat", -3, w, 1, 1, 1}, expireat},

@@ -1,31 +1,54 @@
 // Commands on string values, such as GET, SET and INCR.
-#include "synod/actors/redis/protocol/redis_text.hpp"
-#include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/redis/commands/strings.hpp"
+
+#include "synod/actors/redis/commands/keys.hpp"
+#include "synod/actors/redis/commands/table.hpp"
+#include "synod/actors/redis/store/extended_float.hpp"
 
 #include <algorithm>
 #include <cmath>
 
 namespace synod::key_value {
 
-using namespace redis;
-
 namespace {
 
-void write_value(const entry* stored, reply result) {
-  stored ? result.bulk(stored->value()) : result.nil();
+const entry* find_string(const machine& m, std::string_view key) {
+  return m.find(key, value_type::string);
 }
 
-bool too_long(const machine& m, size_t size, reply result) {
-  if (size <= m.bounds().value_bytes)
-    return false;
-  result.error(errors::too_long);
-  return true;
+void write_value(const entry* stored, reply result) {
+  stored && stored->is_string() ? result.bulk(stored->value()) : result.nil();
+}
+
+void put_string(machine& m, std::string_view key, std::string_view value, int64_t expires, std::string_view event = "set") {
+  m.data().put(key, value, expires);
+  m.notify(event_class::string, event, key);
+}
+
+/// Returns whether `word` is EX, PX, EXAT or PXAT.
+bool is_expiry(std::string_view word) {
+  return is(word, "ex") || is(word, "px") || is(word, "exat") || is(word, "pxat");
+}
+
+/// Returns the deadline in log time for an option such as `EX 10`.
+int64_t parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command) {
+  auto is_in_seconds = is(word, "ex") || is(word, "exat"), is_absolute = is(word, "exat") || is(word, "pxat");
+  auto expires = integer_in(number);
+  if (expires <= 0 || (is_in_seconds && __builtin_mul_overflow(expires, int64_t{1000}, &expires))
+      || (!is_absolute && __builtin_add_overflow(expires, now, &expires)))
+    refuse(errors::invalid_expire(command));
+  return expires;
+}
+
+void check_size(const machine& m, size_t size) {
+  if (size > m.bounds().value_bytes)
+    refuse(errors::too_long);
 }
 
 // -- reading ------------------------------------------------------------------
 
 void get(const machine& m, arguments args, reply result) {
-  write_value(m.data().find(args[1]), result);
+  write_value(find_string(m, args[1]), result);
 }
 
 void mget(const machine& m, arguments args, reply result) {
@@ -35,15 +58,14 @@ void mget(const machine& m, arguments args, reply result) {
 }
 
 void strlen(const machine& m, arguments args, reply result) {
-  auto* stored = m.data().find(args[1]);
-  result.integer(stored ? static_cast<int64_t>(stored->value().size()) : 0);
+  result.integer(static_cast<int64_t>(string_at(m, args[1]).size()));
 }
 
 void getrange(const machine& m, arguments args, reply result) {
-  auto from = parse_integer(args[2]), to = parse_integer(args[3]);
+  auto from = redis::parse_integer(args[2]), to = redis::parse_integer(args[3]);
   if (!from || !to)
     return result.error(errors::not_an_integer);
-  auto* stored = m.data().find(args[1]);
+  auto* stored = find_string(m, args[1]);
   auto size = stored ? static_cast<int64_t>(stored->value().size()) : 0;
   if (*from < 0 && *to < 0 && *from > *to)
     return result.bulk("");
@@ -78,19 +100,19 @@ struct value_options {
 };
 
 bool take_set_option(value_options& options, std::string_view word) {
-  if (equals_ignoring_case(word, "nx") && !options.only_if_present)
+  if (is(word, "nx") && !options.only_if_present)
     return options.only_if_absent = true;
-  if (equals_ignoring_case(word, "xx") && !options.only_if_absent)
+  if (is(word, "xx") && !options.only_if_absent)
     return options.only_if_present = true;
-  if (equals_ignoring_case(word, "get"))
+  if (is(word, "get"))
     return options.get = true;
-  if (equals_ignoring_case(word, "keepttl") && options.expiry_word.empty())
+  if (is(word, "keepttl") && options.expiry_word.empty())
     return options.keep_expiry = true;
   return false;
 }
 
 bool take_getex_option(value_options& options, std::string_view word) {
-  if (equals_ignoring_case(word, "persist") && options.expiry_word.empty())
+  if (is(word, "persist") && options.expiry_word.empty())
     return options.persist = true;
   return false;
 }
@@ -106,21 +128,19 @@ std::optional<value_options> parse_options(arguments words, bool (*take)(value_o
   return options;
 }
 
-/// Returns the deadline in log time, or 0 if the options have none. Returns `nullopt` after writing an error.
-std::optional<int64_t> deadline(const machine& m, const value_options& options, std::string_view command, reply result) {
-  if (options.expiry_word.empty())
-    return 0;
-  return parse_expiry(options.expiry_word, options.expiry_number, m.data().now(), command, result);
+/// Returns the deadline in log time, or 0 if the options have none.
+int64_t deadline(const machine& m, const value_options& options, std::string_view command) {
+  return options.expiry_word.empty() ? 0 : parse_expiry(options.expiry_word, options.expiry_number, m.now(), command);
 }
 
 void set(machine& m, arguments args, reply result) {
   auto options = parse_options(args.subspan(3), take_set_option);
   if (!options)
     return result.error(errors::syntax);
-  auto expires = deadline(m, *options, args[0], result);
-  if (!expires || too_long(m, args[2].size(), result))
-    return;
-  auto* old = m.data().find(args[1]);
+  auto expires = deadline(m, *options, args[0]);
+  check_size(m, args[2].size());
+  auto needs_old = options->only_if_absent || options->only_if_present || options->keep_expiry;
+  auto* old = options->get ? find_string(m, args[1]) : needs_old ? m.data().find(args[1]) : nullptr;
   if (options->get)
     write_value(old, result);
   if ((options->only_if_absent && old) || (options->only_if_present && !old)) {
@@ -128,25 +148,26 @@ void set(machine& m, arguments args, reply result) {
       result.nil();
     return;
   }
-  m.data().put(args[1], args[2], options->keep_expiry && old ? old->expires() : *expires);
+  put_string(m, args[1], args[2], options->keep_expiry && old ? old->expires() : expires);
+  if (expires != 0)
+    m.notify(event_class::generic, "expire", args[1]);
   if (!options->get)
     result.status("OK");
 }
 
 void setnx(machine& m, arguments args, reply result) {
-  if (too_long(m, args[2].size(), result))
-    return;
+  check_size(m, args[2].size());
   auto absent = m.data().find(args[1]) == nullptr;
   if (absent)
-    m.data().put(args[1], args[2], 0);
+    put_string(m, args[1], args[2], 0);
   result.integer(absent);
 }
 
 void set_with_expiry(machine& m, arguments args, std::string_view unit, reply result) {
-  auto expires = parse_expiry(unit, args[2], m.data().now(), args[0], result);
-  if (!expires || too_long(m, args[3].size(), result))
-    return;
-  m.data().put(args[1], args[3], *expires);
+  auto expires = parse_expiry(unit, args[2], m.now(), args[0]);
+  check_size(m, args[3].size());
+  put_string(m, args[1], args[3], expires);
+  m.notify(event_class::generic, "expire", args[1]);
   result.status("OK");
 }
 
@@ -159,113 +180,91 @@ void psetex(machine& m, arguments args, reply result) {
 }
 
 void getset(machine& m, arguments args, reply result) {
-  if (too_long(m, args[2].size(), result))
-    return;
-  write_value(m.data().find(args[1]), result);
-  m.data().put(args[1], args[2], 0);
+  check_size(m, args[2].size());
+  write_value(find_string(m, args[1]), result);
+  put_string(m, args[1], args[2], 0);
 }
 
 void getdel(machine& m, arguments args, reply result) {
-  auto* stored = m.data().find(args[1]);
+  auto* stored = find_string(m, args[1]);
   write_value(stored, result);
   if (stored)
-    m.data().erase(args[1]);
+    delete_key(m, args[1]);
 }
 
 void getex(machine& m, arguments args, reply result) {
   auto options = parse_options(args.subspan(2), take_getex_option);
   if (!options)
     return result.error(errors::syntax);
-  auto* stored = m.data().find(args[1]);
+  auto* stored = find_string(m, args[1]);
   if (!stored)
     return result.nil();
-  auto expires = deadline(m, *options, args[0], result);
-  if (!expires)
-    return;
+  auto expires = deadline(m, *options, args[0]);
   result.bulk(stored->value());
-  if (*expires != 0 && *expires <= m.data().now())
-    m.data().erase(args[1]);
-  else if (*expires != 0 || (options->persist && stored->expires() != 0)) // A no-op must keep the version, for WATCH.
-    m.data().set_expiry(args[1], *expires);
+  if (expires != 0 && expires <= m.now())
+    delete_key(m, args[1]);
+  else if (expires != 0 || (options->persist && stored->expires() != 0)) // A no-op must keep the version, for WATCH.
+    change_expiry(m, *stored, expires);
 }
 
 // -- several keys -------------------------------------------------------------
 
-bool check_pairs(machine& m, arguments args, reply result) {
-  if (args.size() % 2 == 0) {
-    result.error(wrong_arity_error(args[0]));
-    return false;
-  }
+void check_pairs(machine& m, arguments args) {
+  if (args.size() % 2 == 0)
+    refuse(wrong_arity_error(args[0]));
   for (size_t i = 2; i < args.size(); i += 2)
-    if (too_long(m, args[i].size(), result))
-      return false;
-  return true;
+    check_size(m, args[i].size());
 }
 
 void mset(machine& m, arguments args, reply result) {
-  if (!check_pairs(m, args, result))
-    return;
+  check_pairs(m, args);
   for (size_t i = 1; i < args.size(); i += 2)
-    m.data().put(args[i], args[i + 1], 0);
+    put_string(m, args[i], args[i + 1], 0);
   result.status("OK");
 }
 
 void msetnx(machine& m, arguments args, reply result) {
-  if (!check_pairs(m, args, result))
-    return;
+  check_pairs(m, args);
   for (size_t i = 1; i < args.size(); i += 2)
     if (m.data().find(args[i]))
       return result.integer(0);
   for (size_t i = 1; i < args.size(); i += 2)
-    m.data().put(args[i], args[i + 1], 0);
+    put_string(m, args[i], args[i + 1], 0);
   result.integer(1);
 }
 
 // -- changing in place --------------------------------------------------------
 
 void append(machine& m, arguments args, reply result) {
-  auto* stored = m.data().find(args[1]);
+  auto* stored = find_string(m, args[1]);
   auto before = stored ? stored->value().size() : 0;
-  if (too_long(m, before + args[2].size(), result))
-    return;
-  if (stored) {
+  check_size(m, before + args[2].size());
+  if (stored)
     std::copy(args[2].begin(), args[2].end(), m.data().grow(args[1], before + args[2].size()) + before);
-  } else {
+  else
     m.data().put(args[1], args[2], 0);
-  }
+  m.notify(event_class::string, "append", args[1]);
   result.integer(static_cast<int64_t>(before + args[2].size()));
 }
 
 void setrange(machine& m, arguments args, reply result) {
-  auto offset = parse_integer(args[2]);
-  if (!offset)
-    return result.error(errors::not_an_integer);
-  if (*offset < 0)
+  auto offset = integer_in(args[2]);
+  if (offset < 0)
     return result.error("ERR offset is out of range");
-  auto* stored = m.data().find(args[1]);
   if (args[3].empty())
-    return result.integer(stored ? static_cast<int64_t>(stored->value().size()) : 0);
-  if (static_cast<uint64_t>(*offset) > m.bounds().value_bytes)
-    return result.error(errors::too_long);
-  if (too_long(m, static_cast<size_t>(*offset) + args[3].size(), result))
-    return;
-  if (!stored)
-    m.data().put(args[1], "", 0);
-  auto begin = static_cast<size_t>(*offset);
-  auto size = std::max(stored ? stored->value().size() : 0, begin + args[3].size());
-  std::copy(args[3].begin(), args[3].end(), m.data().grow(args[1], size) + begin);
-  result.integer(static_cast<int64_t>(size));
+    return result.integer(static_cast<int64_t>(string_at(m, args[1]).size()));
+  auto value = grow_string(m, args[1], static_cast<size_t>(offset) + args[3].size());
+  std::copy(args[3].begin(), args[3].end(), value.begin() + offset);
+  m.notify(event_class::string, "setrange", args[1]);
+  result.integer(static_cast<int64_t>(value.size()));
 }
 
 void add(machine& m, std::string_view key, int64_t difference, reply result) {
-  auto* stored = m.data().find(key);
-  auto number = stored ? parse_integer(stored->value()) : 0;
-  if (!number)
-    return result.error(errors::not_an_integer);
+  auto* stored = find_string(m, key);
   int64_t sum = 0;
-  if (__builtin_add_overflow(*number, difference, &sum))
+  if (__builtin_add_overflow(stored ? integer_in(stored->value()) : 0, difference, &sum))
     return result.error("ERR increment or decrement would overflow");
-  m.data().put(key, std::to_string(sum), stored ? stored->expires() : 0);
+  put_string(m, key, std::to_string(sum), stored ? stored->expires() : 0, "incrby");
   result.integer(sum);
 }
 
@@ -278,36 +277,56 @@ void decr(machine& m, arguments args, reply result) {
 }
 
 void incrby(machine& m, arguments args, reply result) {
-  auto number = parse_integer(args[2]);
-  number ? add(m, args[1], *number, result) : result.error(errors::not_an_integer);
+  add(m, args[1], integer_in(args[2]), result);
 }
 
 void decrby(machine& m, arguments args, reply result) {
-  auto number = parse_integer(args[2]);
-  if (!number)
-    return result.error(errors::not_an_integer);
-  if (*number == INT64_MIN)
+  auto number = integer_in(args[2]);
+  if (number == INT64_MIN)
     return result.error("ERR decrement would overflow");
-  add(m, args[1], -*number, result);
+  add(m, args[1], -number, result);
+}
+
+/// The arithmetic before `version_with_collections`, which a replay of older batches needs.
+float_sum add_long_doubles(std::string_view value, std::string_view increment) {
+  using outcome = float_sum::outcome;
+  auto first = redis::parse_float(value), second = redis::parse_float(increment);
+  if (!first || !second)
+    return {outcome::bad_value};
+  return std::isfinite(*first + *second) ? float_sum{outcome::valid, redis::format_float(*first + *second)}
+                                         : float_sum{outcome::not_finite};
 }
 
 void incrbyfloat(machine& m, arguments args, reply result) {
-  auto* stored = m.data().find(args[1]);
-  auto number = stored ? parse_float(stored->value()) : 0.0L;
-  auto difference = parse_float(args[2]);
-  if (!number || !difference)
-    return result.error("ERR value is not a valid float");
-  auto sum = *number + *difference;
-  if (!std::isfinite(sum))
-    return result.error("ERR increment would produce NaN or Infinity");
-  auto text = format_float(sum);
-  if (too_long(m, text.size(), result))
-    return;
-  m.data().put(args[1], text, stored ? stored->expires() : 0);
-  result.bulk(text);
+  using outcome = float_sum::outcome;
+  auto* stored = find_string(m, args[1]);
+  auto before = stored ? stored->value() : "0";
+  m.budget().spend(1, float_cost(before) + float_cost(args[2]));
+  auto sum = m.has_collections() ? add_floats(before, args[2]) : add_long_doubles(before, args[2]);
+  if (sum.what != outcome::valid)
+    return result.error(sum.what == outcome::not_finite ? "ERR increment would produce NaN or Infinity" : errors::not_a_float);
+  check_size(m, sum.text.size());
+  put_string(m, args[1], sum.text, stored ? stored->expires() : 0, "incrbyfloat");
+  result.bulk(sum.text);
 }
 
 } // namespace
+
+std::string_view string_at(const machine& m, std::string_view key) {
+  auto* stored = find_string(m, key);
+  return stored ? stored->value() : "";
+}
+
+std::span<char> grow_string(machine& m, std::string_view key, size_t size) {
+  auto* stored = find_string(m, key);
+  auto before = stored ? stored->value().size() : 0;
+  check_size(m, size);
+  size = std::max(size, before);
+  m.budget().spend(size - before, cost::byte);
+  if (!stored)
+    m.data().put(key, "", 0);
+  return {m.data().grow(key, size), size};
+}
 
 std::span<const command> string_commands() {
   constexpr auto r = command_spec::read;

@@ -2,9 +2,12 @@ synod_sources(synod
   client_commands.cpp
   command_statistics.cpp
   connection.cpp
+  connection_blocking.cpp
   connection_replies.cpp
+  connection_subscriptions.cpp
   gateway.cpp
   gateway_commands.cpp
+  gateway_notifications.cpp
   gateway_replica.cpp
   gateway_role.cpp
   gateway_shutdown.cpp

@@ -41,6 +41,15 @@ void client_setinfo(local_context& caller, arguments args, resp::writer out) {
   out.status("OK");
 }
 
+void client_reply(local_context& caller, arguments args, resp::writer out) {
+  auto is_off = equals_ignoring_case(args[2], "off"), skips = equals_ignoring_case(args[2], "skip");
+  if (!is_off && !skips && !equals_ignoring_case(args[2], "on"))
+    return out.error(errors::syntax);
+  caller.client.replies_are_off = is_off || (skips && caller.client.replies_are_off);
+  caller.client.muted_commands = !skips ? 0 : caller.queue.waits() ? 1 : 2; // In a transaction, this command has ended already.
+  out.status("OK");
+}
+
 // -- all clients of this node -------------------------------------------------------
 
 /// A client's line in CLIENT LIST, with all fields of Redis 7. Fields that mean nothing for Synod are constant.
@@ -48,15 +57,20 @@ std::string description(const client_view& client_info, client_state::time_point
   using std::chrono::duration_cast, std::chrono::seconds;
   auto& client = client_info.state;
   auto& queue = client_info.queue;
-  return fmt::format("id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db=0 sub=0 psub=0 ssub=0 multi={} watch={} "
-                     "qbuf={} qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r cmd={} "
-                     "user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
-                     client.id, client.remote_address, client.local_address, client.name,
-                     duration_cast<seconds>(now - client.created).count(), duration_cast<seconds>(now - client.used).count(),
-                     queue.open() ? "x" : "N", queue.open() ? static_cast<int64_t>(queue.commands().size()) : -1,
-                     queue.watched().size(), client_info.unparsed_bytes, queue.queued_bytes(), client_info.unsent_bytes,
-                     client_info.unparsed_bytes + client_info.unsent_bytes + queue.queued_bytes(), client.last_command,
-                     client.user(), client.version, client.library_name, client.library_version);
+  return fmt::format(
+    "id={} addr={} laddr={} fd=-1 name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} multi={} watch={} "
+    "qbuf={} qbuf-free=0 argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r cmd={} "
+    "user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
+    client.id, client.remote_address, client.local_address, client.name, duration_cast<seconds>(now - client.created).count(),
+    duration_cast<seconds>(now - client.used).count(),
+    queue.open()             ? "x"
+    : client.is_blocked      ? "b"
+    : client.is_subscribed() ? "P"
+                             : "N",
+    client.database, client.channels, client.patterns, client.shard_channels,
+    queue.open() ? static_cast<int64_t>(queue.commands().size()) : -1, queue.watched().size(), client_info.unparsed_bytes,
+    queue.queued_bytes(), client_info.unsent_bytes, client_info.unparsed_bytes + client_info.unsent_bytes + queue.queued_bytes(),
+    client.last_command, client.user(), client.version, client.library_name, client.library_version);
 }
 
 void client_info(local_context& caller, arguments, resp::writer out) {
@@ -86,6 +100,7 @@ struct kill_filter {
   std::optional<int64_t> id{};
   std::optional<std::string_view> address{};
   bool skips_caller = true;
+  std::optional<bool> is_subscribed{};
 };
 
 /// Adds an option to `filter`. Returns the error for an unsupported or invalid option, or `nullopt`.
@@ -101,7 +116,10 @@ std::optional<std::string> read_option(kill_filter& filter, std::string_view opt
     filter.address = value;
   else if (equals_ignoring_case(option, "skipme") && (yes || equals_ignoring_case(value, "no")))
     filter.skips_caller = yes;
-  else if (!(equals_ignoring_case(option, "type") && equals_ignoring_case(value, "normal"))) // All clients have this type.
+  else if (equals_ignoring_case(option, "type")
+           && (equals_ignoring_case(value, "normal") || equals_ignoring_case(value, "pubsub")))
+    filter.is_subscribed = equals_ignoring_case(value, "pubsub");
+  else
     return errors::syntax;
   return std::nullopt;
 }
@@ -112,7 +130,8 @@ int64_t kill(local_context& caller, const kill_filter& filter) {
   for (auto& client : caller.services.clients()) {
     auto is_caller = client.state.id == caller.client.id;
     if ((filter.id && static_cast<uint64_t>(*filter.id) != client.state.id)
-        || (filter.address && *filter.address != client.state.remote_address) || (is_caller && filter.skips_caller))
+        || (filter.address && *filter.address != client.state.remote_address) || (is_caller && filter.skips_caller)
+        || (filter.is_subscribed && *filter.is_subscribed != client.state.is_subscribed()))
       continue;
     ++count;
     if (is_caller)
@@ -150,6 +169,7 @@ std::span<const gateway_command> client_subcommands() {
     {{"client|info", 2, r}, l, client_info},
     {{"client|kill", -3, r}, l, client_kill, nullptr, admin},
     {{"client|list", -2, r}, l, client_list, nullptr, admin},
+    {{"client|reply", 3, r}, l, client_reply},
     {{"client|setinfo", 4, r}, l, client_setinfo},
     {{"client|setname", 3, r}, l, client_setname},
   };

@@ -24,6 +24,13 @@ struct client_state {
   const char* last_command = "NULL";
 
   int version = 2; ///< of RESP: 2 or 3
+  size_t database = 0;
+  size_t channels = 0; ///< This and the next two count subscriptions.
+  size_t patterns = 0;
+  size_t shard_channels = 0;
+  bool is_blocked = false;      ///< in a blocking command
+  bool replies_are_off = false; ///< by CLIENT REPLY
+  unsigned muted_commands = 0;  ///< by CLIENT REPLY SKIP, including the current command
   std::string name{};
   std::string library_name{};
   std::string library_version{};
@@ -32,6 +39,10 @@ struct client_state {
   size_t failed_logins = 0; ///< a later success does not reset it
 
   static constexpr size_t max_failed_logins = 5; ///< the connection then closes
+
+  /// Returns whether the current command gets no reply.
+  bool is_muted() const { return replies_are_off || muted_commands > 0; }
+  bool is_subscribed() const { return channels + patterns + shard_channels > 0; }
 
   /// The user of `AUTH PASSWORD`, and of every client in a cluster without users.
   static constexpr std::string_view default_user = "default";

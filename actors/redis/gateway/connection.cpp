@@ -27,6 +27,17 @@ bool needs_no_state_machine(arguments sections) {
   });
 }
 
+/// In RESP2, a subscriber could not distinguish the reply to another command from a message.
+bool is_allowed_for_subscribers(const gateway_command& command) {
+  std::string_view name = command.spec.name;
+  return command.how == gateway_command::kind::subscribe || name == "ping" || name == "quit" || name == "reset";
+}
+
+/// Returns whether the command works on the selected database.
+bool uses_database(const gateway_command& command) {
+  return command.how == gateway_command::kind::machine && command.needs != gateway_command::requirement::admin;
+}
+
 } // namespace
 
 connection::connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services)
@@ -59,7 +70,8 @@ bool connection::process() {
     return false;
   processing_ = true;
   auto progress = false;
-  while (!closing_ && !blocked() && (have_command_ || parse_command())) {
+  // A waiter continues even while it is paused, because others may wait for its turn to end.
+  while (!closing_ && !(wait_ ? blocked_ : blocked()) && (have_command_ || parse_command())) {
     if (have_command_) {
       have_command_ = !dispatch(parser_.arguments());
       blocked_ = have_command_;
@@ -104,7 +116,6 @@ void connection::give_up(const char* error) {
   if (!have_command_ || !waits_for_session_)
     return;
   report_refused("the session was full for longer than request-timeout");
-  waits_for_session_ = false;
   have_command_ = false;
   arguments args{parser_.arguments()};
   if (transaction_.open())
@@ -112,6 +123,7 @@ void connection::give_up(const char* error) {
   else if (services_.commands().find(args[0])->how == gateway_command::kind::watch)
     transaction_.watch_failed(args.subspan(1));
   reply_error(error);
+  end_command();
   resume();
 }
 
@@ -123,8 +135,12 @@ bool connection::dispatch(arguments args) {
     closing_ = true;
     return true;
   }
-  if (transaction_.waits())
+  if (transaction_.waits() || barrier_ == barrier::in_flight || (wait_ && wait_->now == blocking_wait::phase::attempting))
     return false;
+  if (barrier_ == barrier::passed || (wait_ && wait_->now == blocking_wait::phase::answered)) {
+    end_command();
+    return true;
+  }
   auto found = services_.commands().look_up(args);
   if (!found.error && services_.users() && (found.error = denial_of(*found.command)))
     services_.report_denied(client_.login ? denial::no_permission : denial::no_login, client_.login ? client_.user() : "",
@@ -135,8 +151,31 @@ bool connection::dispatch(arguments args) {
   else
     refuse(found.command, *found.error);
   if (done)
-    waits_for_session_ = false;
+    end_command();
   return done;
+}
+
+void connection::end_command() {
+  waits_for_session_ = false;
+  barrier_ = barrier::none;
+  client_.muted_commands -= client_.muted_commands > 0;
+  if (prefixed_.capacity() > max_pending)
+    resp::clear_and_free(prefixed_);
+  if (!wait_)
+    return;
+  wait_.reset();
+  client_.is_blocked = false;
+  client_.used = services_.now();
+  services_.waiting().remove(client_.id);
+}
+
+arguments connection::in_database(arguments args, size_t database, const char* prefix) {
+  if (database == 0 && prefix == std::string_view{key_value::for_gateways::select})
+    return args;
+  database_text_ = std::to_string(database);
+  prefixed_.assign({prefix, database_text_});
+  prefixed_.insert(prefixed_.end(), args.begin(), args.end());
+  return prefixed_;
 }
 
 /// Returns the error for a command that this client may not use, or `nullopt`.
@@ -158,7 +197,7 @@ bool connection::renew_login(const user_table& users) {
   if (!client_.login)
     return true;
   client_.login = users.authenticate(client_.login->user, client_.login->password_hash);
-  return client_.login.has_value();
+  return client_.login && (client_.login->rights.read || !client_.is_subscribed());
 }
 
 void connection::refuse(const gateway_command* command, std::string_view error) {
@@ -188,6 +227,15 @@ void connection::refuse_large_read(size_t bytes) {
 
 bool connection::perform(const gateway_command& command, arguments args) {
   client_.last_command = command.spec.name;
+  if (client_.is_subscribed() && client_.version < 3 && !is_allowed_for_subscribers(command)) {
+    reply_error(std::string{"ERR Can't execute '"} + command.spec.name
+                + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+    return true;
+  }
+  if (unconfirmed_ > 0 && (command.how == gateway_command::kind::machine || command.how == gateway_command::kind::exec))
+    return false; // PUBLISH and PUBSUB must count the earlier changes.
+  if (command.waits && !transaction_.open() && (wait_ || begin_wait(command, args)))
+    return block(command, args);
   if (command.replicated_form)
     if (auto* replicated = command.replicated_form(args))
       return perform_replicated(*replicated, args);
@@ -222,6 +270,8 @@ bool connection::perform(const gateway_command& command, arguments args) {
       return watch(command, args.subspan(1));
     case gateway_command::kind::exec:
       return exec(command);
+    case gateway_command::kind::subscribe:
+      return change_subscriptions(command, args);
   }
   return true;
 }
@@ -234,7 +284,7 @@ bool connection::perform_replicated(const gateway_command& command, arguments ar
     return true;
   }
   auto is_started = perform(command, joined);
-  if (is_started && command.spec.access == command_spec::write)
+  if (is_started && command.spec.access == command_spec::write && redis::equals_ignoring_case(args[2], "maxmemory"))
     services_.warn("a client has sent CONFIG SET maxmemory", client_.remote_address);
   return is_started;
 }
@@ -253,8 +303,13 @@ bool connection::submit(arguments args, const gateway_command& command) {
     return false; // Earlier reads must not see the effect of this command.
   if (is_logged_read && !may_log(read_bytes))
     return false;
-  if (as_read ? !services_.submit_read(next_ticket(), args) : !services_.submit(next_ticket(), args))
+  if (as_read && turns_to_await_ > 0 && waits_for_waiters())
+    return false;
+  auto sent = client_.database != 0 && uses_database(command) ? in_database(args, client_.database) : args;
+  if (as_read ? !services_.submit_read(next_ticket(), sent) : !services_.submit(next_ticket(), sent))
     return wait_for_session();
+  if (command.spec.access == command_spec::write)
+    note_write(args);
   auto is_info = command.how == gateway_command::kind::info, is_settings = command.how == gateway_command::kind::settings;
   begin_pending(is_info ? kind::info : is_settings ? kind::settings : kind::simple, as_read, command);
   if (is_info)
@@ -272,7 +327,10 @@ bool connection::wait_for_session() {
 
 void connection::queue(arguments args, const gateway_command& command) {
   ++statistics_.by_command[&command].calls;
-  if (transaction_.queue(args, command))
+  if (command.spec.name == std::string_view{"select"} && !redis::check_database_index(args[1], services_.commands().databases()))
+    transaction_.select(static_cast<size_t>(*redis::parse_integer(args[1])));
+  if (transaction_.queue(uses_database(command) ? in_database(args, transaction_.database().value_or(client_.database)) : args,
+                         command))
     return reply_status("QUEUED");
   report_refused("the transaction exceeds a limit");
   if (transaction_.has_too_many_infos())
@@ -281,7 +339,12 @@ void connection::queue(arguments args, const gateway_command& command) {
               + " bytes (command-limit)");
 }
 
-bool connection::watch(const gateway_command& command, arguments keys) {
+bool connection::watch(const gateway_command& command, arguments given) {
+  std::vector<std::string> names;
+  for (auto key : given)
+    names.push_back(services_.commands().has_data_types() ? key_value::for_gateways::versioned_name(client_.database, key)
+                                                          : std::string{key});
+  const std::vector<std::string_view> keys{names.begin(), names.end()};
   if (transaction_.open()) {
     reply_error("ERR WATCH inside MULTI is not allowed");
     return true;
@@ -335,6 +398,7 @@ bool connection::exec(const gateway_command& command) {
     return false;
   if (!services_.submit_transaction(next_ticket(), transaction_))
     return wait_for_session();
+  note_write({});
   transaction_.begin_execution();
   begin_pending(kind::transaction, false, command);
   return true;
@@ -360,12 +424,20 @@ void connection::perform_locally(const gateway_command& command, arguments args,
   closing_ |= context.closes;
 }
 
-/// Appends a reply to the output, or queues it if earlier replies are pending.
 void connection::enqueue_reply(std::string bytes) {
+  if (!client_.is_muted())
+    enqueue_output(std::move(bytes));
+}
+
+/// Appends bytes to the output, or queues them if earlier replies are pending.
+void connection::enqueue_output(std::string bytes) {
   if (bytes.empty())
     return;
   if (pending_.empty()) {
     output_ += bytes;
+  } else if (pending_.back().what == kind::local && client_.is_subscribed()) { // Many messages may wait for one reply.
+    held_bytes_ += bytes.size();
+    pending_.back().bytes += bytes;
   } else {
     held_bytes_ += bytes.size();
     pending_.push_back(

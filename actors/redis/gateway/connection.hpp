@@ -19,6 +19,9 @@ namespace synod {
 ///   logged too.
 /// - A logged command waits until the reads that bypassed the log are answered.
 ///
+/// A blocking command stays the connection's current command until it ends (connection_blocking.cpp). So does SUBSCRIBE until its
+/// subscriptions exist (connection_subscriptions.cpp).
+///
 /// Bounds: `resp::parser` and `transaction` limit the input. A new connection may have `initial_pending` commands in flight. That
 /// number then adapts, up to `max_pending`, so that replies of the recent size add up to `pending_limit_bytes`. Replies are never
 /// dropped. No further command starts while `waiting_limit_bytes` of replies wait here, or while the connection is paused.
@@ -45,7 +48,8 @@ public:
 
   /// Parses bytes from the client and starts the commands that need not wait.
   void receive(std::string_view bytes, time_point now);
-  /// Notes that the client has closed its sending side. The connection answers all complete commands before it is `finished`.
+  /// Notes that the client has closed its sending side. The connection answers all complete commands before it is `finished`,
+  /// but a blocking command makes no further attempt, and ends the connection.
   void end_input() { input_ended_ = true; }
   /// Continues with buffered commands. Returns false if there are none, or if they still have to wait.
   bool resume();
@@ -54,6 +58,10 @@ public:
   /// Accepts the reply to a submitted command. Does nothing if the command was answered already.
   void deliver(uint64_t ticket, schema::Reply::Reader reply);
   void deliver_error(uint64_t ticket, std::string_view text);
+  /// Sends the confirmations of a SUBSCRIBE or UNSUBSCRIBE, and the messages that wait for them.
+  void confirm(uint64_t ticket);
+  /// Sends a message of a subscription. `pattern` is set if the subscription is one of PSUBSCRIBE.
+  void push(const key_value::published_message& message, std::optional<std::string_view> pattern);
 
   /// Returns whether the cluster has users and this client has not logged in.
   bool awaits_login() const { return !client_.login && services_.users(); }
@@ -61,7 +69,8 @@ public:
   bool is_late_to_log_in(time_point now, std::chrono::seconds limit) const {
     return awaits_login() && now - client_.without_login_since > limit;
   }
-  /// Applies changed users to this client's login. Returns false if its user or password was deleted.
+  /// Applies changed users to this client's login. Returns false if its user or password was deleted, or if a subscriber may
+  /// no longer read.
   bool renew_login(const user_table& users);
 
   /// Returns the bytes to send to the client. The caller removes the bytes that it sends.
@@ -69,10 +78,14 @@ public:
   /// While paused, no further command is started. Replies to those in flight are still written.
   void pause(bool on) { paused_ = on; }
   bool paused() const { return paused_; }
-  /// Returns whether no further command can start now. The caller should then stop reading from the socket.
+  /// Returns whether no further command can start now.
   bool blocked() const {
     return blocked_ || paused_ || pending_.size() >= pending_limit_ || waiting_bytes() >= waiting_limit_bytes;
   }
+  /// Returns whether the caller should read from the socket.
+  bool wants_input() const { return !closing_ && (wait_ ? has_space_to_wait() : !blocked()); }
+  /// Returns whether the client is in a blocking command or has subscriptions, and so does not count as idle.
+  bool is_listening() const { return wait_ || client_.is_subscribed(); }
   /// Returns the size of the replies that the connection holds, including `output`.
   size_t waiting_bytes() const { return output_.size() + held_bytes_; }
   size_t last_reply_bytes() const { return last_reply_bytes_; }
@@ -96,7 +109,7 @@ public:
   size_t pending() const { return pending_.size(); }
 
 private:
-  enum class kind : uint8_t { local, simple, info, settings, versions, transaction };
+  enum class kind : uint8_t { local, simple, info, settings, versions, transaction, attempt, barrier, confirmation };
 
   struct pending_reply {
     uint64_t ticket;
@@ -109,6 +122,20 @@ private:
     time_point since{};
     uint64_t arguments_at = 0; // in `arguments_`
     uint32_t arguments_bytes = 0;
+    bool is_muted = false;
+  };
+
+  /// The state of a blocking command.
+  struct blocking_wait {
+    enum class phase : uint8_t { before_first_attempt, attempting, waiting, answered };
+
+    phase now = phase::before_first_attempt;
+    bool is_registered = false; // among the `waiters`
+    bool is_retry = false;
+    key_value::wait_condition condition; // refers to the current command
+    time_point deadline;
+    time_point next_attempt{};
+    std::string resolved_ids{}; // from XREAD's first attempt
   };
 
   bool process();
@@ -119,9 +146,28 @@ private:
   bool perform(const gateway_command& command, arguments args);
   bool perform_replicated(const gateway_command& command, arguments args);
   bool submit(arguments args, const gateway_command& command);
-  bool watch(const gateway_command& command, arguments keys);
+  bool watch(const gateway_command& command, arguments given);
   bool exec(const gateway_command& command);
   bool wait_for_session();
+  bool block(const gateway_command& command, arguments args);
+  bool change_subscriptions(const gateway_command& command, arguments args);
+
+  /// Returns the command with the prefix for the selected database. The result is valid until the next call.
+  arguments in_database(arguments args, size_t database, const char* prefix = key_value::for_gateways::select);
+  void end_command();
+
+  /// A waiter must keep reading, or it would not notice the end of the input.
+  bool has_space_to_wait() const { return backlog_.size() < parser_.bounds().command_bytes + waiting_limit_bytes; }
+  bool begin_wait(const gateway_command& command, arguments args);
+  bool attempt(const gateway_command& command, arguments args);
+  bool keeps_waiting(pending_reply& awaited, schema::Reply::Reader reply);
+  bool keeps_waiting(pending_reply& awaited, std::string_view error);
+  void note_write(arguments args);
+  bool waits_for_waiters();
+
+  void on_barrier(pending_reply& awaited, schema::Reply::Reader reply);
+  bool is_drained();
+  void confirm_subscriptions(arguments args, std::optional<position> from);
 
   std::optional<std::string> denial_of(const gateway_command& command) const;
   void refuse(const gateway_command* command, std::string_view error);
@@ -143,9 +189,11 @@ private:
   pending_reply* find_unanswered(uint64_t ticket);
   void write_reply(pending_reply& awaited, schema::Reply::Reader reply);
   void end_pending(pending_reply& awaited, std::string bytes);
+  void flush_answered();
   void note_reply_size(size_t bytes);
   std::string exec_reply(schema::Reply::Reader reply, int version);
   void enqueue_reply(std::string bytes);
+  void enqueue_output(std::string bytes);
   void reply_error(std::string_view text);
   void reply_status(std::string_view text);
   /// Returns a writer for a local reply, limited to `reply_limit_bytes`.
@@ -171,6 +219,15 @@ private:
   size_t commands_without_login_ = 0; // since the last login
   size_t reads_in_flight_ = 0;
   size_t logged_in_flight_ = 0; // includes EXEC and every WATCH
+
+  std::vector<std::string_view> prefixed_; // for `in_database`
+  std::string database_text_;              // likewise
+  std::optional<blocking_wait> wait_;
+  unsigned turns_to_await_ = 0;                                                                // by the next read
+  enum class barrier : uint8_t { none, in_flight, draining, passed } barrier_ = barrier::none; // of the current (UN)SUBSCRIBE
+  size_t unconfirmed_ = 0;                                                                     // changes of subscriptions
+  position drain_up_to_;
+  time_point drain_deadline_;
 
   bool have_command_ = false; // a command is parsed and not dispatched
   bool paused_ = false;

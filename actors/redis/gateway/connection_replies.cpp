@@ -37,6 +37,7 @@ void connection::begin_pending(kind reply_kind, bool as_read, const gateway_comm
   pending_.push_back(
     {next_ticket_++, reply_kind, client_.version, as_read, false, {}, &command, services_.now(), arguments_.end()});
   pending_.back().arguments_bytes = arguments_.push(parser_.arguments());
+  pending_.back().is_muted = client_.is_muted();
   ++(as_read ? reads_in_flight_ : logged_in_flight_);
 }
 
@@ -55,7 +56,11 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
 }
 
 void connection::write_reply(pending_reply& awaited, schema::Reply::Reader reply) {
-  if (awaited.what == kind::simple && &awaited == &pending_.front()) {
+  if (awaited.what == kind::barrier)
+    return on_barrier(awaited, reply);
+  if (awaited.what == kind::attempt && keeps_waiting(awaited, reply))
+    return end_pending(awaited, {});
+  if (awaited.what == kind::simple && &awaited == &pending_.front() && !awaited.is_muted) {
     // The common case writes directly to the output, which saves a copy.
     auto before = output_.size();
     writer_to(output_, awaited).reply(reply);
@@ -85,6 +90,10 @@ void connection::deliver_error(uint64_t ticket, std::string_view text) {
   auto* awaited = find_unanswered(ticket);
   if (!awaited)
     return;
+  if (awaited->what == kind::attempt && keeps_waiting(*awaited, text))
+    return end_pending(*awaited, {});
+  if (awaited->what == kind::barrier)
+    return on_barrier(*awaited, *error_reply(text));
   ++statistics_.error_replies;
   if (awaited->what == kind::versions)
     transaction_.watch_failed();
@@ -161,12 +170,14 @@ void connection::count_answered(const pending_reply& answered) {
                          client_);
 }
 
-/// Completes a reply, and moves all complete replies at the front of the queue to the output.
+/// Completes a reply. An attempt without a result does not count as a command.
 void connection::end_pending(pending_reply& awaited, std::string bytes) {
-  count_answered(awaited);
+  if (awaited.what != kind::attempt)
+    count_answered(awaited);
   awaited.done = true;
   clear_and_free(awaited.bytes);
-  awaited.bytes = std::move(bytes);
+  if (!awaited.is_muted)
+    awaited.bytes = std::move(bytes);
   held_bytes_ += awaited.bytes.size();
   if (awaited.what == kind::transaction)
     transaction_.end_execution();
@@ -174,6 +185,11 @@ void connection::end_pending(pending_reply& awaited, std::string bytes) {
   check_invariant(in_flight > 0, "commands in flight", "connection {} has no command in flight but received reply {}", client_.id,
                   awaited.ticket);
   --in_flight;
+  flush_answered();
+}
+
+/// Moves all complete replies at the front of the queue to the output.
+void connection::flush_answered() {
   while (!pending_.empty() && pending_.front().done) {
     held_bytes_ -= pending_.front().bytes.size();
     output_ += pending_.front().bytes;

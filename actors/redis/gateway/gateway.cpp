@@ -54,6 +54,7 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
               .seed = environment_->random()},
              events_},
+    subscriptions_{static_cast<uint64_t>(environment_->wall_clock_us())},
     warnings_{[this](const std::string& line) { environment_->log().warn("gateway {}", line); }} {
   statistics_.slow.threshold = options_.slowlog_threshold;
   sockets_->events(this);
@@ -73,13 +74,15 @@ gateway::behavior_type gateway::make_behavior() {
     [this](const message<schema::CommandReplies>& replies) { on_command_replies(replies); },
     [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
     [this](tick_atom) { on_tick(); },
+    [this](const message<schema::Notifications>& page) { on_notifications(page); },
+    [this](wake_atom) { deliver_messages(); },
   };
 }
 
 /// Requests an `on_turn_end`, which sends the replies that the messages produced. Clears the context, because socket events
 /// arrive between calls of `resume`, outside of any execution unit.
 caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t max_messages) {
-  auto result = gateway_actor::base::resume(unit, max_messages);
+  auto result = redis_gateway_actor::base::resume(unit, max_messages);
   sockets_->end_turn_soon();
   context(nullptr);
   return result;
@@ -159,6 +162,9 @@ void gateway::on_close(uint64_t id) {
   unread_bytes_ -= found->second.unread_bytes;
   admitted_ -= found->second.is_admitted;
   clients_.erase(found);
+  waiters_.remove(id);
+  feed_watchers_.erase(id);
+  subscriptions_.remove_all(id);
 }
 
 /// Counts the replies that the client has not read, and pauses the client while it has too many.
@@ -198,13 +204,15 @@ void gateway::mark_dirty(client_entry& entry, uint64_t id) {
 }
 
 void gateway::on_turn_end() {
-  if (!dirty_.empty())
+  if (resume_listeners())
     event_time_ = clock().now();
   // The loop uses an index, because serving one client may add others to `dirty_`.
-  for (size_t i = 0; i < dirty_.size(); ++i)
-    serve(dirty_[i]);
-  dirty_.clear();
-  limit_unread();
+  do {
+    for (size_t i = 0; i < dirty_.size(); ++i)
+      serve(dirty_[i]);
+    dirty_.clear();
+    limit_unread();
+  } while (resume_listeners());
   flush();
 }
 
@@ -227,7 +235,7 @@ void gateway::serve(uint64_t id) {
   if (client.state.finished()) // `resume` has reached the end of the input.
     send_output(id, client.state);
   else
-    sockets_->read(id, !shutdown_deadline_ && !client.state.closing() && !client.state.blocked());
+    sockets_->read(id, !shutdown_deadline_ && client.state.wants_input());
 }
 
 /// Passes the output to the socket, and closes a finished connection. Returns false in that case, because `state` may be
@@ -310,6 +318,8 @@ bool gateway::flush_when_full(bool accepted) {
 // -- replies --------------------------------------------------------------------
 
 void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
+  if (origin.connection == own_connection)
+    return on_own_reply(origin.number, reply);
   if (auto found = clients_.find(origin.connection); found != clients_.end()) {
     found->second.state.deliver(origin.number, reply);
     mark_dirty(found->second, origin.connection);
@@ -321,6 +331,8 @@ void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
 
 void gateway::fail(ticket origin, session_failure failure, std::string_view why) {
   event_time_ = clock().now();
+  if (origin.connection == own_connection)
+    return on_own_reply(origin.number, std::nullopt);
   if (auto found = clients_.find(origin.connection); found != clients_.end()) {
     auto error = error_of(failure, why);
     report_refused(origin.connection, error.c_str());
@@ -339,6 +351,9 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
     lagging_backoff_.reset();
   }
   session_.on_opened(opened, clock().now(), *this);
+  for (auto& [id, client] : clients_) // An attempt may have waited for the session.
+    if (opened->isSession() && client.state.is_listening())
+      mark_dirty(client, id);
   flush();
 }
 
@@ -379,6 +394,8 @@ void gateway::on_tick() {
   probe_majority(now, session_.timed_out() > timed_out);
   measure_rate(now);
   logged_read_bytes_ -= std::min(logged_read_bytes_, logged_read_bytes_per_tick);
+  subscriptions_.on_tick();
+  feed_.note_need(!waiters_.empty() || subscriptions_.client_count() > 0, now);
   give_up_waiting(now);
   close_inactive(now);
   renew_users();
@@ -394,7 +411,7 @@ void gateway::renew_users() {
     return;
   for (auto& [id, client] : clients_)
     if (!client.state.renew_login(*users_)) {
-      warn("disconnected a client because its user or password was deleted", client.state.remote());
+      warn("disconnected a client because its user or password was deleted, or may no longer read", client.state.remote());
       disconnect_client(id);
     }
 }
@@ -421,7 +438,7 @@ void gateway::close_inactive(time_point now) {
     count_unread(id, client);
     auto silence = now - client.state.used();
     auto idle = options_.idle_timeout.count() > 0 && client.state.pending() == 0 && !client.state.waits_for_session()
-                && silence > options_.idle_timeout;
+                && !client.state.is_listening() && silence > options_.idle_timeout;
     auto stuck = client.unsent_bytes > 0 && client.state.paused() && silence >= options_.unread_timeout;
     if (stuck)
       warn("disconnected a client that read no replies within unread-timeout", client.state.remote());

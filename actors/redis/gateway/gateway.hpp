@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/gateway/connection.hpp"
+#include "synod/actors/redis/waiting/notification_feed.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/client_session.hpp"
 #include "synod/actors/role/environment.hpp"
@@ -19,6 +20,9 @@
 #include <vector>
 
 namespace synod {
+
+/// A gateway that also follows the notifications of its replica.
+using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema::Notifications>>, caf::reacts_to<wake_atom>>;
 
 /// Serves Redis clients. Each client has a `connection`, and all connections share one `client_session` with one replica. Socket
 /// events arrive between messages, in the actor's thread. Commands from one turn of the event loop go to the replica together.
@@ -43,10 +47,11 @@ namespace synod {
 ///   client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client with the most unread bytes
 ///   is disconnected.
 /// - Users without the right to write together put about `logged_read_bytes_per_tick` into the log. Further commands wait.
+/// - A subscriber is disconnected when it has `max_unread_message_bytes` unread, or when the gateway has missed notifications.
 /// - INFO waits for a status of the node, which the gateway requests at most once per `min_status_interval`.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 ///   Only clients with a login count against `max_clients`, so that strangers cannot lock others out. The sockets limit them.
-class gateway : public observed<gateway_actor::base>, private gateway_services, private socket_events, private recipient {
+class gateway : public observed<redis_gateway_actor::base>, private gateway_services, private socket_events, private recipient {
 public:
   /// gateway_role.cpp describes the limits and timeouts, and has their defaults.
   struct options {
@@ -71,6 +76,8 @@ public:
   static constexpr std::chrono::milliseconds min_status_interval{5};
   static constexpr std::chrono::seconds login_timeout{30};
   static constexpr size_t logged_read_bytes_per_tick = 128u << 10; ///< there are ten ticks in a second
+  static constexpr size_t max_unread_message_bytes = 32u << 20;
+  static constexpr std::chrono::milliseconds max_confirmation_delay{500}; ///< while SUBSCRIBE waits for its count
 
   gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts);
 
@@ -116,6 +123,12 @@ private:
   bool submit_transaction(ticket origin, const transaction& whole) override;
   bool submit_read(ticket origin, arguments command) override;
   bool submit_versions(ticket origin, arguments keys, bool decided) override;
+  waiters& waiting() override { return waiters_; }
+  subscriptions& subscribed() override { return subscriptions_; }
+  void follow_notifications(const position& present) override;
+  bool await_messages(uint64_t client_id, const position& up_to) override;
+  void confirm_when_counted(ticket origin) override;
+  bool sends_at_once() const override { return session_.session() != 0 && replicas_.current() && !waits_to_leave_; }
   bool has_majority() const override;
   bool can_watch() const override { return options_.machine->version({}) != state_machine::no_versions; }
   const user_table* users() const override { return users_.get(); }
@@ -147,6 +160,17 @@ private:
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
   void on_tick();
+
+  // gateway_notifications.cpp
+  static constexpr uint64_t own_connection = UINT64_MAX; // in the tickets of the gateway's own operations
+  enum own_operation : uint64_t { position_read, subscriber_report };
+  void on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply);
+  void on_notifications(const message<schema::Notifications>& page);
+  void deliver_messages();
+  void push_to(const subscriptions::recipient& to, const key_value::published_message& message);
+  void request_notifications();
+  void report_subscribers();
+  bool resume_listeners();
 
   void mark_dirty(client_entry& entry, uint64_t id);
   void count_unread(uint64_t id, client_entry& entry);
@@ -202,6 +226,20 @@ private:
   backoff local_backoff_;                      // until the local replica may be used again
   backoff lagging_backoff_;                    // limits how often the gateway leaves a lagging replica
   client_session session_;
+
+  struct confirmation {
+    ticket origin;
+    uint64_t change; // of `subscriptions_`
+    time_point deadline;
+  };
+  waiters waiters_;
+  subscriptions subscriptions_;
+  std::deque<confirmation> confirmations_;
+  notification_feed feed_;
+  std::set<uint64_t> feed_watchers_;     // clients that wait in `await_messages`
+  bool is_delivering_ = false;           // a wake_atom will continue
+  subscriptions::cursor next_recipient_; // of the feed's first notification
+  time_point next_position_read_{};      // the maximum while one is in flight
 
   log_throttle warnings_;
 

@@ -21,6 +21,19 @@ std::string unknown_subcommand(const command_spec& parent, std::string_view name
   return "ERR unknown subcommand '" + excerpt(name) + "'. Try " + upper + " HELP.";
 }
 
+bool is_key_value(const command_table<>& of_machine) {
+  return of_machine.find(key_value::for_gateways::select) != nullptr;
+}
+
+gateway_command row_of(const command_spec& spec, const command_table<>& of_machine) {
+  gateway_command row{spec};
+  if (auto* known = is_key_value(of_machine) ? key_value::all_commands().find(spec.name) : nullptr) {
+    row.waits = known->waits;
+    row.has_machine_subcommands = !known->apply && !known->query;
+  }
+  return row;
+}
+
 std::vector<gateway_command> combined(std::span<const gateway_command> own, std::span<const command_spec> machine_commands) {
   const command_table<> of_machine{machine_commands};
   std::vector<gateway_command> rows{own.begin(), own.end()};
@@ -29,7 +42,14 @@ std::vector<gateway_command> combined(std::span<const gateway_command> own, std:
       row.how = gateway_command::kind::local;
   for (auto& spec : machine_commands)
     if (std::string_view{spec.name}.find('|') == std::string_view::npos)
-      rows.push_back({spec});
+      rows.push_back(row_of(spec, of_machine));
+  if (is_key_value(of_machine))
+    for (auto* name : {"subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"}) {
+      std::string_view text = name;
+      auto key = int{text == "ssubscribe" || text == "sunsubscribe"};
+      rows.push_back(
+        {{name, text.ends_with("unsubscribe") ? -1 : -2, command_spec::read, key, -key, key}, gateway_command::kind::subscribe});
+    }
   return rows;
 }
 
@@ -43,13 +63,21 @@ std::vector<gateway_command> subcommands_of(std::span<const gateway_command> com
   for (auto& row : rows)
     if (!of_machine.find(row.spec.name))
       row.replicated_form = nullptr;
+  for (auto& spec : machine_commands) {
+    std::string_view name = spec.name;
+    if (auto* parent = of_machine.find(name.substr(0, name.find('|')));
+        parent && parent->name != name && row_of(*parent, of_machine).has_machine_subcommands)
+      rows.push_back({spec});
+  }
   return rows;
 }
 
 } // namespace
 
 gateway_commands::gateway_commands(std::span<const gateway_command> own, std::span<const command_spec> machine_commands)
-  : commands_{combined(own, machine_commands)}, subcommands_{subcommands_of(own, machine_commands)} {}
+  : has_data_types_{is_key_value(command_table<>{machine_commands})},
+    commands_{combined(own, machine_commands)},
+    subcommands_{subcommands_of(own, machine_commands)} {}
 
 const gateway_command* gateway_commands::find(std::string_view name) const {
   auto* command = commands_.find(name);
@@ -60,7 +88,7 @@ gateway_commands::table::lookup_result gateway_commands::look_up(arguments args)
   auto found = commands_.look_up(args);
   if (!found.command) {
     *found.error += ", with args beginning with: " + quoted_arguments(args);
-  } else if (found.command->subcommands && args.size() > 1) {
+  } else if ((found.command->subcommands || found.command->has_machine_subcommands) && args.size() > 1) {
     auto& parent = found.command->spec;
     found = subcommands_.look_up(std::string{parent.name}.append("|").append(args[1]), args.size());
     if (!found.command)

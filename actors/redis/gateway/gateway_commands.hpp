@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/protocol/resp.hpp"
+#include "synod/actors/redis/store/command.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/user_table.hpp"
 
@@ -26,6 +27,7 @@ struct gateway_command {
     settings,  ///< CONFIG GET of settings of the gateway and of the state machine
     watch,     ///< the connection asks the replica for versions
     exec,      ///< the connection submits the queued commands
+    subscribe, ///< the connection changes its subscriptions; also for UNSUBSCRIBE
   };
 
   /// The requirement in a cluster with users. Commands of the state machine also need the right to read or to write.
@@ -40,19 +42,22 @@ struct gateway_command {
   /// For a subcommand of which the state machine may perform a part. Returns the state machine's command if the arguments need
   /// it, or null. That command has the subcommand's full name, and gets the arguments after the subcommand.
   const gateway_command* (*replicated_form)(arguments args) = nullptr;
+  /// Set for a blocking command (`key_value::command::waits`).
+  decltype(key_value::command::waits) waits = nullptr;
+  bool has_machine_subcommands = false;
 
   bool is_permitted(const user_rights& rights) const {
     if (needs == requirement::admin)
       return rights.admin;
-    if (how == kind::machine || how == kind::watch)
+    if (how == kind::machine || how == kind::watch || how == kind::subscribe)
       return spec.access == command_spec::write ? rights.write : rights.read;
     return true;
   }
 };
 
 /// The commands of the gateway and of the state machine, with Redis's subcommands and errors. The gateway's command wins if both
-/// have the same name. Clients reach a command of the state machine with "|" in its name only through `replicated_form`. Names
-/// are not copied and must outlive this object.
+/// have the same name. Clients reach a command of the state machine with "|" in its name only through `replicated_form`, or as a
+/// subcommand of the key-value state machine. Names are not copied and must outlive this object.
 class gateway_commands {
 public:
   using table = command_table<gateway_command>;
@@ -64,12 +69,18 @@ public:
   /// Returns the command with this name, or null if it is unknown. Subcommands have names such as "client|id".
   const gateway_command* find(std::string_view name) const;
 
+  /// Returns whether the state machine is the key-value one, or extends it. Only then are there databases, blocking commands and
+  /// subscriptions.
+  bool has_data_types() const { return has_data_types_; }
+  size_t databases() const { return has_data_types_ ? key_value::database_count : 1; }
+
   // Iterates over the commands, sorted by name.
   auto begin() const { return commands_.begin(); }
   auto end() const { return commands_.end(); }
   size_t size() const { return commands_.size(); }
 
 private:
+  bool has_data_types_;
   table commands_;
   table subcommands_; // by full name
 };

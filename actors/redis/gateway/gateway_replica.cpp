@@ -55,6 +55,7 @@ void gateway::choose_replica(time_point now) {
                   {{"replica", node_ref{replicas_.node()}}});
   chosen_ = answered_ = now;
   session_.begin();
+  feed_.repeat_request();
 }
 
 /// Switches replicas if the current one does not answer, or if the local one has become available.
@@ -129,6 +130,8 @@ void gateway::flush() {
     return;
   if (waits_to_leave_)
     leave_replica("the node of the replica is about to stop", clock().now());
+  request_notifications();
+  report_subscribers();
   replicas_.flush(*this, session_);
 }
 

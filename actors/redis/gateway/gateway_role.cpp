@@ -11,6 +11,7 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
   auto max_clients = static_cast<size_t>(given.number("max-clients"));
   auto command_limit_bytes = given.bytes("command-limit");
   auto idle_timeout = given.duration("idle-timeout");
+  std::shared_ptr<const state_machine> machine = context.environment->make_state_machine();
   return {
     .node = context.self.node,
     .node_name = context.self.self().name,
@@ -22,10 +23,10 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
     .idle_timeout = idle_timeout,
     .request_timeout = given.duration("request-timeout"),
     .session_lifetime = context.self.config->options_of("replica").duration("session-lifetime"),
-    .machine = context.environment->make_state_machine(),
+    .machine = machine,
     .settings = {{"appendfsync", "always"},
                  {"appendonly", "yes"},
-                 {"databases", "1"},
+                 {"databases", std::to_string(gateway_commands{{}, machine->commands()}.databases())},
                  {"maxclients", std::to_string(max_clients)},
                  {"maxmemory-policy", "noeviction"},
                  {"port", std::to_string(port)},

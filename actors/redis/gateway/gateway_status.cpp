@@ -159,7 +159,8 @@ std::string gateway::info(arguments sections) const {
     text.entry("connected_clients", "clients");
     text.entry("maxclients", "clients limit");
     text.entry("unread_reply_bytes", "unread reply bytes");
-    text.line("blocked_clients", 0); // No command blocks.
+    text.entry("blocked_clients", "blocked clients");
+    text.entry("pubsub_clients", "subscribed clients");
   }
   if (text.begin("Persistence")) // Tools wait while one of these is set. Synod's snapshots need no waiting.
     for (auto* name : {"loading", "rdb_bgsave_in_progress", "aof_rewrite_in_progress"})
@@ -230,6 +231,9 @@ status_entries gateway::entries() const {
   all.gauge("port", sockets_->port(), "The port for Redis clients")
     .gauge("clients", clients_.size(), "Connected clients")
     .gauge("clients limit", options_.max_clients, "Limit for clients that have logged in (max-clients)")
+    .gauge("blocked clients", waiters_.blocked(), "Clients that wait in a blocking command")
+    .gauge("subscribed clients", subscriptions_.client_count(), "Clients with subscriptions")
+    .gauge("subscription bytes", in_bytes(subscriptions_.bytes()), "Size of all subscriptions, with their overhead")
     .counter("connections", connections_, "Accepted connections")
     .counter("refused connections", refused_, "Connections that were refused because of max-clients")
     .counter("commands", session_.submitted(), "Commands and transactions that were passed to a replica")

@@ -13,11 +13,16 @@ namespace {
 
 // -- connection -----------------------------------------------------------------
 
-void ping(local_context&, arguments args, resp::writer out) {
+void ping(local_context& caller, arguments args, resp::writer out) {
   if (args.size() > 2)
-    out.error(wrong_arity_error("ping"));
-  else if (args.size() == 2)
-    out.bulk(args[1]);
+    return out.error(wrong_arity_error("ping"));
+  auto is_message = caller.client.is_subscribed() && out.version() < 3; // Such a client expects only arrays.
+  if (is_message) {
+    out.array(2);
+    out.bulk("pong");
+  }
+  if (args.size() == 2 || is_message)
+    out.bulk(args.size() == 2 ? args[1] : "");
   else
     out.status("PONG");
 }
@@ -47,6 +52,7 @@ std::optional<std::string> log_in(local_context& caller, std::string_view user, 
     return "ERR max number of clients reached";
   }
   client.login = accepted;
+  caller.closes = client.is_subscribed() && !accepted->rights.read;
   return std::nullopt;
 }
 
@@ -134,9 +140,11 @@ std::span<const gateway_command> acl_subcommands() {
   return table;
 }
 
-void select(local_context&, arguments args, resp::writer out) {
-  auto problem = redis::check_database_index(args[1]);
-  problem ? out.error(*problem) : out.status("OK");
+void select(local_context& caller, arguments args, resp::writer out) {
+  if (auto problem = redis::check_database_index(args[1], caller.services.commands().databases()))
+    return out.error(*problem);
+  caller.client.database = static_cast<size_t>(*redis::parse_integer(args[1]));
+  out.status("OK");
 }
 
 void quit(local_context& caller, arguments, resp::writer out) {
@@ -147,6 +155,9 @@ void quit(local_context& caller, arguments, resp::writer out) {
 void reset(local_context& caller, arguments, resp::writer out) {
   caller.queue.discard();
   caller.client.version = 2;
+  caller.services.subscribed().remove_all(caller.client.id);
+  caller.client.database = caller.client.channels = caller.client.patterns = caller.client.shard_channels = 0;
+  caller.client.replies_are_off = false;
   caller.client.name.clear();
   if (std::exchange(caller.client.login, std::nullopt))
     caller.client.without_login_since = caller.services.now();

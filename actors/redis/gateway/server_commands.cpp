@@ -15,8 +15,11 @@ constexpr auto for_admin = gateway_command::requirement::admin;
 
 // -- CONFIG ---------------------------------------------------------------------
 
-constexpr std::string_view replicated_setting = "maxmemory";
 constexpr std::string_view threshold_setting = "slowlog-log-slower-than", length_setting = "slowlog-max-len";
+
+bool is_decided_setting(std::string_view name) {
+  return std::ranges::any_of(key_value::decided_setting_names, [&](auto decided) { return equals_ignoring_case(name, decided); });
+}
 
 std::vector<setting> all_settings(gateway_services& services) {
   auto all = services.settings();
@@ -32,7 +35,7 @@ void config_get(local_context& caller, arguments args, resp::writer out) {
 
 /// Returns why a setting of the gateway cannot get this value, or `nullopt`.
 std::optional<std::string> check_setting(const std::vector<setting>& known, std::string_view name, std::string_view value) {
-  if (equals_ignoring_case(name, replicated_setting))
+  if (is_decided_setting(name))
     return errors::invalid_setting(name, "it must be the only parameter, and the state machine must have it");
   auto found = std::find_if(known.begin(), known.end(), [&](auto& each) { return equals_ignoring_case(name, each.name); });
   if (found == known.end())
@@ -72,14 +75,15 @@ const gateway_command* replicated_get(arguments args) {
   static constexpr gateway_command shared{
     {"config|get", -2, command_spec::read}, gateway_command::kind::settings, nullptr, nullptr, for_admin};
   auto bytes_left = redis::setting_pattern_bytes;
-  return redis::matching_setting(args.subspan(2), replicated_setting, bytes_left) && bytes_left > 0 ? &shared : nullptr;
+  auto is_wanted = [&](auto name) { return redis::matching_setting(args.subspan(2), name, bytes_left).has_value(); };
+  return std::ranges::any_of(key_value::decided_setting_names, is_wanted) && bytes_left > 0 ? &shared : nullptr;
 }
 
 /// No other setting is passed on, because its value could be a password, which must not reach the log.
 const gateway_command* replicated_set(arguments args) {
   static constexpr gateway_command decided{
     {"config|set", 3, command_spec::write}, gateway_command::kind::machine, nullptr, nullptr, for_admin};
-  return args.size() == 4 && equals_ignoring_case(args[2], replicated_setting) ? &decided : nullptr;
+  return args.size() == 4 && is_decided_setting(args[2]) ? &decided : nullptr;
 }
 
 // -- SLOWLOG and LATENCY ----------------------------------------------------------

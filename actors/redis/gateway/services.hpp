@@ -5,6 +5,8 @@
 #include "synod/actors/redis/gateway/command_statistics.hpp"
 #include "synod/actors/redis/gateway/gateway_commands.hpp"
 #include "synod/actors/redis/gateway/transaction.hpp"
+#include "synod/actors/redis/waiting/subscriptions.hpp"
+#include "synod/actors/redis/waiting/waiters.hpp"
 #include "synod/actors/role/client_session.hpp"
 
 #include <string>
@@ -35,6 +37,18 @@ public:
   virtual bool submit_read(ticket origin, arguments command) = 0;
   /// Requests the versions of keys. If `decided` is set, the request is decided in a slot, after all earlier commands.
   virtual bool submit_versions(ticket origin, arguments keys, bool decided) = 0;
+
+  /// Returns whether a command that is submitted now leaves the gateway in this turn.
+  virtual bool sends_at_once() const = 0;
+
+  virtual waiters& waiting() = 0;
+  virtual subscriptions& subscribed() = 0;
+  /// Makes sure that the gateway gets the notifications from now on. `present` is a position that was just read.
+  virtual void follow_notifications(const position& present) = 0;
+  /// Returns whether all messages up to this position were delivered. Otherwise the connection will be resumed.
+  virtual bool await_messages(uint64_t client_id, const position& up_to) = 0;
+  /// Calls `connection::confirm` with the ticket when the cluster has counted all subscriptions, or after a short time.
+  virtual void confirm_when_counted(ticket origin) = 0;
 
   /// Returns false if requests have been unanswered for some seconds. Connections then refuse commands that need a majority.
   virtual bool has_majority() const = 0;

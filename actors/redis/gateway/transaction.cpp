@@ -36,6 +36,7 @@ void transaction::discard() {
   open_ = failed_ = false;
   clear_and_free(queue_);
   queued_bytes_ = infos_ = 0;
+  database_.reset();
   unwatch();
 }
 

@@ -50,6 +50,10 @@ public:
   void fail() { failed_ |= open_; }
   /// Queues a command. Returns false and fails the transaction if the limit is exceeded.
   bool queue(arguments args, const gateway_command& command);
+  /// Notes a queued SELECT, which applies to the commands after it.
+  void select(size_t database) { database_ = database; }
+  /// Returns the database of the last queued SELECT, or `nullopt`.
+  std::optional<size_t> database() const { return database_; }
   /// Closes the transaction and clears the queue and the watched keys.
   void discard();
 
@@ -89,6 +93,7 @@ private:
   std::vector<queued> queue_;
   size_t queued_bytes_ = 0;
   size_t infos_ = 0;
+  std::optional<size_t> database_;
   std::map<std::string, uint64_t, std::less<>> watched_;
   size_t watched_bytes_ = 0;
   std::vector<std::string> watching_; // keys of the WATCH in flight

@@ -144,14 +144,14 @@ bool matches(std::string_view pattern, std::string_view text, uint64_t& bytes_le
   return false;
 }
 
-std::optional<std::string> check_database_index(std::string_view number) {
+std::optional<std::string> check_database_index(std::string_view number, size_t databases) {
   auto parsed = parse_integer(number);
   if (!parsed)
     return errors::not_an_integer;
   if (*parsed < INT32_MIN || *parsed > INT32_MAX)
     return "ERR value is out of range, value must between -2147483648 and 2147483647";
-  if (*parsed != 0)
-    return "ERR DB index is out of range";
+  if (static_cast<uint64_t>(*parsed) >= databases)
+    return errors::no_such_database;
   return std::nullopt;
 }
 

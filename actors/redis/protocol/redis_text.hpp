@@ -33,8 +33,8 @@ inline bool matches(std::string_view pattern, std::string_view text) {
   return matches(pattern, text, any);
 }
 
-/// Returns Redis's error for an invalid database index, or `nullopt` for 0, the only database.
-std::optional<std::string> check_database_index(std::string_view number);
+/// Returns Redis's error for an invalid database index, or `nullopt` if the index is below `databases`.
+std::optional<std::string> check_database_index(std::string_view number, size_t databases);
 
 /// Returns whether INFO with the arguments `sections` includes `section`, which must be in lower case.
 bool wants_section(std::span<const std::string_view> sections, std::string_view section);
@@ -55,6 +55,9 @@ inline constexpr const char* syntax = "ERR syntax error";
 inline constexpr const char* not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr const char* slow_patterns = "ERR the patterns take too long to match";
 inline constexpr const char* no_such_key = "ERR no such key";
+inline constexpr const char* no_such_database = "ERR DB index is out of range";
+inline constexpr const char* wrong_type = "WRONGTYPE Operation against a key holding the wrong kind of value";
+inline constexpr const char* not_a_float = "ERR value is not a valid float";
 inline constexpr const char* too_long = "ERR string exceeds maximum allowed size (value-limit)";
 inline constexpr const char* out_of_memory = "OOM command not allowed when used memory > 'maxmemory'.";
 std::string invalid_expire(std::string_view command);

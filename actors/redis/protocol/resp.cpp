@@ -286,6 +286,15 @@ void writer::integer(int64_t number) {
 }
 
 void writer::bulk(std::string_view bytes) {
+  constexpr size_t framing_bytes = 16, short_bytes = 96;
+  if (bytes.size() <= short_bytes) { // Appends once instead of three times, which matters for long arrays.
+    char text[short_bytes + framing_bytes];
+    text[0] = '$';
+    auto* end = std::copy_n("\r\n", 2, std::to_chars(text + 1, text + 4, bytes.size()).ptr);
+    return put({text, std::copy_n("\r\n", 2, std::copy(bytes.begin(), bytes.end(), end))});
+  }
+  if (auto needed = out_.size() + bytes.size() + framing_bytes; needed > out_.capacity() && needed <= limit_bytes_)
+    out_.reserve(needed); // Otherwise the line end could make the buffer grow, which copies the value again.
   header('$', static_cast<int64_t>(bytes.size()));
   put(bytes);
   put("\r\n");
@@ -316,6 +325,39 @@ void writer::boolean(bool value) {
   version_ >= 3 ? put(value ? "#t\r\n" : "#f\r\n") : integer(value);
 }
 
+void writer::decimal(std::string_view text) {
+  if (version_ < 3)
+    return bulk(text);
+  put(",");
+  put(text);
+  put("\r\n");
+}
+
+void writer::push(size_t size) {
+  header(version_ >= 3 ? '>' : '*', static_cast<int64_t>(size));
+}
+
+void writer::elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Shape shape) {
+  using enum schema::Reply::Shape;
+  if (version_ < 3 || ((shape == MAP || shape == PAIRS) && all.size() % 2 != 0))
+    shape = PLAIN;
+  if (shape == MAP || shape == NESTED_MAP)
+    map(shape == MAP ? all.size() / 2 : all.size());
+  else
+    shape == SET ? set(all.size()) : array(shape == PAIRS ? all.size() / 2 : all.size());
+  for (unsigned i = 0; i < all.size(); ++i) {
+    if (shape == PAIRS && i % 2 == 0)
+      array(2);
+    if (shape != NESTED_MAP) {
+      reply(all[i]);
+      continue;
+    }
+    auto pair = all[i].isArray() ? all[i].getArray() : capnp::List<schema::Reply>::Reader{};
+    for (unsigned part = 0; part < 2; ++part)
+      part < pair.size() ? reply(pair[part]) : nil();
+  }
+}
+
 void writer::reply(schema::Reply::Reader source) {
   switch (source.which()) {
     case schema::Reply::NIL:
@@ -327,14 +369,11 @@ void writer::reply(schema::Reply::Reader source) {
     case schema::Reply::INTEGER:
       return integer(source.getInteger());
     case schema::Reply::BULK:
-      return bulk(view(source.getBulk()));
+      return source.getShape() == schema::Reply::Shape::DECIMAL ? decimal(view(source.getBulk())) : bulk(view(source.getBulk()));
     case schema::Reply::NO_ARRAY:
       return no_array();
     case schema::Reply::ARRAY:
-      array(source.getArray().size());
-      for (auto element : source.getArray())
-        reply(element);
-      return;
+      return elements(source.getArray(), source.getShape());
   }
   nil(); // A reply type from a newer version of Synod.
 }

@@ -116,6 +116,8 @@ public:
   void set(size_t size);
   void verbatim(std::string_view text); ///< a bulk string in version 2
   void boolean(bool value);
+  void decimal(std::string_view text); ///< a bulk string in version 2
+  void push(size_t size);              ///< an array in version 2
   void reply(schema::Reply::Reader source);
 
   /// Returns a writer for the same buffer with another protocol version.
@@ -125,6 +127,7 @@ public:
 private:
   void put(std::string_view bytes) { out_ += bytes.substr(0, full() ? 0 : limit_bytes_ + 1 - out_.size()); }
   void header(char type, int64_t number);
+  void elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Shape shape);
 
   std::string& out_;
   int version_;

@@ -1,7 +1,11 @@
 synod_sources(synod
+  collection.cpp
   entry.cpp
+  extended_float.cpp
+  garbage.cpp
   key_value.cpp
   machine.cpp
+  restore.cpp
   snapshot.cpp
   store.cpp
 )

@@ -9,7 +9,14 @@
 namespace synod::key_value {
 
 void entry_deleter::operator()(entry* allocated) const {
+  if (!allocated->is_string())
+    allocated->items().~tree();
   std::free(allocated);
+}
+
+const char* name_of(value_type type) {
+  constexpr const char* names[] = {"string", "list", "set", "zset", "hash", "stream"};
+  return names[static_cast<size_t>(type)];
 }
 
 entry_ptr entry::make(std::string_view key, size_t value_capacity, bool may_expire) {
@@ -26,6 +33,23 @@ entry_ptr entry::make(std::string_view key, size_t value_capacity, bool may_expi
   if (may_expire)
     made->expires(0);
   std::memcpy(made->bytes() + before, key.data(), key.size());
+  return made;
+}
+
+entry_ptr entry::make(std::string_view key, value_type type, bool may_expire) {
+  auto made = make(key, alignof(tree) - 1 + sizeof(tree), may_expire);
+  new (made->bytes() + made->tree_offset()) tree;
+  made->type_ = static_cast<uint32_t>(type) & 7;
+  return made;
+}
+
+entry_ptr entry::copy(size_t value_capacity, bool may_expire) const {
+  auto made = is_string() ? make(key(), value_capacity, may_expire) : make(key(), type(), may_expire);
+  auto kept = value().substr(0, value_capacity);
+  kept.copy(made->resize(kept.size()), kept.size());
+  if (!is_string())
+    made->items() = items();
+  made->version(version());
   return made;
 }
 

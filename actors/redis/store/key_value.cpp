@@ -8,7 +8,7 @@ state_machine_definition key_value_machine() {
   using kind = option_spec::kind;
   return {
     "key-value",
-    "strings with expiry, with Redis's commands",
+    "Redis's data types and commands",
     {{"value-limit", kind::bytes, "8MiB", "maximum size of a value", 1024, 32 << 20},
      {"store-limit", kind::bytes, "4GiB",
       "first value of maxmemory, the maximum size of all keys and values; CONFIG SET changes it", 1 << 20, INT64_MAX, true}},

@@ -8,29 +8,37 @@
 
 namespace synod::key_value {
 
-using namespace redis;
-
 namespace {
 
-const command_table<command>& all_commands() {
-  static const auto table = [] {
-    std::vector<command> rows;
-    for (auto group : {string_commands(), key_commands(), info_commands(), config_commands()})
-      rows.insert(rows.end(), group.begin(), group.end());
-    return command_table<command>{rows};
-  }();
-  return table;
+constexpr std::string_view versioned_name_prefix{"\0synod database\0", 16}; // followed by the database as one byte
+
+const command& checked(command_table<command>::lookup_result found) {
+  if (found.error)
+    refuse(*found.error);
+  return *found.command;
 }
 
-/// The replica has checked the name and the number of arguments.
-const command& command_of(arguments args) {
-  auto* found = all_commands().find(args[0]);
-  if (!found)
-    throw std::invalid_argument{unknown_command_error(args[0])};
-  return *found;
+/// Calls `perform`, and turns a `refusal` into the reply. Counts the size of the reply as work.
+void reply_or_refuse(reply result, work_budget& budget, auto perform) {
+  auto taken = result.taken();
+  try {
+    perform();
+  } catch (const refusal& error) {
+    constexpr uint64_t exception_cost = 4096;
+    // Whatever the command has written stays in the message, so it must stay in the reply's budget.
+    result.taken() == taken ? result.error(error.text) : result.replace_by_error(error.text.c_str(), result.taken());
+    budget.count(exception_cost);
+  }
+  budget.count(std::min(result.taken() - taken, reply_limit_bytes) * cost::byte / 2);
 }
 
 } // namespace
+
+std::string for_gateways::versioned_name(size_t database, std::string_view key) {
+  if (database == 0 && !key.starts_with(versioned_name_prefix))
+    return std::string{key};
+  return (std::string{versioned_name_prefix} + static_cast<char>(database)).append(key);
+}
 
 std::span<const command_spec> machine::commands() const {
   static const auto specs = [] {
@@ -42,9 +50,45 @@ std::span<const command_spec> machine::commands() const {
   return specs;
 }
 
+// -- batches ------------------------------------------------------------------
+
 void machine::begin_batch(int64_t now, uint64_t sequence) {
+  now_ = now;
+  slot_ = sequence;
   decided_seed_ = sequence * 48271;
-  data_.advance(now);
+  events_.begin_batch(sequence);
+  subscribers_.expire(now);
+  for (auto& each : std::span{databases_}.first(database_end_))
+    if (each) {
+      each->set_time(now);
+      each->listen(has_collections() ? this : nullptr);
+    }
+  auto allowed = has_collections() ? expiries_per_batch : expiries_per_batch_before_collections;
+  for (selected_ = 0; selected_ < database_end_; ++selected_)
+    allowed -= databases_[selected_] ? remove_expired(allowed) : 0;
+  selected_ = 0;
+}
+
+/// Removes expired keys of the selected database. Returns how many, with a long key counting as several.
+size_t machine::remove_expired(size_t max_keys) {
+  size_t removed = 0;
+  for (std::optional<size_t> key_bytes; removed < max_keys && (key_bytes = data().remove_expired());)
+    removed += has_collections() ? 1 + *key_bytes / 1024 : 1;
+  budget_.count(removed * 4 * cost::search);
+  return std::min(removed, max_keys);
+}
+
+std::optional<int64_t> machine::next_deadline() const {
+  auto first = subscribers_.next_deadline();
+  for (auto& each : std::span{databases_}.first(database_end_))
+    if (auto deadline = each ? each->next_deadline() : std::nullopt)
+      first = std::min(first.value_or(INT64_MAX), *deadline);
+  return first;
+}
+
+void machine::emit_to(notification_sink* sink) {
+  state_machine::emit_to(sink);
+  events_.emit_to(sink);
 }
 
 /// Prefetches each command's first argument, which is usually its only key. Prefetching another kind of argument is harmless.
@@ -55,76 +99,219 @@ void machine::prefetch(std::span<const arguments> commands) const {
   for (auto& command : commands)
     if (command.size() > 1 && count < keys.size())
       keys[count++] = command[1];
-  data_.prefetch({keys.data(), count});
+  database(0).prefetch({keys.data(), count});
+}
+
+// -- commands -----------------------------------------------------------------
+
+/// Finds a command or subcommand. Applies a gateway's prefix, and removes it from `args`.
+const command& machine::resolve(arguments& args) const {
+  selected_ = 0;
+  attempt_ = attempt_kind::none;
+  auto* found = all_commands().find(args[0]); // The replica has checked the name and the number of arguments.
+  if (!found)
+    throw std::invalid_argument{unknown_command_error(args[0])};
+  auto has_function = [&] { return found->apply || found->query; };
+  if (has_function())
+    return *found;
+  if (std::string_view name = found->spec.name; name.find('|') != name.npos) {
+    auto index = redis::parse_integer(args[1]);
+    if (!index || static_cast<uint64_t>(*index) >= database_count)
+      refuse(redis::errors::no_such_database);
+    selected_ = static_cast<size_t>(*index);
+    attempt_ = name == for_gateways::attempt ? attempt_kind::first
+               : name == for_gateways::retry ? attempt_kind::retry
+                                             : attempt_kind::none;
+    args = args.subspan(2);
+    found = &checked(all_commands().look_up(args));
+  }
+  if (!has_function())
+    found = &checked(all_commands().look_up(std::string{found->spec.name} + '|' + excerpt(args[1]), args.size()));
+  return *found;
+}
+
+/// A full store refuses the whole transaction, because its removals without its additions could lose data.
+std::optional<std::string> machine::begin_transaction(const operation& transaction) {
+  auto grows = [this](arguments args) {
+    try {
+      return !all_commands().look_up(args).error && resolve(args).grows;
+    } catch (const refusal&) {
+      return false;
+    }
+  };
+  for (size_t i = 0; has_collections() && is_full() && i < transaction.commands(); ++i)
+    if (grows(transaction.command(i)))
+      return std::string{"EXECABORT Transaction discarded because of: "} + redis::errors::out_of_memory;
+  budget_.renew(has_collections());
+  is_in_transaction_ = true;
+  return std::nullopt;
 }
 
 void machine::apply(arguments args, reply result) {
-  ++decided_seed_;
-  auto& found = command_of(args);
-  if (found.grows && is_full())
-    return result.error(errors::out_of_memory);
-  if (found.apply)
+  constexpr uint64_t cheap_work = 64 * 1024, work_per_allocation = 128;
+  mixed_random_ = ++decided_seed_ ^ slot_ << 32;
+  if (!is_in_transaction_)
+    budget_.renew(has_collections());
+  auto before = budget_.total();
+  reply_or_refuse(result, budget_, [&] { perform(args, result); });
+  selected_ = 0;
+  // `background_step` keeps up with cheap commands. An expensive one may allocate more than a step frees.
+  if (auto spent = budget_.total() - before; spent > cheap_work)
+    free_garbage(spent / work_per_allocation);
+}
+
+void machine::perform(arguments args, reply result) {
+  auto& found = resolve(args);
+  budget_.spend(args.size(), cost::argument);
+  if (found.grows && refuses_growth())
+    return result.error(redis::errors::out_of_memory);
+  if (found.grows && found.spec.since >= version_with_collections
+      && std::any_of(args.begin() + 2, args.end(), [&](auto word) { return word.size() > limits_.value_bytes; }))
+    return result.error(redis::errors::too_long);
+  if (found.apply) {
+    auto index = selected_, deadlines_before = data().expiring();
     found.apply(*this, args, result);
-  else if (result.wanted()) {
+    selected_ = index;
+    if (data().expiring() > deadlines_before && has_collections())
+      remove_expired(data().expiring() - deadlines_before);
+  } else if (result.wanted() || (is_in_transaction_ && has_collections())) { // A read uses up the transaction's budget.
     random_.seed(static_cast<std::minstd_rand::result_type>(decided_seed_ % std::minstd_rand::max() + 1));
-    read(found.query, args, result);
+    read(found, args, result);
   }
 }
 
 void machine::query(arguments args, reply result) const {
-  if (auto& found = command_of(args); found.query)
-    read(found.query, args, result);
-  else
-    result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+  budget_.renew(has_collections());
+  reply_or_refuse(result, budget_, [&] {
+    auto& found = resolve(args);
+    budget_.spend(args.size(), cost::argument);
+    found.query ? read(found, args, result) : result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+  });
+  selected_ = 0;
 }
 
-void machine::read(void (*command)(const machine&, arguments, reply), arguments args, reply result) const {
-  auto before = data_.lookups();
-  command(*this, args, result);
-  read_lookups_.hits += data_.lookups().hits - before.hits;
-  read_lookups_.misses += data_.lookups().misses - before.misses;
+void machine::read(const command& found, arguments args, reply result) const {
+  auto& source = data();
+  auto before = source.lookups();
+  found.query(*this, args, result);
+  read_lookups_.hits += source.lookups().hits - before.hits;
+  read_lookups_.misses += source.lookups().misses - before.misses;
 }
+
+/// SplitMix64. Unlike `random`, it gives unrelated results for the consecutive seeds of a batch.
+size_t machine::random_below(size_t limit) const {
+  auto bits = mixed_random_ += 0x9e3779b97f4a7c15;
+  bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
+  bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
+  return (bits ^ bits >> 31) % limit;
+}
+
+// -- databases ----------------------------------------------------------------
+
+store& machine::create_database(size_t index) const {
+  auto& created = *(databases_[index] = std::make_unique<store>());
+  created.set_time(now_);
+  created.listen(has_collections() ? static_cast<store::listener*>(const_cast<machine*>(this)) : nullptr);
+  database_end_ = std::max(database_end_, index + 1);
+  return created;
+}
+
+std::vector<size_t> machine::used_databases() const {
+  std::vector<size_t> used;
+  for (size_t i = 0; i < database_end_; ++i)
+    if (databases_[i] && databases_[i]->last_version() != 0)
+      used.push_back(i);
+  return used;
+}
+
+size_t machine::bytes() const {
+  size_t sum = 0;
+  for (auto& each : std::span{databases_}.first(database_end_))
+    if (each)
+      sum += each->bytes() + (has_collections() ? each->deadline_bytes() : 0);
+  return sum;
+}
+
+const entry* machine::find(std::string_view key, value_type type) const {
+  auto* stored = data().find(key);
+  if (stored && stored->type() != type)
+    refuse(redis::errors::wrong_type);
+  return stored;
+}
+
+const tree& machine::items(std::string_view key, value_type type) const {
+  static const tree none;
+  auto* stored = find(key, type);
+  return stored ? stored->items() : none;
+}
+
+uint64_t machine::version(std::string_view key) const {
+  size_t index = 0;
+  if (auto size = versioned_name_prefix.size();
+      has_collections() && key.starts_with(versioned_name_prefix) && key.size() > size) {
+    index = static_cast<uint8_t>(key[size]) % database_count;
+    key.remove_prefix(size + 1);
+  }
+  return databases_[index] ? databases_[index]->version(key) : 0;
+}
+
+bool machine::background_step() {
+  constexpr size_t allocations_per_step = 8192;
+  return free_garbage(allocations_per_step);
+}
+
+/// Returns whether garbage remains.
+bool machine::free_garbage(size_t allocations) {
+  for (auto& each : std::span{databases_}.first(database_end_))
+    if (each)
+      allocations = each->removed().free_some(allocations);
+  return subscribers_.removed().free_some(events_.feed.removed().free_some(allocations)) == 0;
+}
+
+// -- events -------------------------------------------------------------------
+
+void machine::report(event_class kind, std::string_view event, std::string_view key) {
+  budget_.count(2 * cost::search + key.size() * cost::byte);
+  events_.changed(selected_, kind, event, key);
+}
+
+/// A list or a sorted set is never empty, so its waiters need a notification only when it starts to exist.
+void machine::on_added(const entry& stored, bool is_new) {
+  if (is_new)
+    notify(event_class::new_key, "new", stored.key());
+  if (auto type = stored.type(); type == value_type::list || type == value_type::sorted_set || type == value_type::stream)
+    events_.wake(selected_, stored.key(), type);
+}
+
+void machine::on_removed(const entry& stored, cause why) {
+  if (why == cause::expiry)
+    notify(event_class::expired, "expired", stored.key());
+  if (stored.type() == value_type::stream) // The readers of its groups get an error.
+    events_.wake(selected_, stored.key(), value_type::stream);
+}
+
+// -- status -------------------------------------------------------------------
 
 /// INFO lists the counters, so they have Redis's names.
 void machine::describe(status_entries& to) const {
-  to.gauge("keys", data_.size(), "Stored keys")
-    .gauge("expiring keys", data_.expiring(), "Stored keys with a time to live")
-    .gauge("store bytes", in_bytes(data_.bytes()), "Size of all keys and values, with their overhead")
+  uint64_t keys = 0, expiring = 0, expired = 0;
+  for (auto index : used_databases()) {
+    keys += database(index).size();
+    expiring += database(index).expiring();
+    expired += database(index).expired_keys();
+  }
+  to.gauge("keys", keys, "Stored keys")
+    .gauge("expiring keys", expiring, "Stored keys with a time to live")
+    .gauge("store bytes", in_bytes(bytes()), "Size of all keys and values, with their overhead")
     .gauge("store limit bytes", in_bytes(limits_.store_bytes), "Above this size, commands that add data fail (maxmemory)")
-    .counter("expired keys", data_.expired_keys(), "Keys that were removed because their time to live ended")
+    .gauge("change feed bytes", in_bytes(events_.feed.items().bytes()), "Size of the change feed")
+    .counter("expired keys", expired, "Keys that were removed because their time to live ended")
     .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")
     .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found");
 }
 
 std::map<std::string, int64_t> machine::changeable_options() const {
   return {{"store-limit", static_cast<int64_t>(limits_.store_bytes)}};
-}
-
-uint64_t machine::version(std::string_view key) const {
-  return data_.version(key);
-}
-
-bool is_expiry(std::string_view word) {
-  return equals_ignoring_case(word, "ex") || equals_ignoring_case(word, "px") || equals_ignoring_case(word, "exat")
-         || equals_ignoring_case(word, "pxat");
-}
-
-std::optional<int64_t> parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
-                                    reply output) {
-  auto seconds = equals_ignoring_case(word, "ex") || equals_ignoring_case(word, "exat");
-  auto absolute = equals_ignoring_case(word, "exat") || equals_ignoring_case(word, "pxat");
-  auto value = parse_integer(number);
-  if (!value) {
-    output.error(errors::not_an_integer);
-    return std::nullopt;
-  }
-  int64_t result = *value;
-  if (*value <= 0 || (seconds && __builtin_mul_overflow(result, int64_t{1000}, &result))
-      || (!absolute && __builtin_add_overflow(result, now, &result))) {
-    output.error(errors::invalid_expire(command));
-    return std::nullopt;
-  }
-  return result;
 }
 
 } // namespace synod::key_value

@@ -1,80 +1,137 @@
-// The key-value state machine: Redis's string commands on a store.
+// The key-value state machine: Redis's data types and commands.
 #pragma once
 
+#include "synod/actors/redis/events/key_events.hpp"
+#include "synod/actors/redis/events/subscriber_counts.hpp"
+#include "synod/actors/redis/store/command.hpp"
 #include "synod/actors/redis/store/store.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/redis/store/work_budget.hpp"
 
 #include <random>
 
 namespace synod::key_value {
 
-/// The built-in state machine: strings with expiry, with Redis 7's commands, replies and error texts. Dispatches each command to
-/// a function that works on the `store`.
-class machine : public state_machine {
+/// The built-in state machine, with Redis 7's commands, replies and error texts. Dispatches each command to a function of
+/// commands/, which works on the selected database through the second half of this interface.
+///
+/// Bounds: `limits`, a `work_budget` for each command or transaction, and a fixed number of expired keys in each batch.
+class machine : public state_machine, private store::listener {
 public:
   struct limits {
-    size_t value_bytes = 8u << 20;        ///< maximum size of a value, also after APPEND and SETRANGE
+    size_t value_bytes = 8u << 20;        ///< maximum size of a value or element, also after APPEND and SETRANGE
     size_t store_bytes = size_t{4} << 30; ///< for keys, values and overhead; above it, commands that add data fail
   };
 
-  /// From this version on, `limits::store_bytes` is replicated state, which CONFIG SET changes.
-  static constexpr uint16_t version_with_config = 2;
+  /// Each command also removes as many expired keys as it has added deadlines, so that removal keeps up with any load.
+  static constexpr size_t expiries_per_batch = 256;
+  static constexpr size_t expiries_per_batch_before_collections = 10000;
 
-  /// `seed` affects only RANDOMKEY as a query. A RANDOMKEY that is decided in a slot returns the same key on all replicas.
-  machine(limits bounds, uint64_t seed) : limits_{bounds}, random_{static_cast<std::minstd_rand::result_type>(seed | 1)} {}
+  /// `seed` affects only the random choices of queries. A command that is decided in a slot makes the same choice on all
+  /// replicas.
+  machine(limits bounds, uint64_t seed)
+    : limits_{bounds}, random_{static_cast<std::minstd_rand::result_type>(seed | 1)}, mixed_random_{seed} {}
+
+  // -- state_machine
 
   std::span<const command_spec> commands() const override;
   void begin_batch(int64_t now, uint64_t sequence) override;
   void prefetch(std::span<const arguments> commands) const override;
   void apply(arguments command, reply result) override;
+  std::optional<std::string> begin_transaction(const operation& transaction) override;
+  void end_transaction() override { is_in_transaction_ = false; }
+  uint64_t work() const override { return budget_.total(); }
+  bool background_step() override;
   bool needs_aligned_arguments() const override { return false; }
   void query(arguments command, reply result) const override;
   uint64_t version(std::string_view key) const override;
-  std::optional<int64_t> next_deadline() const override { return data_.next_deadline(); }
+  std::optional<int64_t> next_deadline() const override;
+  void emit_to(notification_sink* sink) override;
   void describe(status_entries& to) const override;
-  bool is_full() const override { return data_.bytes() > limits_.store_bytes; }
+  bool is_full() const override { return bytes() > limits_.store_bytes; }
   std::map<std::string, int64_t> changeable_options() const override;
   void snapshot(const std::function<void(std::string_view)>& write) const override;
   std::unique_ptr<snapshot_source> begin_snapshot() override;
   std::optional<std::string> restore(const std::function<std::string()>& read) override;
 
-  store& data() { return data_; }
-  const store& data() const { return data_; }
+  // -- for commands
+
+  bool has_collections() const { return version_in_use() >= version_with_collections; }
+  int64_t now() const { return now_; }
+  uint64_t slot() const { return slot_; }
   const limits& bounds() const { return limits_; }
   void set_store_limit(size_t bytes) { limits_.store_bytes = bytes; }
+  /// Returns the size that counts towards the store's limit.
+  size_t bytes() const;
+  /// Returns whether the current command must not add data. A transaction is checked only once, at its start.
+  bool refuses_growth() const {
+    return !(is_in_transaction_ && has_collections()) && attempt_ != attempt_kind::retry && is_full();
+  }
+  work_budget& budget() const { return budget_; }
+
+  /// Returns the selected database. Each command starts with database 0, or with the one that its gateway has named.
+  store& data() { return database(selected_); }
+  const store& data() const { return database(selected_); }
+  size_t selected() const { return selected_; }
+  void select(size_t index) const { selected_ = index; }
+  /// Returns the indexes of the databases that have ever changed, in ascending order.
+  std::vector<size_t> used_databases() const;
+  /// Creates the database at its first use, because an empty one takes almost a megabyte.
+  store& database(size_t index) const { return databases_[index] ? *databases_[index] : create_database(index); }
+
+  /// Returns the entry, or null if the key is absent. Throws `refusal` if the key has another type.
+  const entry* find(std::string_view key, value_type type) const;
+  /// Like `find`, for a collection. The tree is empty if the key is absent.
+  const tree& items(std::string_view key, value_type type) const;
+
+  enum class attempt_kind : uint8_t { none, first, retry };
+  /// Returns whether a gateway has sent the command for a client that waits.
+  attempt_kind attempt() const { return attempt_; }
+
+  /// Reports a change of a key in the selected database.
+  void notify(event_class kind, std::string_view event, std::string_view key) {
+    if (events_.is_observed())
+      report(kind, event, key);
+  }
+  key_events& events() { return events_; }
+  const key_events& events() const { return events_; }
+  subscriber_counts& subscribers() { return subscribers_; }
+  const subscriber_counts& subscribers() const { return subscribers_; }
+
+  /// Returns the next number for RANDOMKEY, which keeps the generator of version 1.
   uint64_t random() const { return random_(); }
+  /// Returns a random number below `limit`, which must not be 0.
+  size_t random_below(size_t limit) const;
 
 private:
-  void read(void (*command)(const machine&, arguments, reply), arguments args, reply result) const;
-  std::string snapshot_head() const;
-  bool restore_head(std::string_view& rest);
-  std::optional<std::string> restore_chunks(const std::function<std::string()>& read);
+  store& create_database(size_t index) const;
+  const command& resolve(arguments& args) const;
+  void perform(arguments args, reply result);
+  void read(const command& found, arguments args, reply result) const;
+  void report(event_class kind, std::string_view event, std::string_view key);
+  size_t remove_expired(size_t max_keys);
+  bool free_garbage(size_t allocations);
+  void on_added(const entry& stored, bool is_new) override;
+  void on_removed(const entry& stored, cause why) override;
 
-  store data_;
+  // Replicated state.
+  mutable std::array<std::unique_ptr<store>, database_count> databases_;
+  mutable size_t database_end_ = 0; // after the last database that exists
   limits limits_;
+  key_events events_;
+  subscriber_counts subscribers_;
+  int64_t now_ = 0;
+
+  // The current batch and command.
+  uint64_t slot_ = 0;
+  uint64_t decided_seed_ = 0; // differs from command to command, and is the same at every replica
+  bool is_in_transaction_ = false;
+  mutable size_t selected_ = 0;
+  mutable attempt_kind attempt_ = attempt_kind::none;
+  mutable work_budget budget_;
   mutable std::minstd_rand random_;
-  uint64_t decided_seed_ = 0;                 // differs from command to command, and is the same at every replica
+  mutable uint64_t mixed_random_;
+
   mutable store::lookup_counts read_lookups_; // of the reads that this replica has answered
 };
-
-/// A command's description and the function that performs it.
-struct command {
-  command_spec spec;
-  void (*apply)(machine&, arguments, reply) = nullptr;       ///< set for writes
-  void (*query)(const machine&, arguments, reply) = nullptr; ///< set for reads
-  bool grows = false;                                        ///< refused when the store is full
-};
-
-std::span<const command> string_commands();
-std::span<const command> key_commands();
-std::span<const command> info_commands();
-std::span<const command> config_commands();
-
-/// Returns whether `word` is EX, PX, EXAT or PXAT.
-bool is_expiry(std::string_view word);
-/// Returns the deadline in log time for an option such as `EX 10`. Returns `nullopt` after writing an error if the
-/// number is invalid.
-std::optional<int64_t> parse_expiry(std::string_view word, std::string_view number, int64_t now, std::string_view command,
-                                    reply result);
 
 } // namespace synod::key_value

@@ -1,234 +1,291 @@
-// Snapshots of the key-value state machine.
+// Writes snapshots of the key-value state machine, as snapshot_format.hpp describes.
 #include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/redis/store/snapshot_format.hpp"
 
 #include <algorithm>
 #include <deque>
-#include <utility>
-#include <vector>
+#include <list>
 
 namespace synod::key_value {
 
-// Numbers have eight bytes, little-endian. The first chunk starts with
-//   "synkv" 0 0 N            the format; N is 2 if the state machine's version has CONFIG SET, and 1 before that
-//   store limit              only in format 2
-//   log time, last version
-//   number of shards that keys were removed from; of each: its index, and the version of the last removal.
-// Whole entries follow in every chunk, in any order: key size, key, value size, value, deadline (log time, or 0), version.
-
 namespace {
 
-constexpr std::string_view plain_format{"synkv\0\0\1", 8}, format_with_limit{"synkv\0\0\2", 8};
+/// Appends numbers in the encoding of a format.
+struct number_writer {
+  packer& to;
+  bool uses_varints;
 
-template <class T>
-void put_number(std::string& to, T number) {
-  auto bits = static_cast<uint64_t>(number);
-  char bytes[sizeof bits];
-  for (size_t i = 0; i < sizeof bits; ++i)
-    bytes[i] = static_cast<char>(bits >> (8 * i) & 0xff);
-  to.append(bytes, sizeof bytes);
-}
+  template <class... Numbers>
+  void operator()(Numbers... numbers) const {
+    (write(static_cast<uint64_t>(numbers)), ...);
+  }
+  void write(uint64_t number) const { uses_varints ? to.varint(number) : to.number(__builtin_bswap64(number)); }
+};
 
-template <class T>
-bool take_number(std::string_view& from, T& number) {
-  if (from.size() < sizeof(uint64_t))
-    return false;
-  uint64_t bits = 0;
-  for (size_t i = sizeof bits; i-- > 0;)
-    bits = bits << 8 | static_cast<unsigned char>(from[i]);
-  number = static_cast<T>(bits);
-  from.remove_prefix(sizeof bits);
-  return true;
-}
-
-bool take_bytes(std::string_view& from, std::string_view& bytes) {
-  uint64_t size = 0;
-  if (!take_number(from, size) || from.size() < size)
-    return false;
-  bytes = from.substr(0, size);
-  from.remove_prefix(size);
-  return true;
-}
-
-void put_entry(std::string& to, const entry& stored) {
-  put_number(to, stored.key().size());
-  to += stored.key();
-  put_number(to, stored.value().size());
-  to += stored.value();
-  put_number(to, stored.expires());
-  put_number(to, stored.version());
-}
-
-void put_clock_and_removals(std::string& head, const store& data) {
-  put_number(head, data.now());
-  put_number(head, data.last_version());
+void write_removals(const store& data, number_writer numbers) {
   auto& removals = data.removals();
-  put_number(head, std::count_if(removals.begin(), removals.end(), [](auto removal) { return removal != 0; }));
-  for (uint64_t i = 0; i < removals.size(); ++i)
-    if (removals[i] != 0) {
-      put_number(head, i);
-      put_number(head, removals[i]);
-    }
+  numbers(data.last_version(), std::count_if(removals.begin(), removals.end(), [](auto removal) { return removal != 0; }));
+  for (size_t i = 0; i < removals.size(); ++i)
+    if (removals[i] != 0)
+      numbers(i, removals[i]);
 }
 
-/// A copy-on-write snapshot: writes the store as it was at construction, shard by shard, while commands continue.
+packer head_of(const machine& source) {
+  packer head;
+  head.raw(formats::magic).number(static_cast<uint8_t>(std::min(source.version_in_use(), version_with_collections)));
+  number_writer numbers{head, source.has_collections()};
+  if (source.version_in_use() >= version_with_config)
+    numbers(source.bounds().store_bytes);
+  numbers(source.now());
+  if (!source.has_collections()) {
+    write_removals(source.database(0), numbers);
+    return head;
+  }
+  numbers(source.events().filter.bits, source.events().feed.limit_bytes(), source.subscribers().all().size());
+  for (auto& [node, record] : source.subscribers().all())
+    numbers(node, record.start, record.created, record.deadline);
+  numbers(source.used_databases().size());
+  for (auto index : source.used_databases()) {
+    numbers(index);
+    write_removals(source.database(index), numbers);
+  }
+  return head;
+}
+
+size_t value_bytes_of(const entry& stored) {
+  return stored.is_string() ? stored.value().size() : stored.items().bytes();
+}
+
+/// Writes one entry in parts, and computes its hash.
+class entry_writer {
+public:
+  /// Writes the beginning. In an old format, that is the whole entry.
+  entry_writer(const entry& stored, uint64_t space, bool has_parts, packer& to) : stored_{stored} {
+    auto start = to.bytes.size();
+    number_writer numbers{to, has_parts};
+    if (has_parts) {
+      size_ = stored.is_string() ? stored.value().size() : stored.items().size();
+      numbers(space, stored.type(), stored.key().size());
+      to.raw(stored.key());
+      numbers(stored.expires(), stored.version(), size_);
+    } else {
+      numbers(stored.key().size());
+      to.raw(stored.key());
+      numbers(stored.value().size());
+      to.raw(stored.value());
+      numbers(stored.expires(), stored.version());
+    }
+    hash_ = hash_for_digest(std::string_view{to.bytes}.substr(start));
+  }
+
+  bool is_complete() const { return written_ == size_; }
+  uint64_t hash() const { return hash_; }
+
+  void write_part(packer& to) {
+    auto start = to.bytes.size();
+    if (stored_.is_string()) {
+      auto part = stored_.value().substr(written_, formats::part_bytes);
+      to.text(part);
+      written_ += part.size();
+    } else {
+      auto& items = stored_.items();
+      auto end = items.rank_after(items.bytes(0, written_) + formats::part_bytes);
+      to.varint(end - written_);
+      for (auto each : items.range(std::exchange(written_, end), end))
+        to.text(each.key).text(each.value);
+    }
+    hash_ = hash_for_digest(std::string_view{to.bytes}.substr(start), hash_);
+  }
+
+private:
+  const entry& stored_;
+  size_t size_ = 0;
+  size_t written_ = 0;
+  uint64_t hash_;
+};
+
+/// The entries that a snapshot still has to write from one database.
 ///
 /// Every change gives an entry a higher version, so entries with a version up to `last_version_` are unchanged. Before such an
-/// entry changes in a shard that is still unwritten, the snapshot saves a serialized copy.
-///
-/// Bound: one copy of each entry that changes during the snapshot. After FLUSHALL, the snapshot owns all unwritten shards.
-class copy_on_write_snapshot final : public snapshot_source, private store::watcher {
+/// entry changes in a shard that is still unwritten, this class saves a copy. The copy of a collection shares its tree.
+class unwritten_entries final : private store::watcher {
 public:
-  copy_on_write_snapshot(store& of, std::string head)
-    : store_{of}, last_version_{of.last_version()}, head_{std::move(head)}, digest_{hash_for_digest(head_)} {
-    store_.watch(this);
+  /// Without `budget`, the database must not change.
+  unwritten_entries(size_t index, store& of, work_budget* budget)
+    : space{index}, store_{of}, budget_{budget}, shards_{of.size() > 0 ? of.share() : nullptr} {
+    if (budget_)
+      store_.watch(this);
   }
-  ~copy_on_write_snapshot() override { store_.watch(nullptr); }
+  unwritten_entries(const unwritten_entries&) = delete;
+  ~unwritten_entries() {
+    if (budget_)
+      store_.watch(nullptr);
+    store_.removed().add(std::move(saved_));
+  }
+
+  const size_t space;
+
+  bool has_shards() const { return shards_ != nullptr; }
+  /// Calls `use` with the unchanged entries of the next shard, in the order of their keys.
+  void take_shard(auto use) {
+    if (auto& next = (*shards_)[next_shard_]; !next.empty())
+      for (auto* stored : store::sorted(next))
+        if (stored->version() <= last_version_)
+          use(*stored);
+    if (++next_shard_ == shard_count)
+      shards_.reset();
+  }
+
+  void save(const entry& stored) {
+    auto copy = stored.copy(stored.value().size(), stored.may_expire());
+    if (stored.may_expire())
+      copy->expires(stored.expires());
+    count_saved(*copy, 1);
+    saved_.push_back(std::move(copy));
+  }
+  bool has_saved() const { return !saved_.empty(); }
+  const entry& first_saved() const { return *saved_.front(); }
+  void drop_first_saved() {
+    count_saved(first_saved(), SIZE_MAX); // Multiplying by SIZE_MAX subtracts.
+    store_.removed().add(std::move(saved_.front()));
+    saved_.pop_front();
+  }
+
+  size_t held_bytes() const {
+    auto unshared = std::min<uint64_t>(tree_bytes_, store_.removed().trees.shared_bytes() - shared_bytes_before_);
+    return entry_bytes_ + unshared + (is_cleared_ && shards_ ? bytes_before_ / shard_count * (shard_count - next_shard_) : 0);
+  }
+
+private:
+  void before_change(size_t shard_index, const entry& stored) override {
+    if (!shards_ || shard_index < next_shard_ || is_cleared_ || stored.version() > last_version_)
+      return;
+    budget_->count(stored.value().size() * cost::byte);
+    save(stored);
+  }
+  void on_cleared() override { is_cleared_ = true; }
+
+  void count_saved(const entry& copy, size_t factor) {
+    entry_bytes_ += factor * copy.held_bytes();
+    tree_bytes_ += copy.is_string() ? 0 : factor * copy.items().bytes();
+  }
+
+  store& store_;
+  work_budget* budget_;
+  std::shared_ptr<const shards> shards_; // null after the last shard
+  size_t next_shard_ = 0;
+  bool is_cleared_ = false;
+  const uint64_t last_version_ = store_.last_version();
+  const size_t bytes_before_ = store_.bytes();
+  const uint64_t shared_bytes_before_ = store_.removed().trees.shared_bytes();
+  std::deque<entry_ptr> saved_;
+  size_t entry_bytes_ = 0; // of `saved_`
+  size_t tree_bytes_ = 0;  // likewise
+};
+
+/// A copy-on-write snapshot: writes the state as it was at construction, while commands continue. The digest is a sum, because
+/// the order of entries depends on those commands.
+///
+/// Bound: one copy of each string that changes during the snapshot, and of each changed node of a tree. After FLUSHALL, the
+/// snapshot owns all unwritten shards.
+class copy_on_write_snapshot final : public snapshot_source {
+public:
+  copy_on_write_snapshot(const machine& of, bool may_change)
+    : has_parts_{of.has_collections()}, chunk_{head_of(of)}, digest_{hash_for_digest(chunk_.bytes)} {
+    for (auto index : of.used_databases())
+      databases_.emplace_back(index, of.database(index), may_change ? &of.budget() : nullptr);
+    add_tree(formats::change_feed_space, 0, of.events().feed.items());
+    for (auto& [node, record] : of.subscribers().all())
+      add_tree(formats::subscribers_space, node, record.counts);
+  }
 
   std::string_view next() override {
-    chunk_ = std::exchange(head_, {});
-    for (; next_shard_ < store::shard_count && chunk_.size() < snapshot_chunk_bytes; ++next_shard_) {
-      write_shard(cleared_.empty() ? store_.at(next_shard_) : cleared_[next_shard_]);
-      if (!cleared_.empty())
-        store::shard{}.swap(cleared_[next_shard_]);
+    if (std::exchange(has_started_, true))
+      chunk_.bytes.clear();
+    while (chunk_.bytes.size() < snapshot_chunk_bytes && write_more()) {
     }
-    for (; !saved_.empty() && chunk_.size() < snapshot_chunk_bytes; saved_.pop_front()) {
-      chunk_ += saved_.front();
-      saved_bytes_ -= saved_.front().size();
-    }
-    return chunk_;
+    return chunk_.bytes;
   }
 
-  size_t held_bytes() const override { return saved_bytes_ + cleared_shard_bytes_ * (store::shard_count - next_shard_); }
+  size_t held_bytes() const override {
+    size_t sum = 0;
+    for (auto& database : databases_)
+      sum += database.held_bytes();
+    return sum;
+  }
   uint64_t digest() const override { return digest_; }
 
 private:
-  /// The digest is a sum, because the order of entries depends on the commands that run during the snapshot.
-  void write_entry(std::string& to, const entry& stored) {
-    auto start = to.size();
-    put_entry(to, stored);
-    digest_ += hash_for_digest(std::string_view{to}.substr(start));
-  }
-
-  bool is_unchanged(const entry& stored) const { return stored.version() <= last_version_; }
-
-  void write_shard(const store::shard& all) {
-    for (auto* stored : store::sorted(all))
-      if (is_unchanged(*stored))
-        write_entry(chunk_, *stored);
-  }
-
-  void before_change(size_t shard_index, const entry& stored) override {
-    if (shard_index < next_shard_ || !cleared_.empty() || !is_unchanged(stored))
+  void add_tree(uint64_t space, uint64_t version, const tree& items) {
+    if (items.empty())
       return;
-    if (saved_.empty() || saved_.back().size() >= saved_block_bytes)
-      saved_.emplace_back().reserve(saved_block_bytes);
-    auto before = saved_.back().size();
-    write_entry(saved_.back(), stored);
-    saved_bytes_ += saved_.back().size() - before;
+    auto& added = trees_.emplace_back(space, entry::make("", value_type::hash, false)).second;
+    added->items() = items;
+    added->version(version);
   }
 
-  void before_clear(store::shards& all) override {
-    if (!cleared_.empty())
-      return;
-    cleared_.resize(store::shard_count);
-    cleared_shard_bytes_ = store_.bytes() / store::shard_count;
-    for (auto i = next_shard_; i < store::shard_count; ++i)
-      cleared_[i].swap(all[i]);
+  /// Returns false at the end. Saved entries come first, because they hold memory.
+  bool write_more() {
+    if (!trees_.empty()) {
+      if (write_part(*trees_.back().second, trees_.back().first))
+        trees_.pop_back();
+      return true;
+    }
+    if (!writer_)
+      current_ = std::find_if(databases_.begin(), databases_.end(), [](auto& each) { return each.has_saved(); });
+    if (current_ != databases_.end()) {
+      if (write_part(current_->first_saved(), current_->space))
+        current_->drop_first_saved();
+      return true;
+    }
+    auto next = std::find_if(databases_.begin(), databases_.end(), [](auto& each) { return each.has_shards(); });
+    while (next != databases_.end() && next->has_shards() && !next->has_saved() && chunk_.bytes.size() < snapshot_chunk_bytes)
+      next->take_shard([&](const entry& stored) { write_or_save(stored, *next); });
+    return next != databases_.end();
   }
 
-  static constexpr size_t saved_block_bytes = 64u << 10;
+  /// A large entry may change between its parts, so it is written from a copy.
+  void write_or_save(const entry& stored, unwritten_entries& database) {
+    if (has_parts_ && value_bytes_of(stored) > formats::part_bytes)
+      return database.save(stored);
+    while (!write_part(stored, database.space)) {
+    }
+  }
 
-  store& store_;
-  uint64_t last_version_;
-  std::string head_;
+  /// Returns whether the entry is complete. Otherwise the next call must have the same entry.
+  bool write_part(const entry& stored, uint64_t space) {
+    if (!writer_)
+      writer_.emplace(stored, space, has_parts_, chunk_);
+    if (!writer_->is_complete())
+      writer_->write_part(chunk_);
+    if (!writer_->is_complete())
+      return false;
+    digest_ += writer_->hash();
+    writer_.reset();
+    return true;
+  }
+
+  bool has_parts_;
+  bool has_started_ = false;
+  packer chunk_;
   uint64_t digest_;
-  size_t next_shard_ = 0;         // the shards before it are written
-  std::deque<std::string> saved_; // entries that were serialized before they changed
-  size_t saved_bytes_ = 0;
-  size_t cleared_shard_bytes_ = 0;    // average size of a shard in `cleared_`
-  std::vector<store::shard> cleared_; // the unwritten shards, once the store was cleared; otherwise empty
-  std::string chunk_;
+  std::list<unwritten_entries> databases_;
+  std::list<unwritten_entries>::iterator current_;    // has the saved entry that `writer_` writes
+  std::vector<std::pair<uint64_t, entry_ptr>> trees_; // the change feed and the subscribers, with their spaces
+  std::optional<entry_writer> writer_;
 };
 
 } // namespace
 
-std::string machine::snapshot_head() const {
-  auto has_limit = version_in_use() >= version_with_config;
-  std::string head{has_limit ? format_with_limit : plain_format};
-  if (has_limit)
-    put_number(head, limits_.store_bytes);
-  put_clock_and_removals(head, data_);
-  return head;
-}
-
-/// Writes entries ordered by shard and key, so that equal stores produce equal bytes on every host.
+/// Without changes in between, the order of the entries depends only on their keys.
 void machine::snapshot(const std::function<void(std::string_view)>& write) const {
-  auto chunk = snapshot_head();
-  for (size_t i = 0; i < store::shard_count; ++i) {
-    for (auto* stored : store::sorted(data_.at(i))) {
-      put_entry(chunk, *stored);
-      if (chunk.size() >= snapshot_chunk_bytes) {
-        write(chunk);
-        chunk.clear();
-      }
-    }
-  }
-  write(chunk);
+  copy_on_write_snapshot source{*this, false};
+  for (auto chunk = source.next(); !chunk.empty(); chunk = source.next())
+    write(chunk);
 }
 
 std::unique_ptr<snapshot_source> machine::begin_snapshot() {
-  return std::make_unique<copy_on_write_snapshot>(data_, snapshot_head());
-}
-
-bool machine::restore_head(std::string_view& rest) {
-  int64_t now = 0;
-  uint64_t version = 0, removals = 0, index = 0, removal = 0;
-  auto has_limit = rest.starts_with(format_with_limit);
-  if (!has_limit && !rest.starts_with(plain_format))
-    return false;
-  rest.remove_prefix(plain_format.size());
-  if (has_limit && !take_number(rest, limits_.store_bytes))
-    return false;
-  if (!take_number(rest, now) || !take_number(rest, version) || !take_number(rest, removals))
-    return false;
-  data_.restore_clock(now, version);
-  for (size_t i = 0; i < store::shard_count; ++i)
-    data_.restore_removal(i, 0);
-  for (; removals > 0; --removals) {
-    if (!take_number(rest, index) || !take_number(rest, removal) || index >= store::shard_count)
-      return false;
-    data_.restore_removal(index, removal);
-  }
-  return true;
-}
-
-std::optional<std::string> machine::restore(const std::function<std::string()>& read) {
-  data_.clear();
-  if (auto problem = restore_chunks(read)) {
-    data_.clear(); // Leave no partial state.
-    return problem;
-  }
-  return std::nullopt;
-}
-
-std::optional<std::string> machine::restore_chunks(const std::function<std::string()>& read) {
-  bool first = true;
-  for (auto chunk = read(); !chunk.empty(); chunk = read()) {
-    std::string_view rest{chunk};
-    if (std::exchange(first, false) && !restore_head(rest))
-      return "the snapshot's header is damaged or is not format 1 or 2 of the key-value state machine";
-    while (!rest.empty()) {
-      std::string_view key, value;
-      int64_t expires = 0;
-      uint64_t entry_version = 0;
-      if (!take_bytes(rest, key) || !take_bytes(rest, value) || !take_number(rest, expires) || !take_number(rest, entry_version))
-        return "an entry of the snapshot is incomplete";
-      if (entry_version > entry::max_version)
-        return "an entry of the snapshot has a version above the maximum";
-      data_.restore(key, value, expires, entry_version);
-    }
-  }
-  return first ? std::optional<std::string>{"the snapshot is empty"} : std::nullopt;
+  return std::make_unique<copy_on_write_snapshot>(*this, true);
 }
 
 } // namespace synod::key_value

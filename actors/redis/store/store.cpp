@@ -1,5 +1,7 @@
 #include "synod/actors/redis/store/store.hpp"
 
+#include "synod/actors/redis/collections/packing.hpp"
+
 #include <xxhash.h>
 
 #include <algorithm>
@@ -12,8 +14,16 @@ namespace {
 constexpr auto absent_bit = uint64_t{1} << 63; // set in the versions of absent keys
 constexpr size_t overhead_bytes = 96;          // upper bound for an entry's header and its share of the hash table
 
-size_t footprint(size_t key, size_t value) {
-  return key + value + overhead_bytes;
+size_t footprint(const entry& stored) {
+  constexpr size_t root_bytes = 48;
+  return stored.key().size() + overhead_bytes
+         + (stored.is_string() ? stored.value().size() : root_bytes + stored.items().bytes());
+}
+
+std::string deadline_key(int64_t expires, std::string_view key) {
+  packer packed;
+  packed.bytes.reserve(sizeof expires + key.size());
+  return std::move(packed.number(expires).raw(key).bytes);
 }
 
 constexpr size_t line_bytes = 64;
@@ -34,19 +44,19 @@ size_t max_held(size_t size) {
 
 } // namespace
 
-size_t store::hash::operator()(std::string_view key) const {
+size_t key_hash::operator()(std::string_view key) const {
   return XXH3_64bits(key.data(), key.size());
 }
 
-bool store::same_key::operator()(const entry_ptr& stored, prefetch_key) const {
+bool same_key::operator()(const entry_ptr& stored, prefetch_key) const {
   prefetch_memory(stored.get(), prefetched_entry_bytes);
   return false;
 }
 
 store::location store::look_up(std::string_view key) const {
-  auto hash = store::hash{}(key);
+  auto hash = key_hash{}(key);
   auto index = shard_of(hash);
-  return {index, shards_[index].find(key, hash)};
+  return {index, at(index).find(key, hash)};
 }
 
 /// A lookup has three dependent memory accesses: the table, the bucket and the entry. Doing each step for all keys before the
@@ -55,13 +65,13 @@ void store::prefetch(std::span<const std::string_view> keys) const {
   std::array<size_t, max_prefetched> hashes;
   keys = keys.first(std::min(keys.size(), hashes.size()));
   for (size_t i = 0; i < keys.size(); ++i) {
-    hashes[i] = hash{}(keys[i]);
-    prefetch_memory(&shards_[shard_of(hashes[i])], sizeof(shard));
+    hashes[i] = key_hash{}(keys[i]);
+    prefetch_memory(&at(shard_of(hashes[i])), sizeof(shard));
   }
   for (size_t i = 0; i < keys.size(); ++i)
-    shards_[shard_of(hashes[i])].prefetch(prefetch_key{hashes[i]});
+    at(shard_of(hashes[i])).prefetch(prefetch_key{hashes[i]});
   for (size_t i = 0; i < keys.size(); ++i)
-    static_cast<void>(shards_[shard_of(hashes[i])].find(prefetch_key{hashes[i]}, hashes[i]));
+    static_cast<void>(at(shard_of(hashes[i])).find(prefetch_key{hashes[i]}, hashes[i]));
 }
 
 std::vector<const entry*> store::sorted(const shard& unsorted) {
@@ -73,34 +83,27 @@ std::vector<const entry*> store::sorted(const shard& unsorted) {
   return all;
 }
 
-void store::advance(int64_t now) {
-  now_ = now;
-  for (size_t i = 0; i < expiries_per_batch && !deadlines_.empty() && deadlines_.begin()->first <= now_; ++i) {
-    remove(look_up(deadlines_.begin()->second));
-    ++expired_keys_;
-  }
+std::optional<size_t> store::remove_expired() {
+  if (deadlines_.empty() || *next_deadline() > now_)
+    return std::nullopt;
+  auto key = deadlines_[0].key.substr(sizeof(int64_t));
+  remove(look_up(key));
+  ++expired_keys_;
+  return key.size();
 }
 
 std::optional<int64_t> store::next_deadline() const {
-  if (deadlines_.empty())
-    return std::nullopt;
-  return deadlines_.begin()->first;
+  return deadlines_.empty() ? std::nullopt : std::optional{unpacker{deadlines_[0].key}.number<int64_t>()};
 }
 
 int64_t store::mean_time_left() const {
-  // Keys are distributed by hash, so the first shards are a random sample.
-  constexpr size_t max_visited = 1000;
-  size_t visited = 0, count = 0;
+  constexpr size_t max_samples = 100;
+  auto first = deadlines_.find(deadline_key(now_ + 1, "")).rank, count = deadlines_.size() - first;
+  auto samples = std::min(count, max_samples);
   double sum = 0;
-  for (size_t i = 0; i < shard_count && visited < max_visited; ++i)
-    for (auto* stored : sorted(shards_[i])) {
-      ++visited;
-      if (stored->expires() != 0 && !expired(*stored)) {
-        ++count;
-        sum += static_cast<double>(stored->expires() - now_);
-      }
-    }
-  return count == 0 ? 0 : static_cast<int64_t>(std::min(sum / static_cast<double>(count), 9e18));
+  for (size_t i = 0; i < samples; ++i)
+    sum += static_cast<double>(unpacker{deadlines_[first + (2 * i + 1) * count / (2 * samples)].key}.number<int64_t>() - now_);
+  return samples == 0 ? 0 : static_cast<int64_t>(std::min(sum / static_cast<double>(samples), 9e18));
 }
 
 const entry* store::find(std::string_view key) const {
@@ -120,27 +123,27 @@ uint64_t store::version(std::string_view key) const {
   return expired(stored) ? std::max(removals_[where.shard_index], stored.version() | absent_bit) : stored.version();
 }
 
+void store::move_deadline(std::string_view key, int64_t from, int64_t to) {
+  if (from == to)
+    return;
+  if (from != 0) {
+    auto rank = deadlines_.find(deadline_key(from, key)).rank;
+    deadlines_.erase(rank, rank + 1, garbage_.trees);
+  }
+  if (to != 0)
+    deadlines_.put({deadline_key(to, key), {}}, garbage_.trees);
+}
+
 /// Prepares an entry for a value of `value_bytes` and sets its deadline. Keeps as much of the old value as fits. If the entry
 /// must be reallocated, it gets space for a value of `capacity` bytes.
 entry& store::fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires) {
-  auto& stored = const_cast<entry_ptr&>(*where.position); // Safe, because the key and its hash do not change.
+  auto& stored = where.stored();
   auto size = stored->size_with(value_bytes);
-  auto reallocates =
-    size > stored->held_bytes() || stored->held_bytes() > max_held(size) || stored->may_expire() != (expires != 0);
-  auto reindex = reallocates || stored->expires() != expires;
-  if (reindex && stored->expires() != 0)
-    deadlines_.erase({stored->expires(), stored->key()});
-  if (reallocates) {
-    auto moved = entry::make(stored->key(), capacity, expires != 0);
-    auto kept = stored->value().substr(0, value_bytes);
-    std::copy(kept.begin(), kept.end(), moved->resize(kept.size()));
-    moved->version(stored->version());
-    stored = std::move(moved);
-  }
-  if (reindex && expires != 0) {
+  move_deadline(stored->key(), stored->expires(), expires);
+  if (size > stored->held_bytes() || stored->held_bytes() > max_held(size) || stored->may_expire() != (expires != 0))
+    stored = stored->copy(capacity, expires != 0);
+  if (expires != 0)
     stored->expires(expires);
-    deadlines_.insert({expires, stored->key()});
-  }
   return *stored;
 }
 
@@ -156,29 +159,57 @@ char* store::grow(std::string_view key, size_t size) {
   return value;
 }
 
-void store::put(std::string_view key, std::string_view value, int64_t expires) {
-  restore(key, value, expires, ++version_);
+entry& store::change(const entry& stored) {
+  if (watcher_)
+    watcher_->before_change(shard_of(key_hash{}(stored.key())), stored);
+  auto& changed = const_cast<entry&>(stored);
+  changed.version(++version_);
+  return changed;
 }
 
 void store::restore(std::string_view key, std::string_view value, int64_t expires, uint64_t version) {
   auto where = look_up(key);
-  if (is_stored(where)) {
-    before_change(where);
-    bytes_ -= (*where.position)->value().size();
-  } else {
-    where.position = shards_[where.shard_index].insert(entry::make(key, value.size(), expires != 0)).first;
-    ++size_;
-    bytes_ += footprint(key.size(), 0);
+  if (!is_stored(where) || !where.stored()->is_string() || expired(*where.stored())) {
+    auto added = entry::make(key, value.size(), expires != 0);
+    value.copy(added->resize(value.size()), value.size());
+    place(where, std::move(added), expires, version);
+    return;
   }
-  bytes_ += value.size();
+  before_change(where);
+  bytes_ += value.size() - where.stored()->value().size();
   auto& stored = fit(where, value.size(), value.size(), expires);
-  std::copy(value.begin(), value.end(), stored.resize(value.size()));
+  value.copy(stored.resize(value.size()), value.size());
   stored.version(version);
 }
 
-void store::restore_clock(int64_t now, uint64_t version) {
-  now_ = now;
-  version_ = version;
+entry& store::restore(std::string_view key, value_type type, tree items, int64_t expires, uint64_t version) {
+  auto added = entry::make(key, type, expires != 0);
+  added->items() = std::move(items);
+  return place(look_up(key), std::move(added), expires, version);
+}
+
+/// Inserts a new entry, or replaces the entry with the same key.
+entry& store::place(location where, entry_ptr added, int64_t expires, uint64_t version) {
+  auto& placed = *added;
+  placed.version(version);
+  if (expires != 0)
+    placed.expires(expires);
+  bytes_ += footprint(placed);
+  auto is_new = !is_stored(where) || expired(*where.stored());
+  move_deadline(placed.key(), is_stored(where) ? where.stored()->expires() : 0, expires);
+  if (is_stored(where)) {
+    before_change(where);
+    bytes_ -= footprint(*where.stored());
+    if (listener_)
+      listener_->on_removed(*where.stored(), is_new ? listener::cause::expiry : listener::cause::replacement);
+    garbage_.add(std::exchange(where.stored(), std::move(added)));
+  } else {
+    (*shards_)[where.shard_index].insert(std::move(added));
+    ++size_;
+  }
+  if (listener_)
+    listener_->on_added(placed, is_new);
+  return placed;
 }
 
 bool store::erase(std::string_view key) {
@@ -199,30 +230,40 @@ void store::set_expiry(std::string_view key, int64_t expires) {
   fit(where, bytes, bytes, expires).version(++version_);
 }
 
-void store::clear() {
-  deadlines_.clear();
+/// Only the removal of a live key counts as a change. To find out whether a shard has one, this function visits its expired keys.
+void store::clear(bool is_exact) {
+  constexpr size_t max_visited = 1000;
   auto version = ++version_;
+  if (size_ == 0)
+    return;
+  auto expired_count = deadlines_.find(deadline_key(now_ + 1, "")).rank;
+  auto visits = expired_count > 0 && (is_exact || expired_count <= max_visited);
   for (size_t i = 0; i < shard_count; ++i)
-    for (auto& shard : shards_[i]) // Only the removal of a live key counts as a change.
-      removals_[i] = std::max(removals_[i], (expired(*shard) ? shard->version() : version) | absent_bit);
+    for (auto& stored : at(i)) {
+      auto is_live = !visits || !expired(*stored);
+      removals_[i] = std::max(removals_[i], (is_live ? version : stored->version()) | absent_bit);
+      if (is_live)
+        break;
+    }
+  garbage_.trees.add(std::exchange(deadlines_, {}));
+  garbage_.add(std::exchange(shards_, std::make_shared<shards>()));
   if (watcher_)
-    watcher_->before_clear(shards_);
-  for (auto& part : shards_)
-    shard{}.swap(part);
+    watcher_->on_cleared();
   size_ = bytes_ = 0;
 }
 
 void store::remove(const location& where) {
   before_change(where);
-  auto& stored = **where.position;
-  auto version = expired(stored) ? stored.version() : ++version_;
+  auto removed = std::move((*shards_)[where.shard_index].extract(where.position).value());
+  auto version = expired(*removed) ? removed->version() : ++version_;
   auto& removal = removals_[where.shard_index];
   removal = std::max(removal, version | absent_bit);
-  if (stored.expires() != 0)
-    deadlines_.erase({stored.expires(), stored.key()});
+  move_deadline(removed->key(), removed->expires(), 0);
   --size_;
-  bytes_ -= footprint(stored.key().size(), stored.value().size());
-  shards_[where.shard_index].erase(where.position);
+  bytes_ -= footprint(*removed);
+  if (listener_)
+    listener_->on_removed(*removed, expired(*removed) ? listener::cause::expiry : listener::cause::command);
+  garbage_.add(std::move(removed));
 }
 
 } // namespace synod::key_value

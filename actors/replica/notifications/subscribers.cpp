@@ -38,22 +38,24 @@ message<schema::Notifications> subscribers::add(const caf::strong_actor_ptr& cli
   if (!from.is_enabled && after <= from.log.end(from.slot_out))
     return reply_with(number, after, {subscribe_outcome::REFUSED, after},
                       "the version in use has no notifications; run synod-ctl raise-version");
-  if (auto found = from.log.read(after, from.slot_out, request.getContinues()); has_news(found) || !request.getContinues())
-    return reply_with(number, after, found);
+  auto continues = request.getContinues();
+  if (!from.is_in_batch)
+    if (auto found = from.log.read(after, from.slot_out, continues); has_news(found) || !continues)
+      return reply_with(number, after, found);
   std::erase_if(waiting_, [&](auto& earlier) { return earlier.client == client && earlier.number == number; });
   if (waiting_.size() >= max_waiting)
     return reply_with(number, after, {subscribe_outcome::REFUSED, after},
                       fmt::format("the replica has {} subscribers already", max_waiting));
-  waiting_.push_back({client, number, after, from.now + max_wait});
+  waiting_.push_back({client, number, after, from.now + max_wait, continues});
   return {};
 }
 
 std::vector<std::pair<caf::strong_actor_ptr, message<schema::Notifications>>> subscribers::take_replies(const source& from) {
   std::vector<std::pair<caf::strong_actor_ptr, message<schema::Notifications>>> replies;
   std::erase_if(waiting_, [&](const waiting_request& request) {
-    auto found = from.log.read(request.after, from.slot_out, true);
-    auto is_due = from.now >= request.deadline;
-    if (has_news(found) || (is_due && from.has_leader))
+    auto found = from.log.read(request.after, from.slot_out, request.continues);
+    auto is_due = from.now >= request.deadline || !request.continues;
+    if (has_news(found) || !request.continues || (is_due && from.has_leader))
       replies.emplace_back(request.client, reply_with(request.number, request.after, found));
     return has_news(found) || is_due;
   });

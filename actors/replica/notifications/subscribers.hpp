@@ -29,6 +29,7 @@ public:
     bool is_enabled; ///< the version in use has notifications
     bool has_leader; ///< without a leader, the replica sends no heartbeats, so that clients try another one
     time_point now;
+    bool is_in_batch = false; ///< the log has a part of a batch, which subscribers must not see
   };
 
   /// Returns the reply, or null if the request waits.
@@ -45,6 +46,7 @@ private:
     uint64_t number;
     position after;
     time_point deadline;
+    bool continues; // otherwise it waits only for the end of a batch
   };
 
   std::vector<waiting_request> waiting_;

@@ -44,7 +44,13 @@ std::optional<disk_work> snapshots::next_work() {
 }
 
 bool snapshots::exceeds_memory_limit() const {
-  return held_bytes() > std::max({held_limit_bytes, in_progress_.bytes / 3, kept_.empty() ? 0 : kept_.back().bytes / 3});
+  return held_bytes() > std::max({min_held_limit_bytes_, in_progress_.bytes / 3, kept_.empty() ? 0 : kept_.back().bytes / 3});
+}
+
+void snapshots::give_up_for_memory(time_point now) {
+  min_held_limit_bytes_ = 4 * held_bytes();
+  ++aborted_;
+  give_up(now);
 }
 
 disk_work snapshots::remove_obsolete() {

@@ -35,6 +35,7 @@ public:
 
   static constexpr size_t max_kept = 2;
   static constexpr uint64_t held_limit_bytes = 64u << 20;
+  static constexpr uint64_t work_per_byte = 32;
 
   /// The snapshot files that `restore_latest` found at the start.
   struct inventory {
@@ -46,8 +47,8 @@ public:
 
   // -- taking
 
-  /// Counts the size of a performed value towards the next snapshot.
-  void performed(uint64_t bytes) { since_bytes_ += bytes; }
+  /// Counts a performed value towards the next snapshot: its size, or its `state_machine::work` if a replay needs more for that.
+  void performed(uint64_t bytes, uint64_t work = 0) { since_bytes_ += std::max(bytes, work / work_per_byte); }
   /// Requests a snapshot at `slot_out` or later, regardless of the bytes performed.
   void want(slot_number slot_out) { wanted_ = std::max(wanted_, slot_out); }
   /// Makes a snapshot due at once, and aborts the one in progress. `slot_out` is the replica's present one.
@@ -71,8 +72,10 @@ public:
   /// Returns the digest of the snapshot that was completed last.
   const state_digest& last_digest() const { return last_digest_; }
   /// Returns true if the disk is too slow. `held_bytes` then exceeds the largest of `held_limit_bytes`, a third of the last
-  /// snapshot, and a third of the current one.
+  /// snapshot, a third of the current one, and four times what the last aborted snapshot held.
   bool exceeds_memory_limit() const;
+  /// Aborts the snapshot, and raises the limit. With a fixed limit, a steady load could abort every snapshot.
+  void give_up_for_memory(time_point now);
   /// Aborts the snapshot in progress, if any, and schedules its file for removal.
   void give_up(time_point now);
 
@@ -100,6 +103,7 @@ public:
   void expire_pins(time_point now);
 
   uint64_t taken() const { return count_; }
+  uint64_t aborted_for_memory() const { return aborted_; }
   /// Returns the total size of the kept snapshots.
   uint64_t bytes() const;
   /// Returns the memory that is retained for the snapshot in progress.
@@ -138,6 +142,8 @@ private:
   backoff retry_;
   bool has_failed_ = false;
   uint64_t count_ = 0;
+  uint64_t aborted_ = 0;
+  uint64_t min_held_limit_bytes_ = held_limit_bytes;
   std::chrono::microseconds max_stall_{0};
   state_digest last_digest_;
 

@@ -157,6 +157,8 @@ void invariants::lost_disk(uint32_t node) {
 std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_ptr<state_machine> machine) {
   auto observed =
     std::make_unique<observed_machine>(std::move(machine), std::make_shared<machine_observer>(*this, node, ++machine_count_));
+  if (machine_count_ % 3 == 0)
+    observed->make_expensive(2 + machine_count_ % 29);
   auto& view = replicas_[node];
   if (view.role) {
     view.restored_id = machine_count_;
@@ -171,13 +173,12 @@ std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_pt
 
 /// Records that a replica has installed a snapshot from another replica and continues at `slot`.
 void invariants::switch_to_restored(uint32_t node, slot_number slot) {
-  check_performed_slot(node);
   auto& view = replicas_[node];
   view.machine_id = std::exchange(view.restored_id, 0);
   view.machine = std::exchange(view.restored, nullptr);
   view.next_slot = slot;
   view.equal_before = 0;
-  view.current_slot.reset();
+  view.current_slot.reset(); // The replica may have stopped within a batch.
   trace_.record(timeline_.now(), "replica {} continues from a snapshot at slot {}", name(node), slot);
 }
 

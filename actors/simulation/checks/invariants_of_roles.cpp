@@ -146,7 +146,9 @@ void invariants::check_replica(uint32_t node) {
   auto& role = *view.role;
   if (view.restored && role.performed().state().machine.get() == view.restored)
     switch_to_restored(node, role.slot_out());
-  check_performed_slot(node);
+  auto is_in_batch = role.performed().is_in_batch();
+  if (!is_in_batch)
+    check_performed_slot(node);
   auto& limits = role.limits();
   if (auto* latest = role.snapshots().latest())
     durable_[node] = std::max(durable_[node], latest->slot_out);
@@ -159,7 +161,7 @@ void invariants::check_replica(uint32_t node) {
     trace_.record(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
     if (role.is_quarantined() || role.verdict() == state_comparison::verdict::disputed)
       fail("one state", fmt::format("replica {} reports that its state differs from that of another replica", name(node)));
-    if (view.next_slot != view.slot_out)
+    if (view.next_slot != view.slot_out + is_in_batch)
       fail("R3", fmt::format("replica {} has slot_out {}, but performed the slots below {}", name(node), view.slot_out,
                              view.next_slot));
   }

@@ -178,18 +178,20 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
   using kind = synod::operation::kind;
   uint64_t sum = 0;
   builder<schema::Reply> output;
-  reply result{*output};
   if (op.what() == kind::command)
-    apply(op.texts(), result, sum);
+    apply(op.texts(), *output, sum);
   if (op.what() == kind::close)
     end_session(session_id);
   if (op.what() == kind::transaction) {
     for (auto& [key, version] : op.watched())
       if (machine_->version(key) != version)
         return;
-    result.array(op.commands());
-    for (size_t i = 0; i < op.commands(); ++i)
-      apply(op.command(i), result.element(i), sum);
+    if (machine_->begin_transaction(op))
+      return;
+    auto results = output->initArray(static_cast<unsigned>(op.commands()));
+    for (unsigned i = 0; i < results.size(); ++i)
+      apply(op.command(i), results[i], sum);
+    machine_->end_transaction();
   }
   ++operations_;
   auto& found = occurrences_[sum];
@@ -200,7 +202,8 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
   evaluate_open_reads();
 }
 
-void reference::apply(arguments command, reply result, uint64_t& sum) {
+void reference::apply(arguments command, schema::Reply::Builder output, uint64_t& sum) {
+  reply result{output};
   if (reserved::includes(command) && command.size() > 1) {
     sum = add_to_sum(sum, command); // No client has sent this, so it must not count as one of their commands.
     if (command[0] != reserved::fenced || command.size() <= reserved::fence_words)
@@ -220,6 +223,8 @@ void reference::apply(arguments command, reply result, uint64_t& sum) {
     result.replace_by_error(command_failed_error, taken);
     ++commands_failed_;
   }
+  if (on_command)
+    on_command(command, reply_text(output.asReader()));
 }
 
 void reference::expire_sessions() {

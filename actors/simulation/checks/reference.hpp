@@ -58,13 +58,21 @@ public:
   }
   void apply(arguments command, reply result) override {
     observer_->on_apply(command);
+    add_work();
     inner_->apply(command, result);
   }
+  std::optional<std::string> begin_transaction(const synod::operation& all) override { return inner_->begin_transaction(all); }
+  void end_transaction() override { inner_->end_transaction(); }
+  uint64_t work() const override { return inner_->work() + added_work_; }
+  bool background_step() override { return inner_->background_step(); }
   bool needs_aligned_arguments() const override { return inner_->needs_aligned_arguments(); }
   size_t kept_notification_bytes() const override { return inner_->kept_notification_bytes(); }
   void emit_to(notification_sink* sink) override { inner_->emit_to(sink); }
   void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
-  void query(arguments command, reply result) const override { inner_->query(command, result); }
+  void query(arguments command, reply result) const override {
+    add_work();
+    inner_->query(command, result);
+  }
   uint64_t version(std::string_view key) const override { return inner_->version(key); }
   std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
   void describe(status_entries& to) const override { inner_->describe(to); }
@@ -79,8 +87,15 @@ public:
   }
 
   state_machine& inner() { return *inner_; }
+  /// Lets every command with this distance cost a whole turn, so that the replica yields within batches and queries.
+  void make_expensive(uint64_t every) { expensive_every_ = every; }
 
 private:
+  void add_work() const { added_work_ += expensive_every_ != 0 && ++commands_ % expensive_every_ == 0 ? work_per_turn : 0; }
+
+  uint64_t expensive_every_ = 0;
+  mutable uint64_t commands_ = 0;
+  mutable uint64_t added_work_ = 0;
   std::unique_ptr<state_machine> inner_;
   std::shared_ptr<observer> observer_;
 };
@@ -123,6 +138,8 @@ public:
     uint64_t times = 0;
     std::vector<std::string> replies; ///< formatted by `reply_text`; empty without `keep_replies`
   };
+  /// If set, gets each performed command with its reply, formatted by `reply_text`.
+  std::function<void(arguments command, const std::string& reply)> on_command;
   /// Records the reply of every operation from now on.
   void keep_replies() { keeps_replies_ = true; }
   /// Returns when and how often the command or transaction with this hash (`add_to_sum` from 0) was performed.
@@ -172,7 +189,7 @@ private:
   void open(schema::Open::Reader opening, uint64_t id);
   void perform(schema::Commands::Reader commands);
   void apply(const synod::operation& op, uint64_t session_id);
-  void apply(arguments command, reply result, uint64_t& sum);
+  void apply(arguments command, schema::Reply::Builder output, uint64_t& sum);
   void expire_sessions();
   void end_session(uint64_t id);
   void evaluate_open_reads();

@@ -1,7 +1,10 @@
 synod_sources(synod_simulation
   client_endpoint.cpp
+  data_type_clients.cpp
   orders.cpp
+  resp_caller.cpp
   resp_client.cpp
+  resp_text.cpp
   session_client.cpp
   steady_client.cpp
   workload_client.cpp

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/workloads/resp_client.hpp"
 
-#include <charconv>
+#include "synod/actors/simulation/workloads/resp_text.hpp"
 
 namespace synod::simulation {
 
@@ -9,13 +9,6 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr const char* reply_not_kept = "ERR the command was performed, its reply was not kept";
-
-std::string encode(const std::vector<std::string>& command) {
-  auto text = fmt::format("*{}\r\n", command.size());
-  for (auto& word : command)
-    text += fmt::format("${}\r\n{}\r\n", word.size(), word);
-  return text;
-}
 
 } // namespace
 
@@ -95,7 +88,7 @@ void resp_client::start_watch(unsigned group) {
 
 void resp_client::send(const std::vector<std::string>& command, std::optional<operation_id> id, bool watch) {
   context_.tracer.record(context_.time.now(), "{} sends {}", name_, fmt::join(command, " "));
-  out_ += encode(command);
+  out_ += encode_command(command);
   pending_.push_back({id, watch});
 }
 
@@ -169,7 +162,7 @@ void resp_client::on_bytes(uint64_t connection, std::string_view bytes) {
   in_ += bytes;
   size_t taken = 0;
   std::string reply;
-  for (auto position = taken; parse_reply(reply, position); reply.clear()) {
+  for (auto position = taken; parse_reply(in_, reply, position); reply.clear()) {
     taken = position;
     on_reply(reply);
     if (connection != connection_)
@@ -178,46 +171,6 @@ void resp_client::on_bytes(uint64_t connection, std::string_view bytes) {
   in_.erase(0, taken);
   if (connected_)
     flush();
-}
-
-/// Parses one RESP2 reply into the format of `reply_text`. Returns false if the reply is incomplete.
-bool resp_client::parse_reply(std::string& text, size_t& position) const {
-  auto end = in_.find("\r\n", position);
-  if (end == std::string::npos)
-    return false;
-  auto kind = in_[position];
-  auto line = in_.substr(position + 1, end - position - 1);
-  position = end + 2;
-  int64_t number = 0;
-  std::from_chars(line.data(), line.data() + line.size(), number);
-  switch (kind) {
-    case '$':
-      if (number < 0) {
-        text += "nil";
-        return true;
-      }
-      if (in_.size() < position + static_cast<size_t>(number) + 2)
-        return false;
-      text += '"' + in_.substr(position, static_cast<size_t>(number)) + '"';
-      position += static_cast<size_t>(number) + 2;
-      return true;
-    case '*':
-      if (number < 0) {
-        text += "none";
-        return true;
-      }
-      text += '[';
-      for (; number > 0; --number) {
-        if (!parse_reply(text, position))
-          return false;
-        text += number > 1 ? " " : "";
-      }
-      text += ']';
-      return true;
-    default: // A status, an error or an integer.
-      text += line;
-      return true;
-  }
 }
 
 void resp_client::on_reply(const std::string& reply) {

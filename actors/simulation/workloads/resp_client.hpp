@@ -39,7 +39,6 @@ private:
   void send_next_final();
   void send(const std::vector<std::string>& command, std::optional<operation_id> id = {}, bool watch = false);
   void flush();
-  bool parse_reply(std::string& text, size_t& position) const;
   void on_reply(const std::string& reply);
   void connect();
   void disconnect();

@@ -3,6 +3,7 @@
 
 #include "synod/actors/redis/gateway/gateway.hpp"
 #include "synod/actors/redis/gateway/gateway_role.hpp"
+#include "synod/actors/simulation/checks/history.hpp"
 #include "synod/actors/simulation/faults/rewriting.hpp"
 
 #include <map>
@@ -85,6 +86,47 @@ struct answers_with_earlier_reads {
   message<schema::QueryReplies> earlier_;
 };
 
+/// Takes each fifth element that a blocking command has popped for no result, so the gateway pops again.
+struct pops_again {
+  std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* replies = part<message<schema::CommandReplies>>(content);
+    if (!replies || (*replies)->getReplyCount() != 1
+        || !simulation::reply_text((*replies)->getReplies()[0]).starts_with("[\"queue\"") || ++pops_ % 5 != 0)
+      return content;
+    builder<schema::CommandReplies> empty;
+    empty->setSession((*replies)->getSession());
+    empty->setFirstCid((*replies)->getFirstCid());
+    empty->setReplyCount(1);
+    empty->setAckOffset((*replies)->getAckOffset());
+    empty->initReplies(1)[0].setNoArray();
+    return caf::make_message(empty.finish());
+  }
+
+  unsigned pops_ = 0;
+};
+
+/// Removes the notifications that start with this letter from each `Every`th page.
+template <char Kind, unsigned Every>
+struct misses_notifications {
+  std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* page = part<message<schema::Notifications>>(content);
+    if (!page || ++pages_ % Every != 0)
+      return content;
+    std::string kept;
+    for (auto rest = view((*page)->getPacked()); auto next = packed_notification::take_from(rest);)
+      if (!next->content.starts_with(Kind))
+        next->append_to(kept);
+    builder<schema::Notifications> fewer;
+    fewer->setNumber((*page)->getNumber());
+    fewer->setNext((*page)->getNext());
+    fewer->setOutcome((*page)->getOutcome());
+    fewer->setPacked(as_data(kept));
+    return caf::make_message(fewer.finish());
+  }
+
+  unsigned pages_ = 0;
+};
+
 } // namespace
 
 std::vector<mutant> wrong_gateways() {
@@ -93,6 +135,10 @@ std::vector<mutant> wrong_gateways() {
     {"refused-as-performed", "a gateway treats commands up to a refused one as performed",
      gateway_variant<takes_refused_for_performed>},
     {"stale-reads", "a gateway answers reads with earlier answers", gateway_variant<answers_with_earlier_reads>},
+    {"pops-again", "a gateway drops the element of a blocking command, and pops another one", gateway_variant<pops_again>},
+    {"never-wakes", "a gateway ignores the notifications for its waiters", gateway_variant<misses_notifications<'r', 1>>},
+    {"skips-messages", "a gateway skips messages without disconnecting their subscribers",
+     gateway_variant<misses_notifications<'m', 7>>},
   };
 }
 

@@ -1,4 +1,7 @@
+add_subdirectory(collections)
 add_subdirectory(commands)
+add_subdirectory(events)
 add_subdirectory(gateway)
 add_subdirectory(protocol)
 add_subdirectory(store)
+add_subdirectory(waiting)

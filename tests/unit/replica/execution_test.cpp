@@ -44,7 +44,12 @@ struct fixture {
 
   std::vector<outcome> perform(std::vector<message<schema::Request>> requests, int64_t time = 0,
                                uint16_t rules = rules_versions.newest) {
-    return subject.perform(pvalue_of({1, 0, 1}, subject.slot_out(), std::move(requests), time, 1, rules), client);
+    auto decided = pvalue_of({1, 0, 1}, subject.slot_out(), std::move(requests), time, 1, rules);
+    while (true) {
+      subject.begin_turn();
+      if (auto all = subject.perform(decided, client); !subject.is_in_batch())
+        return all;
+    }
   }
   std::vector<std::string> texts() const {
     std::vector<std::string> all;
@@ -261,18 +266,18 @@ TEST_CASE("the releases with and without a later command refuse it with the same
 }
 
 TEST_CASE_FIXTURE(release_fixture, "a batch raises the version in use, and neither a no-op nor an earlier version lowers it") {
-  perform_under({2, 3});
+  perform_under({2, 4});
   perform_under({});
   perform({request_of(first_session, 1, {{"ORDER", "7"}})}, 0, 1);
   CHECK(texts() == std::vector<std::string>{"7"});
-  CHECK(subject.state().version == cluster_version{2, 3});
-  CHECK(subject.state().machine->version_in_use() == 3);
+  CHECK(subject.state().version == cluster_version{2, 4});
+  CHECK(subject.state().machine->version_in_use() == 4);
 }
 
 TEST_CASE("a release stops at a version of the state machine that it does not support") {
   auto before = set_violation_handler([](auto, auto& text) { throw std::runtime_error{std::string{text}}; });
   release_fixture x{false};
-  CHECK_THROWS_WITH(x.perform_under({1, 3}), doctest::Contains("upgrade this node"));
+  CHECK_THROWS_WITH(x.perform_under({1, 4}), doctest::Contains("upgrade this node"));
   CHECK(x.subject.slot_out() == 2);
   set_violation_handler(before);
 }
@@ -366,6 +371,29 @@ TEST_CASE_FIXTURE(fixture, "an oversized reply to a command becomes an error and
   CHECK(replies[2].getInteger() == 2);
 }
 
+TEST_CASE_FIXTURE(fixture, "a batch of expensive commands takes several turns, in which nothing can be read") {
+  perform({open_request(5)});
+  client.waits = first_session;
+  std::vector<std::string> expensive{"SETRANGE", "k", "8000000", "x"};
+  auto decided =
+    pvalue_of({1, 0, 1}, 2, {request_of(first_session, 1, {expensive, {"DEL", "k"}, expensive, {"INCR", "n"}}), open_request(6)});
+  for (size_t answered_commands : {1, 3}) {
+    CHECK(subject.perform(decided, client).empty());
+    CHECK(texts().size() == answered_commands);
+    CHECK(subject.slot_out() == 2);
+    CHECK_FALSE(subject.can_perform());
+    subject.begin_turn();
+    CHECK_FALSE(subject.can_read());
+  }
+  CHECK(subject.perform(decided, client)
+        == outcomes{{kind::performed, first_session, 5}, {kind::opened, 2 * max_requests + 1, 6}});
+  CHECK(texts() == std::vector<std::string>{"8000001", "1", "8000001", "1"});
+  CHECK(subject.commands_skipped() == 0);
+  CHECK(subject.last_batch_work() > 16'000'000);
+  CHECK(subject.can_read());
+  CHECK_FALSE(subject.can_perform()); // Reads get their moment.
+}
+
 TEST_CASE_FIXTURE(fixture, "an oversized reply to a read becomes an error and does not affect other replies") {
   perform({open_request(5), request_of(first_session, 1, {{"SET", "k", std::string(7u << 20, 'x')}})});
   answered sink;
@@ -375,7 +403,8 @@ TEST_CASE_FIXTURE(fixture, "an oversized reply to a read becomes an error and do
     return command;
   };
   auto request = query_of(1, {{"STRLEN", "k"}, mget(8), mget(9), mget(200'000), {"STRLEN", "k"}});
-  CHECK(subject.answer(*request, 0, sink) == 5);
+  for (unsigned next = 0; next < 5; subject.begin_turn())
+    next = subject.answer(*request, next, sink);
   std::vector<schema::Reply::Reader> replies;
   for (auto& part : sink.parts)
     for (unsigned i = 0; i < part->getReplyCount(); ++i)

@@ -151,6 +151,7 @@ TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many u
   received->setAckOffset(ack_offset);
   client.send(subject, received.finish());
   run();
+  pass(std::chrono::milliseconds{1}); // The replica yields after large replies.
   take();
   CHECK(replies == 4);
 }

@@ -385,12 +385,12 @@ TEST_CASE("prefetching present or absent keys changes nothing") {
 }
 
 TEST_CASE("the sorted entries of a shard do not depend on the order of insertion") {
-  key_value::store::shard one, other;
+  key_value::shard one, other;
   for (int i = 0; i < 100; ++i) {
     one.insert(key_value::entry::make("k" + std::to_string(i), 0, false));
     other.insert(key_value::entry::make("k" + std::to_string(99 - i), 0, false));
   }
-  auto keys = [](const key_value::store::shard& shard) {
+  auto keys = [](const key_value::shard& shard) {
     std::vector<std::string> found;
     for (auto* each : key_value::store::sorted(shard))
       found.emplace_back(each->key());

@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  connection_listening_test.cpp
   connection_login_test.cpp
   connection_test.cpp
   connection_transaction_test.cpp

@@ -49,6 +49,12 @@ struct test_services : gateway_services {
     std::string_view one = text;
     return take("transaction", origin, {&one, 1});
   }
+  waiters& waiting() override { return waiting_clients; }
+  subscriptions& subscribed() override { return subscribed_clients; }
+  void follow_notifications(const position&) override {}
+  bool await_messages(uint64_t, const position&) override { return has_all_messages; }
+  bool sends_at_once() const override { return has_session; }
+  void confirm_when_counted(ticket origin) override { confirmations.push_back(origin); }
   bool may_log_read(size_t) override { return true; }
   bool admit(uint64_t) override { return has_space; }
   void report_denied(denial why, std::string_view user, const std::string&) override { denials.emplace_back(why, user); }
@@ -76,9 +82,14 @@ struct test_services : gateway_services {
   std::vector<setting> known_settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}};
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;
+  waiters waiting_clients;
+  subscriptions subscribed_clients{1};
+  std::vector<ticket> confirmations;
   std::vector<submitted> all;
   command_statistics counted;
   client_state::time_point time{std::chrono::seconds{70}};
+  bool has_session = true;
+  bool has_all_messages = true;
   bool full = false;
   bool has_space = true; // for another client
   std::vector<std::pair<denial, std::string>> denials;

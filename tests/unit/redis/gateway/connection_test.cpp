@@ -243,7 +243,7 @@ TEST_CASE_FIXTURE(fixture, "without users, AUTH accepts the default user with an
 TEST_CASE_FIXTURE(fixture, "PING, SELECT, TIME and QUIT are answered locally") {
   CHECK(say("PING hi") == "$2\r\nhi\r\n");
   CHECK(say("SELECT 0") == "+OK\r\n");
-  CHECK(say("SELECT 1") == "-ERR DB index is out of range\r\n");
+  CHECK(say("SELECT 16") == "-ERR DB index is out of range\r\n");
   CHECK(say("SELECT x") == "-ERR value is not an integer or out of range\r\n");
   CHECK(say("TIME") == "*2\r\n$1\r\n1\r\n$6\r\n234567\r\n");
   CHECK(say("QUIT") == "+OK\r\n");

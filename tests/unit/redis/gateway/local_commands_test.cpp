@@ -109,7 +109,7 @@ TEST_CASE_FIXTURE(fixture, "the error for an unknown subcommand names HELP, whic
   CHECK(say("COMMAND DOCS") == "-ERR unknown subcommand 'DOCS'. Try COMMAND HELP.\r\n");
   CHECK(say("COMMAND HELP") == "*3\r\n+count\r\n+help\r\n+info\r\n");
   CHECK(say("CLIENT TRACKING on") == "-ERR unknown subcommand 'TRACKING'. Try CLIENT HELP.\r\n");
-  CHECK(say("CLIENT HELP").starts_with("*8\r\n+getname\r\n"));
+  CHECK(say("CLIENT HELP").starts_with("*9\r\n+getname\r\n"));
 }
 
 TEST_CASE_FIXTURE(fixture, "COMMAND INFO has a limit, because other clients wait meanwhile") {

@@ -58,4 +58,31 @@ struct key_value_fixture {
   key_value::machine subject{{1000, 1 << 20}, 1};
 };
 
+/// The same in the version with collections, with large limits.
+struct collections_fixture : key_value_fixture {
+  collections_fixture() {
+    subject = key_value::machine{{}, 1};
+    subject.use_version(key_value::version_with_collections);
+    at(1000);
+  }
+
+  /// Performs a command with the numbers from `first` to `last - 1` as further arguments, each `copies` times.
+  std::string with_numbers(std::vector<std::string> command, int first, int last, size_t copies = 1) {
+    for (auto i = first; i < last; ++i)
+      command.insert(command.end(), copies, std::to_string(i));
+    return run(command);
+  }
+
+  static std::vector<std::string> chunks_of(const key_value::machine& machine) {
+    std::vector<std::string> all;
+    machine.snapshot([&](std::string_view chunk) { all.emplace_back(chunk); });
+    return all;
+  }
+  /// Returns the error, or `nullopt`.
+  std::optional<std::string> restore(const std::vector<std::string>& chunks) {
+    size_t next = 0;
+    return subject.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; });
+  }
+};
+
 } // namespace synod::test

@@ -57,7 +57,7 @@ TEST_CASE_FIXTURE(fixture, "versions stay when nothing has changed for the key")
   r("GETEX k PERSIST"); // The key has no deadline.
   CHECK(subject.version("k") == there);
   r("PEXPIRE k 10");
-  subject.data().advance(1010 - 1);
+  at(1010 - 1);
   r("PEXPIREAT k 5000");
   there = subject.version("k");
   r("FLUSHALL");

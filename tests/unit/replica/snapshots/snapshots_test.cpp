@@ -253,7 +253,7 @@ TEST_CASE_FIXTURE(fixture, "a fetched snapshot is inserted in slot order") {
   CHECK(subject->durable_below() == 9);
 }
 
-TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot counts against a limit") {
+TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot has a limit, which lets the next attempt succeed") {
   std::string large(1u << 20, 'x');
   auto bounds = key_value::machine::limits{};
   state->machine = std::make_unique<key_value::machine>(bounds, 1);
@@ -265,8 +265,16 @@ TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot counts ag
     set(std::to_string(i), "small");
   CHECK(subject->held_bytes() > snapshots::held_limit_bytes);
   CHECK(subject->exceeds_memory_limit());
-  subject->give_up(now);
+  subject->give_up_for_memory(now);
   CHECK(subject->held_bytes() == 0);
+  for (int i = 0; i < 80; ++i)
+    set(std::to_string(i), large);
+  begin_at(10);
+  for (int i = 0; i < 80; ++i)
+    set(std::to_string(i), "small");
+  CHECK(subject->held_bytes() > snapshots::held_limit_bytes);
+  CHECK_FALSE(subject->exceeds_memory_limit());
+  CHECK(subject->aborted_for_memory() == 1);
 }
 
 } // namespace synod::snapshots_test

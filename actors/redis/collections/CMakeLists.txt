@@ -1,0 +1,7 @@
+synod_sources(synod
+  sorted_set.cpp
+  stream.cpp
+  tree.cpp
+  tree_changes.cpp
+  tree_nodes.cpp
+)

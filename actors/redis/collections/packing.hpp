@@ -1,0 +1,88 @@
+// Packs numbers and texts into the keys and values of tree items.
+#pragma once
+
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+namespace synod::key_value {
+
+/// Returns the size of a number as a varint (LEB128).
+inline size_t varint_bytes(uint64_t number) {
+  size_t bytes = 1;
+  for (; number >= 0x80; number >>= 7)
+    ++bytes;
+  return bytes;
+}
+
+/// Writes a varint, and returns its end.
+inline char* write_varint(char* to, uint64_t number) {
+  for (; number >= 0x80; number >>= 7)
+    *to++ = static_cast<char>(number | 0x80);
+  *to++ = static_cast<char>(number);
+  return to;
+}
+
+/// Appends to a string.
+struct packer {
+  std::string bytes{};
+
+  /// Appends all bytes of an integer, the highest first. Unsigned numbers are then ordered like their bytes.
+  template <class Integer>
+  packer& number(Integer value) {
+    char digits[sizeof value];
+    auto bits = static_cast<std::make_unsigned_t<Integer>>(value);
+    for (size_t i = 0; i < sizeof value; ++i)
+      digits[i] = static_cast<char>(bits >> 8 * (sizeof value - 1 - i));
+    return raw({digits, sizeof digits});
+  }
+  packer& varint(uint64_t value) {
+    char digits[10];
+    return raw({digits, write_varint(digits, value)});
+  }
+  /// Appends the size and the bytes, so that no packed text is a prefix of another one.
+  packer& text(std::string_view value) { return varint(value.size()).raw(value); }
+  packer& raw(std::string_view value) {
+    bytes += value;
+    return *this;
+  }
+};
+
+/// Reads what a `packer` has written. Throws `std::out_of_range` if bytes are missing.
+struct unpacker {
+  std::string_view rest;
+
+  template <class Integer>
+  Integer number() {
+    uint64_t bits = 0;
+    auto digits = raw(sizeof(Integer));
+#pragma GCC unroll 8
+    for (size_t i = 0; i < sizeof(Integer); ++i)
+      bits = bits << 8 | static_cast<uint8_t>(digits[i]);
+    return static_cast<Integer>(bits);
+  }
+  uint64_t varint() {
+    uint64_t value = 0;
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+      auto byte = number<uint8_t>();
+      value |= uint64_t{byte & 0x7fu} << shift;
+      if (byte < 0x80)
+        return value;
+    }
+    throw std::out_of_range{"a packed number is too long"};
+  }
+  std::string_view text() {
+    return raw(varint());
+  }
+  std::string_view raw(size_t size) {
+    if (size > rest.size())
+      throw std::out_of_range{"packed bytes are missing"};
+    auto taken = rest.substr(0, size);
+    rest.remove_prefix(size);
+    return taken;
+  }
+};
+
+} // namespace synod::key_value

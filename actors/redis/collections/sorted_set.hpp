@@ -1,0 +1,65 @@
+// How a sorted set is stored in a tree.
+#pragma once
+
+#include "synod/actors/redis/collections/tree.hpp"
+
+#include <string>
+#include <vector>
+
+namespace synod::key_value {
+
+struct scored_member {
+  std::string_view member;
+  double score; ///< never NaN; -0 is stored as 0
+
+  /// The order of a sorted set.
+  bool operator<(const scored_member& other) const { return score != other.score ? score < other.score : member < other.member; }
+};
+
+/// Reads a tree as a sorted set. Each member has two items:
+///
+///     'm' member_key(member)  ->  score
+///     's' score member        ->  nothing
+///
+/// The first half of the tree therefore finds a member's score, and the second half has the members in their order. A packed
+/// score has 8 bytes, which are ordered like the numbers.
+class sorted_set {
+public:
+  /// `items` must outlive this object.
+  explicit sorted_set(const tree& items) : items_{items} {}
+
+  size_t size() const { return items_.size() / 2; }
+  const tree& items() const { return items_; }
+
+  std::optional<double> score(std::string_view member) const;
+  /// Returns the number of members before this one.
+  size_t rank(scored_member of) const { return items_.find(order_key(of)).rank - size(); }
+  /// Returns the number of members with a lower score, or with a lower or equal one.
+  size_t count_below(double score, bool or_equal) const;
+  /// The same for the members themselves. The result is useful only if they ascend, as with equal scores.
+  size_t count_below(std::string_view member, bool or_equal) const;
+
+  /// Returns the items of the ranks [first, last), for `ordered`.
+  tree::iterator range(size_t first, size_t last, bool is_reversed = false) const {
+    return items_.range(size() + first, size() + last, is_reversed);
+  }
+  scored_member operator[](size_t rank) const { return ordered(items_[size() + rank]); }
+
+  /// Decodes an item of the first half.
+  static scored_member hashed(item stored);
+  /// Decodes an item of the second half.
+  static scored_member ordered(item stored);
+
+  static constexpr char hashed_tag = 'm';
+  static std::string hashed_key(std::string_view member);
+  static std::string order_key(scored_member of);
+  static std::string packed_score(double score);
+
+  /// Returns the tree of a sorted set with these members, which must be distinct.
+  static tree build(const std::vector<scored_member>& members, tree_garbage& garbage);
+
+private:
+  const tree& items_;
+};
+
+} // namespace synod::key_value

@@ -1,0 +1,117 @@
+// Intersections, unions and differences of sets.
+#include "synod/actors/redis/collections/members.hpp"
+#include "synod/actors/redis/commands/parsing.hpp"
+#include "synod/actors/redis/commands/replies.hpp"
+#include "synod/actors/redis/commands/table.hpp"
+#include "synod/actors/redis/store/collection.hpp"
+
+#include <algorithm>
+
+namespace synod::key_value {
+
+namespace {
+
+using set_list = std::vector<const tree*>;
+/// The keys of items, in ascending order.
+using key_list = std::vector<std::string_view>;
+
+set_list sets_at(const machine& m, arguments keys) {
+  set_list sets;
+  for (auto key : keys)
+    sets.push_back(&m.items(key, value_type::set));
+  return sets;
+}
+
+/// Returns the keys of the first set that are in all other sets, or in none of them. Stops at `limit`, unless that is 0.
+key_list filter_first_set(const machine& m, const set_list& sets, bool is_in_others, size_t limit = 0) {
+  key_list kept;
+  for (auto each : sets[0]->all()) {
+    m.budget().spend(1, cost::step);
+    auto passes = [&](const tree* other) {
+      m.budget().spend(1, cost::search + each.key.size() * cost::byte);
+      return other->find(each.key).value.has_value() == is_in_others;
+    };
+    if (std::all_of(sets.begin() + 1, sets.end(), passes))
+      kept.push_back(each.key);
+    if (limit != 0 && kept.size() == limit)
+      break;
+  }
+  return kept;
+}
+
+key_list intersect_up_to(const machine& m, arguments keys, size_t limit) {
+  auto sets = sets_at(m, keys);
+  std::stable_sort(sets.begin(), sets.end(), [](auto* a, auto* b) { return a->size() < b->size(); });
+  return filter_first_set(m, sets, true, limit);
+}
+
+key_list intersect_sets(const machine& m, arguments keys) {
+  return intersect_up_to(m, keys, 0);
+}
+
+key_list subtract_sets(const machine& m, arguments keys) {
+  return filter_first_set(m, sets_at(m, keys), false);
+}
+
+key_list unite_sets(const machine& m, arguments keys) {
+  auto sets = sets_at(m, keys);
+  for (auto* set : sets)
+    m.budget().spend(set->size() * cost::search / 2 + set->bytes() * cost::byte, 1);
+  key_list all;
+  for (auto* set : sets)
+    for (auto each : set->all())
+      all.push_back(each.key);
+  std::stable_sort(all.begin(), all.end()); // Merging is fast, because each set is in order.
+  all.erase(std::unique(all.begin(), all.end()), all.end());
+  return all;
+}
+
+template <auto Combine>
+void read_combined_sets(const machine& m, arguments args, reply result) {
+  auto members = Combine(m, args.subspan(1));
+  std::transform(members.begin(), members.end(), members.begin(), member_in);
+  write_texts(m, members, result, shape::SET);
+}
+
+template <auto Combine>
+void store_combined_sets(machine& m, arguments args, reply result) {
+  auto keys = Combine(m, args.subspan(2));
+  for (auto key : keys)
+    m.budget().spend(1, cost::search / 4 + key.size() * cost::byte);
+  tree combined;
+  for (auto key : keys)
+    combined.push_back({key, {}}, m.data().removed().trees);
+  store_collection(m, args[1], value_type::set, std::move(combined), lower_case(args[0]));
+  write_count(keys.size(), result);
+}
+
+void sintercard(const machine& m, arguments args, reply result) {
+  auto key_count = count_in(args[1], 1, "ERR numkeys should be greater than 0");
+  if (key_count > args.size() - 2)
+    refuse("ERR Number of keys can't be greater than number of args");
+  size_t limit = 0;
+  for (auto options = args.subspan(2 + key_count); !options.empty(); options = options.subspan(2)) {
+    if (options.size() < 2 || !is(options[0], "limit"))
+      refuse(errors::syntax);
+    limit = count_in(options[1], 0, "ERR LIMIT can't be negative");
+  }
+  write_count(intersect_up_to(m, args.subspan(2, key_count), limit).size(), result);
+}
+
+} // namespace
+
+std::span<const command> set_algebra_commands() {
+  using namespace row;
+  static constexpr command table[] = {
+    reads("sinter", -2, read_combined_sets<intersect_sets>, {1, -1}),
+    reads("sunion", -2, read_combined_sets<unite_sets>, {1, -1}),
+    reads("sdiff", -2, read_combined_sets<subtract_sets>, {1, -1}),
+    reads("sintercard", -3, sintercard, no_keys),
+    adds("sinterstore", -3, store_combined_sets<intersect_sets>, {1, -1}),
+    adds("sunionstore", -3, store_combined_sets<unite_sets>, {1, -1}),
+    adds("sdiffstore", -3, store_combined_sets<subtract_sets>, {1, -1}),
+  };
+  return table;
+}
+
+} // namespace synod::key_value

@@ -1,0 +1,237 @@
+// Commands on ranges of sorted sets, by rank, score or member.
+#include "synod/actors/redis/commands/sorted_sets.hpp"
+#include "synod/actors/redis/commands/table.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+
+namespace synod::key_value {
+
+namespace {
+
+enum class range_kind { rank, score, member };
+
+/// The lower or upper end of a range, as a client has written it.
+class range_bound {
+public:
+  range_bound(range_kind kind, std::string_view text) : kind_{kind}, is_exclusive_{text.starts_with('(')} {
+    if (kind == range_kind::rank) {
+      index_ = integer_in(text);
+    } else if (kind == range_kind::score) { // Unlike a score, a bound may be empty or out of range.
+      std::string number{text.substr(is_exclusive_)};
+      char* end = nullptr;
+      score_ = std::strtod(number.c_str(), &end);
+      if (*end != '\0' || std::isnan(score_))
+        refuse("ERR min or max is not a float");
+    } else if (is_exclusive_ || text.starts_with('[')) {
+      member_ = text.substr(1);
+    } else if (auto sign = text.substr(0, text.find('\0')); sign == "-" || sign == "+") {
+      index_ = sign == "-" ? -1 : 1;
+    } else {
+      refuse("ERR min or max not valid string range item");
+    }
+  }
+
+  int64_t index() const { return index_; }
+
+  /// Returns the first rank in the range for its lower end, or the first rank after the range for its upper end.
+  size_t rank(sorted_set set, bool is_upper) const {
+    auto or_equal = is_upper != is_exclusive_;
+    if (kind_ == range_kind::score)
+      return set.count_below(score_, or_equal);
+    return index_ == 0 ? set.count_below(member_, or_equal) : index_ < 0 ? 0 : set.size();
+  }
+
+private:
+  range_kind kind_;
+  bool is_exclusive_;
+  int64_t index_ = 0; // for a member: -1 or 1 if the bound is infinite
+  double score_ = 0;
+  std::string_view member_;
+};
+
+struct bounded_range {
+  range_kind kind;
+  range_bound lower, upper;
+
+  bounded_range(range_kind of, std::string_view from, std::string_view to) : kind{of}, lower{of, from}, upper{of, to} {}
+
+  rank_range ranks(sorted_set set) const {
+    if (kind == range_kind::rank)
+      return index_range(lower.index(), upper.index(), set.size());
+    auto first = lower.rank(set, false);
+    return {first, std::max(first, upper.rank(set, true))};
+  }
+};
+
+/// The options of ZRANGE and its older forms. A form may fix the kind or the direction.
+struct range_options {
+  std::optional<range_kind> kind;
+  std::optional<bool> is_reversed;
+  bool has_scores = false;
+  int64_t offset = 0;
+  int64_t limit = -1;
+
+  void parse(arguments options, bool stores) {
+    for (size_t i = 0; i < options.size(); ++i) {
+      if (is(options[i], "withscores") && !stores) {
+        has_scores = true;
+      } else if (is(options[i], "limit") && i + 2 < options.size()) {
+        offset = integer_in(options[++i]);
+        limit = integer_in(options[++i]);
+      } else if (is(options[i], "rev") && !is_reversed) {
+        is_reversed = true;
+      } else if (!kind) {
+        kind = choice(options[i], "byscore", "bylex") ? range_kind::score : range_kind::member;
+      } else {
+        refuse(errors::syntax);
+      }
+    }
+    kind = kind.value_or(range_kind::rank);
+    is_reversed = is_reversed.value_or(false);
+    if (limit != -1 && kind == range_kind::rank)
+      refuse("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
+    if (has_scores && kind == range_kind::member)
+      refuse("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
+  }
+
+  /// `args` starts with the key and the two bounds.
+  std::vector<scored_member> select(const machine& m, arguments args) const {
+    auto swaps = *is_reversed && kind != range_kind::rank;
+    bounded_range range{*kind, args[1 + swaps], args[2 - swaps]};
+    sorted_set set{m.items(args[0], sorted_type)};
+    auto ranks = range.ranks(set);
+    if (kind != range_kind::rank) {
+      // A negative number becomes huge.
+      auto skipped = std::min(static_cast<size_t>(offset), ranks.size()),
+           count = std::min(static_cast<size_t>(limit), ranks.size() - skipped);
+      auto first = *is_reversed ? ranks.last - skipped - count : ranks.first + skipped;
+      ranks = {first, first + count};
+    } else if (*is_reversed) {
+      ranks = {set.size() - ranks.last, set.size() - ranks.first};
+    }
+    return members_of(m, set, ranks, *is_reversed);
+  }
+};
+
+void read_range(const machine& m, arguments args, range_options options, reply result) {
+  options.parse(args.subspan(4), false);
+  write_scored(m, options.select(m, args.subspan(1)), options.has_scores, result);
+}
+
+void zrange(const machine& m, arguments args, reply result) {
+  read_range(m, args, {}, result);
+}
+
+template <range_kind Kind, bool IsReversed>
+void fixed_range(const machine& m, arguments args, reply result) {
+  read_range(m, args, {Kind, IsReversed}, result);
+}
+
+void zrangestore(machine& m, arguments args, reply result) {
+  range_options options{};
+  options.parse(args.subspan(5), true);
+  store_sorted_set(m, args[1], options.select(m, args.subspan(2)), "zrangestore", result);
+}
+
+template <range_kind Kind>
+void count_range(const machine& m, arguments args, reply result) {
+  bounded_range range{Kind, args[2], args[3]};
+  write_count(range.ranks(sorted_set{m.items(args[1], sorted_type)}).size(), result);
+}
+
+template <range_kind Kind>
+void remove_range(machine& m, arguments args, reply result) {
+  bounded_range range{Kind, args[2], args[3]};
+  collection stored{m, args[1], sorted_type};
+  auto ranks = range.ranks(sorted_set{*stored});
+  pay_for_erasing(m, sorted_set{*stored}, ranks);
+  erase_ranks(m, stored, ranks);
+  stored.finish(lower_case(args[0]));
+  write_count(ranks.size(), result);
+}
+
+/// Returns whether building a tree from the remaining members is less work than erasing the others one by one.
+bool rebuilds(sorted_set set, rank_range erased) {
+  return erased.size() >= 1024 && erased.size() / 2 > set.size() - erased.size();
+}
+
+} // namespace
+
+std::vector<scored_member> members_of(const machine& m, sorted_set set, rank_range ranks, bool is_reversed, uint64_t price) {
+  m.budget().spend(ranks.size(), cost::step + price);
+  std::vector<scored_member> members;
+  members.reserve(ranks.size());
+  for (auto each : set.range(ranks.first, ranks.last, is_reversed))
+    members.push_back(sorted_set::ordered(each));
+  return members;
+}
+
+void write_scored(const machine& m, const std::vector<scored_member>& members, bool has_scores, reply result) {
+  constexpr size_t max_score_bytes = 24;
+  for (auto& each : members)
+    m.budget().spend_on_reply(1 + has_scores, each.member.size() + has_scores * max_score_bytes);
+  array_writer out{result, members.size() * (1 + has_scores), has_scores ? shape::PAIRS : shape::PLAIN};
+  for (auto& each : members) {
+    out.next().bulk(each.member);
+    if (has_scores)
+      write_score(each.score, out.next());
+  }
+}
+
+void pay_for_erasing(const machine& m, sorted_set set, rank_range ranks) {
+  auto bytes = set.items().bytes(set.size() + ranks.first, set.size() + ranks.last);
+  if (rebuilds(set, ranks))
+    m.budget().spend((set.size() - ranks.size()) * 2 * cost::search + (set.items().bytes() - 2 * bytes) * cost::byte, 1);
+  else
+    m.budget().spend(ranks.size() * cost::search + bytes * cost::byte, 1);
+}
+
+void erase_ranks(machine& m, collection& stored, rank_range ranks) {
+  sorted_set set{*stored};
+  auto size = set.size();
+  if (rebuilds(set, ranks)) {
+    std::vector<scored_member> kept;
+    for (auto part : {set.range(0, ranks.first), set.range(ranks.last, size)})
+      for (auto each : part)
+        kept.push_back(sorted_set::ordered(each));
+    return stored.assign(sorted_set::build(kept, m.data().removed().trees));
+  }
+  std::vector<std::string> keys;
+  for (auto each : set.range(ranks.first, ranks.last))
+    keys.push_back(sorted_set::hashed_key(sorted_set::ordered(each).member));
+  stored.erase(size + ranks.first, size + ranks.last);
+  std::sort(keys.begin(), keys.end()); // Neighbouring keys share their path.
+  for (auto& key : keys)
+    stored.remove(key);
+}
+
+void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view event,
+                      reply result) {
+  for (auto& each : members)
+    m.budget().spend(1, 2 * cost::search + 2 * each.member.size() * cost::byte);
+  store_collection(m, key, sorted_type, sorted_set::build(members, m.data().removed().trees), event);
+  write_count(members.size(), result);
+}
+
+std::span<const command> sorted_set_range_commands() {
+  using namespace row;
+  static constexpr command table[] = {
+    reads("zrange", -4, zrange),
+    reads("zrevrange", -4, fixed_range<range_kind::rank, true>),
+    reads("zrangebyscore", -4, fixed_range<range_kind::score, false>),
+    reads("zrevrangebyscore", -4, fixed_range<range_kind::score, true>),
+    reads("zrangebylex", -4, fixed_range<range_kind::member, false>),
+    reads("zrevrangebylex", -4, fixed_range<range_kind::member, true>),
+    adds("zrangestore", -5, zrangestore, {1, 2}),
+    reads("zcount", 4, count_range<range_kind::score>),
+    reads("zlexcount", 4, count_range<range_kind::member>),
+    writes("zremrangebyrank", 4, remove_range<range_kind::rank>),
+    writes("zremrangebyscore", 4, remove_range<range_kind::score>),
+    writes("zremrangebylex", 4, remove_range<range_kind::member>),
+  };
+  return table;
+}
+
+} // namespace synod::key_value

@@ -1,0 +1,25 @@
+// Shared functions of the commands on sorted sets.
+#pragma once
+
+#include "synod/actors/redis/commands/parsing.hpp"
+#include "synod/actors/redis/commands/replies.hpp"
+#include "synod/actors/redis/store/collection.hpp"
+
+namespace synod::key_value {
+
+constexpr auto sorted_type = value_type::sorted_set;
+
+/// Returns the members of a range of ranks. Pays `price` for each, in addition to its bytes.
+std::vector<scored_member> members_of(const machine& m, sorted_set set, rank_range ranks, bool is_reversed, uint64_t price = 0);
+/// Pays for the members, and writes them as an array.
+void write_scored(const machine& m, const std::vector<scored_member>& members, bool has_scores, reply result);
+
+/// Pays for `erase_ranks`, so that it cannot fail.
+void pay_for_erasing(const machine& m, sorted_set set, rank_range ranks);
+void erase_ranks(machine& m, collection& set, rank_range ranks);
+
+/// Pays for a new sorted set with these distinct members, stores it, and replies with its size.
+void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view event,
+                      reply result);
+
+} // namespace synod::key_value

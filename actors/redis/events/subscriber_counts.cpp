@@ -1,0 +1,60 @@
+#include "synod/actors/redis/events/subscriber_counts.hpp"
+
+#include "synod/actors/redis/collections/packing.hpp"
+
+#include <algorithm>
+
+namespace synod::key_value {
+
+uint64_t subscriber_counts::report(uint64_t node, uint64_t start, std::span<const change> changes, uint64_t slot, int64_t now) {
+  if (!records_.contains(node) && records_.size() >= max_gateways)
+    return 0;
+  auto& record = records_[node];
+  if (record.created == 0 || record.start != start)
+    garbage_.add(std::exchange(record, {start, slot}).counts);
+  record.deadline = now + lease_ms;
+  for (auto& [kind, name, subscribers] : changes) {
+    auto key = key_of(kind, name);
+    auto found = record.counts.find(key);
+    if (subscribers == 0)
+      record.counts.erase(found.rank, found.rank + found.value.has_value(), garbage_);
+    else if (found.value || record.counts.bytes() + key.size() <= max_bytes)
+      record.counts.put({key, packer{}.number(subscribers).bytes}, garbage_);
+  }
+  return record.created;
+}
+
+void subscriber_counts::expire(int64_t now) {
+  for (auto next = records_.begin(); next != records_.end();)
+    if (auto position = next++; position->second.deadline <= now)
+      garbage_.add(std::move(records_.extract(position).mapped().counts));
+}
+
+/// A record without numbers needs no batch of its own.
+std::optional<int64_t> subscriber_counts::next_deadline() const {
+  std::optional<int64_t> first;
+  for (auto& [node, record] : records_)
+    if (!record.counts.empty())
+      first = std::min(first.value_or(INT64_MAX), record.deadline);
+  return first;
+}
+
+uint64_t subscriber_counts::count(channel_kind kind, std::string_view name) const {
+  uint64_t sum = 0;
+  auto key = key_of(kind, name);
+  for (auto& [node, record] : records_)
+    if (auto value = record.counts.find(key).value)
+      sum += number_in(*value);
+  return sum;
+}
+
+uint64_t subscriber_counts::number_in(std::string_view value) {
+  return unpacker{value}.number<uint64_t>();
+}
+
+tree::iterator subscriber_counts::names_of(const gateway_record& record, channel_kind kind) {
+  auto next_kind = static_cast<channel_kind>(static_cast<uint8_t>(kind) + 1);
+  return record.counts.range(record.counts.find(key_of(kind, "")).rank, record.counts.find(key_of(next_kind, "")).rank);
+}
+
+} // namespace synod::key_value

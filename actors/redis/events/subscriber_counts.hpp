@@ -1,0 +1,66 @@
+// How many subscribers each channel has in the whole cluster.
+#pragma once
+
+#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/events/notification.hpp"
+
+#include <map>
+
+namespace synod::key_value {
+
+/// The numbers that gateways have reported, for PUBLISH and PUBSUB. Delivery does not use them. A gateway's numbers are dropped
+/// if it reports nothing for `lease_ms` of log time.
+///
+/// Bounds: `max_gateways`, and `max_bytes` for each. Further reports are ignored.
+class subscriber_counts {
+public:
+  static constexpr int64_t lease_ms = 5000;
+  static constexpr size_t max_gateways = 1024;
+  static constexpr size_t max_bytes = 64u << 20;
+
+  struct gateway_record {
+    uint64_t start = 0;   ///< identifies one run of the gateway
+    uint64_t created = 0; ///< the slot of the first report
+    int64_t deadline = 0;
+    tree counts{}; ///< from `key_of` to a number of 8 bytes, which is never 0
+  };
+  using records = std::map<uint64_t, gateway_record>; ///< by node
+
+  struct change {
+    channel_kind kind;
+    std::string_view name;
+    uint64_t subscribers;
+  };
+
+  /// Renews a gateway's lease and applies its changes. Returns `gateway_record::created`. If that differs from the result of its
+  /// previous report, the gateway must report all its numbers again.
+  uint64_t report(uint64_t node, uint64_t start, std::span<const change> changes, uint64_t slot, int64_t now);
+  void expire(int64_t now);
+  std::optional<int64_t> next_deadline() const;
+
+  uint64_t count(channel_kind kind, std::string_view name) const;
+  /// Calls `use` with each name and its number, once for each gateway that has it. Stops when `use` returns false.
+  template <class Use>
+  void for_each(channel_kind kind, Use use) const {
+    for (auto& [node, record] : records_)
+      for (auto each : names_of(record, kind))
+        if (!use(each.key.substr(1), number_in(each.value)))
+          return;
+  }
+
+  const records& all() const { return records_; }
+  void restore(records all) { records_ = std::move(all); }
+  tree_garbage& removed() { return garbage_; }
+
+private:
+  static std::string key_of(channel_kind kind, std::string_view name) {
+    return std::string{static_cast<char>(kind)}.append(name);
+  }
+  static uint64_t number_in(std::string_view value);
+  static tree::iterator names_of(const gateway_record& record, channel_kind kind);
+
+  records records_;
+  tree_garbage garbage_;
+};
+
+} // namespace synod::key_value

@@ -1,0 +1,163 @@
+// Reads snapshots of the key-value state machine, as snapshot_format.hpp describes.
+#include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/redis/store/snapshot_format.hpp"
+
+namespace synod::key_value {
+
+namespace {
+
+/// Reads chunks into an empty state machine. Throws `refusal` for wrong content, and `std::out_of_range` if bytes are missing.
+class snapshot_reader {
+public:
+  snapshot_reader(machine& into, const std::function<std::string()>& read) : into_{into}, read_{read} {}
+
+  /// Returns the log time.
+  int64_t read_head() {
+    if (!has_more())
+      refuse("the snapshot is empty");
+    if (from_.raw(formats::magic.size()) == formats::magic)
+      format_ = from_.number<uint8_t>();
+    if (format_ < 1 || format_ > version_with_collections)
+      refuse(bad_head_error);
+    if (format_ >= version_with_config)
+      into_.set_store_limit(number());
+    auto now = static_cast<int64_t>(number());
+    has_parts() ? read_long_head() : read_removals(into_.database(0));
+    return now;
+  }
+
+  void read_entries() {
+    while (has_more())
+      has_parts() ? read_entry() : read_whole_entry();
+    if (feed_.empty() != (feed_limit_bytes_ == 0))
+      refuse("the snapshot's change feed does not match its limit");
+    into_.events().feed.restore(feed_limit_bytes_, std::move(feed_));
+    into_.subscribers().restore(std::move(gateways_));
+  }
+
+  static constexpr const char* bad_head_error =
+    "the snapshot's header is damaged or is not format 1, 2 or 3 of the key-value state machine";
+
+private:
+  bool has_parts() const { return format_ >= version_with_collections; }
+  uint64_t number() { return has_parts() ? from_.varint() : __builtin_bswap64(from_.number<uint64_t>()); }
+  std::string_view text() { return from_.raw(number()); }
+  uint64_t number_below(uint64_t limit, const char* error) {
+    auto value = number();
+    return value < limit ? value : (refuse(error), 0);
+  }
+  uint64_t entry_version() {
+    return number_below(entry::max_version + 1, "an entry of the snapshot has a version above the maximum");
+  }
+
+  /// Reads the next chunk if the current one is used up.
+  bool has_more() {
+    if (from_.rest.empty())
+      from_.rest = chunk_ = read_();
+    return !from_.rest.empty();
+  }
+
+  void read_long_head() {
+    into_.events().filter.bits = static_cast<uint16_t>(number());
+    feed_limit_bytes_ = number();
+    for (auto left = number(); left > 0; --left) {
+      auto& record = gateways_[number()];
+      record = {number(), number(), static_cast<int64_t>(number())};
+    }
+    for (auto left = number(); left > 0; --left)
+      read_removals(into_.database(number_below(database_count, bad_head_error)));
+  }
+
+  void read_removals(store& data) {
+    data.restore_last_version(number());
+    for (auto left = number(); left > 0; --left) {
+      auto index = number_below(shard_count, bad_head_error);
+      data.restore_removal(index, number());
+    }
+  }
+
+  void read_whole_entry() {
+    auto key = text(), value = text();
+    auto expires = static_cast<int64_t>(number());
+    into_.database(0).restore(key, value, expires, entry_version());
+  }
+
+  void read_entry() {
+    constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
+    auto space = number_below(formats::subscribers_space + 1, unknown);
+    auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
+    key_ = text();
+    auto expires = static_cast<int64_t>(number());
+    auto version = entry_version();
+    auto size = number();
+    if (space == formats::change_feed_space)
+      feed_ = read_tree(size);
+    else if (space == formats::subscribers_space)
+      gateways_.at(version).counts = read_tree(size);
+    else if (type == value_type::string)
+      into_.database(space).restore(key_, read_string(size), expires, version);
+    else
+      into_.database(space).restore(key_, type, read_tree(size), expires, version);
+  }
+
+  std::string_view read_string(uint64_t size) {
+    for (value_.clear(); value_.size() < size;) {
+      has_more();
+      value_ += text();
+    }
+    return value_;
+  }
+
+  tree read_tree(uint64_t size) {
+    if (size == 0)
+      refuse("an entry of the snapshot is an empty collection");
+    tree items;
+    while (items.size() < size) {
+      has_more();
+      for (auto left = number(); left > 0; --left)
+        items.push_back({text(), text()}, garbage_);
+    }
+    return items;
+  }
+
+  machine& into_;
+  const std::function<std::string()>& read_;
+  std::string chunk_;
+  unpacker from_;
+  uint8_t format_ = 0;
+  std::string key_;
+  std::string value_;
+  tree_garbage garbage_;
+  size_t feed_limit_bytes_ = 0;
+  tree feed_;
+  subscriber_counts::records gateways_;
+};
+
+} // namespace
+
+std::optional<std::string> machine::restore(const std::function<std::string()>& read) {
+  auto clear = [this] {
+    databases_ = {};
+    events_ = {};
+    subscribers_ = {};
+  };
+  clear();
+  std::optional<std::string> problem = snapshot_reader::bad_head_error;
+  try {
+    snapshot_reader reader{*this, read};
+    now_ = reader.read_head();
+    problem = "an entry of the snapshot is incomplete";
+    reader.read_entries();
+    for (auto& each : databases_)
+      if (each)
+        each->set_time(now_);
+    return std::nullopt;
+  } catch (const refusal& error) {
+    problem = error.text;
+  } catch (const std::out_of_range&) { // `problem` names the part that was being read.
+  }
+  clear(); // Leave no partial state.
+  return problem;
+}
+
+} // namespace synod::key_value

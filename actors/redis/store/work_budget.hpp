@@ -1,0 +1,76 @@
+// Limits the work of a command or transaction, equally on every replica.
+#pragma once
+
+#include "synod/actors/role/state_machine.hpp"
+
+#include <string>
+
+namespace synod::key_value {
+
+/// The error reply of a command. A command may throw it only before its first change.
+struct refusal {
+  std::string text;
+};
+
+[[noreturn]] inline void refuse(std::string text) {
+  throw refusal{std::move(text)};
+}
+
+/// Prices in the units of `state_machine::work`. They decide which commands fail, so changing one needs a new version of the
+/// state machine.
+namespace cost {
+constexpr uint64_t byte = 1;
+constexpr uint64_t pattern_byte = 8; ///< matching it with one byte of a text
+constexpr uint64_t empty_shard = 8;
+constexpr uint64_t step = 32;      ///< visiting the next item
+constexpr uint64_t argument = 256; ///< includes looking up a key
+constexpr uint64_t search = 512;   ///< finding, inserting or erasing one item of a tree
+constexpr uint64_t reply_byte = 4;
+constexpr uint64_t reply_element = 48 * reply_byte;
+} // namespace cost
+
+/// The work that a command may still do. The limit also keeps the reply below `reply_limit_bytes`, so that a command never
+/// removes elements that it cannot return.
+class work_budget {
+public:
+  static constexpr uint64_t limit = reply_limit_bytes * cost::reply_byte;
+  static constexpr const char* exceeded_error = "ERR the command exceeds the work limit; read or change fewer elements at once";
+
+  /// Without a limit, the work is only counted.
+  void renew(bool is_limited) {
+    left_ = is_limited ? limit : UINT64_MAX;
+    spare_left_ = limit / 8;
+  }
+  /// Pays for `count` times `price`. Throws `refusal` if the rest of the budget is too small. The budget is then used up,
+  /// because a transaction could otherwise repeat the work before the failure without limit.
+  void spend(uint64_t count, uint64_t price) {
+    uint64_t units = 0;
+    if (__builtin_mul_overflow(count, price, &units) || units > left_) {
+      left_ = 0;
+      refuse(exceeded_error);
+    }
+    left_ -= units;
+    total_ += units;
+  }
+  /// Pays for a reply with this number of elements and this much content.
+  void spend_on_reply(uint64_t elements, uint64_t bytes) { spend(elements * cost::reply_element + bytes * cost::reply_byte, 1); }
+  uint64_t left() const { return left_; }
+
+  /// A second budget, for work that a command can leave out instead of failing. Requires `units <= spare_left()`.
+  void spend_spare(uint64_t units) {
+    spare_left_ -= units;
+    total_ += units;
+  }
+  uint64_t spare_left() const { return spare_left_; }
+
+  /// Counts work that must not make a command fail, for example because it differs between replicas.
+  void count(uint64_t units) { total_ += units; }
+  uint64_t total() const { return total_; }
+
+private:
+  uint64_t left_ = UINT64_MAX;
+  uint64_t spare_left_ = 0;
+  uint64_t total_ = 0;
+};
+
+} // namespace synod::key_value

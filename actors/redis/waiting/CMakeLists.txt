@@ -1,0 +1,5 @@
+synod_sources(synod
+  notification_feed.cpp
+  subscriptions.cpp
+  waiters.cpp
+)

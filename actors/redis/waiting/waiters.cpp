@@ -1,0 +1,116 @@
+#include "synod/actors/redis/waiting/waiters.hpp"
+
+#include "synod/actors/redis/events/change_feed.hpp"
+
+namespace synod {
+
+bool waiters::add(uint64_t client, size_t database, const key_value::wait_condition& condition) {
+  if (keys_ + condition.keys.size() > max_keys)
+    return false;
+  auto& added = clients_[client];
+  auto group = condition.group ? std::optional{hash_for_digest(*condition.group)} : std::nullopt;
+  for (auto key : condition.keys) {
+    auto is_feed = key == key_value::change_feed::key && condition.type == key_value::value_type::stream;
+    auto queue = queues_.try_emplace({key_value::waited_key(is_feed ? 0 : database, key), condition.type, group}).first;
+    if (auto& entries = queue->second; entries.empty() || entries.back().client != client) // A command may repeat a key.
+      added.entries.emplace_back(queue, entries.insert(entries.end(), {client}));
+  }
+  keys_ += added.entries.size();
+  return true;
+}
+
+void waiters::remove(uint64_t client) {
+  watchers_.erase(client);
+  auto removed = clients_.extract(client);
+  if (!removed)
+    return;
+  keys_ -= removed.mapped().entries.size();
+  blocked_ -= removed.mapped().is_blocked;
+  for (auto [queue, entry] : removed.mapped().entries) {
+    auto passes_turn = (entry->is_woken || entry->is_attempting) && !queue->first.is_shared();
+    queue->second.erase(entry);
+    if (queue->second.empty())
+      queues_.erase(queue);
+    else if (passes_turn)
+      wake_queue(*queue);
+  }
+  if (with_turn_.erase(client) > 0)
+    release_watchers();
+}
+
+// -- turns --------------------------------------------------------------------
+
+void waiters::wake_for(std::string_view packed) {
+  std::set<key_value::key_ready> seen;
+  auto has_flushed = false;
+  while (auto next = empty() ? std::nullopt : packed_notification::take_from(packed)) {
+    auto decoded = key_value::decode_wake_up(next->content);
+    if (auto* ready = std::get_if<key_value::key_ready>(&decoded); ready && seen.insert(*ready).second)
+      wake(*ready);
+    has_flushed |= std::holds_alternative<key_value::keys_flushed>(decoded);
+  }
+  if (has_flushed)
+    wake_all(true);
+}
+
+void waiters::wake(key_value::key_ready ready) {
+  for (auto next = queues_.lower_bound({ready.key, ready.type, std::nullopt});
+       next != queues_.end() && next->first.key == ready.key && next->first.type == ready.type; ++next)
+    wake_queue(*next);
+}
+
+void waiters::wake_all(bool only_groups) {
+  for (auto& queue : queues_)
+    if (!only_groups || queue.first.group)
+      wake_queue(queue);
+}
+
+void waiters::wake_queue(queue_map::value_type& queue) {
+  for (auto& entry : queue.second) {
+    entry.is_woken = true;
+    if (!std::exchange(clients_.at(entry.client).is_woken, true)) {
+      with_turn_.insert(entry.client);
+      ready_.push_back(entry.client);
+    }
+    if (!queue.first.is_shared())
+      return;
+  }
+}
+
+void waiters::begin_attempt(uint64_t client) {
+  auto& attempting = clients_.at(client);
+  attempting.is_woken = false;
+  for (auto [queue, entry] : attempting.entries)
+    entry->is_attempting = std::exchange(entry->is_woken, false);
+}
+
+void waiters::end_attempt(uint64_t client, bool was_performed) {
+  auto& attempting = clients_.at(client);
+  blocked_ += !std::exchange(attempting.is_blocked, true);
+  attempting.is_woken |= !was_performed;
+  for (auto [queue, entry] : attempting.entries)
+    entry->is_woken |= std::exchange(entry->is_attempting, false) && !was_performed;
+  if (!attempting.is_woken && with_turn_.erase(client) > 0)
+    release_watchers();
+}
+
+// -- clients that have fed a waiter -------------------------------------------
+
+bool waiters::has_key(size_t database, std::string_view key) const {
+  auto hash = key_value::waited_key(database, key);
+  auto found = queues_.lower_bound({hash, {}, std::nullopt});
+  return found != queues_.end() && found->first.key == hash;
+}
+
+bool waiters::watch_turns(uint64_t client) {
+  if (!with_turn_.empty())
+    watchers_.insert(client);
+  return !with_turn_.empty();
+}
+
+void waiters::release_watchers() {
+  ready_.insert(ready_.end(), watchers_.begin(), watchers_.end());
+  watchers_.clear();
+}
+
+} // namespace synod

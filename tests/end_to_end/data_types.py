@@ -1,0 +1,100 @@
+#!/usr/bin/python3
+"""Blocking commands, subscribers and the change feed across nodes and failovers, and work that must not stop a node."""
+
+import pathlib
+import re
+
+import redis_commands
+from cluster import Cluster, check, wait_until
+
+FEED = "__synod_changes__"
+
+
+def blocked(cluster, name):
+    return int(re.search(rb"blocked_clients:(\d+)", cluster.client(name)("INFO", "clients"))[1])
+
+
+def waiter(cluster, name, *command):
+    before, client = blocked(cluster, name), cluster.client(name, timeout=60)
+    client.send(command)
+    wait_until(lambda: blocked(cluster, name) > before, "the client waits")
+    return client
+
+
+def all_commands_are_documented_and_compared(cluster):
+    names = {row[0].decode().upper() for row in cluster.client("a")("COMMAND")}
+    page = (pathlib.Path(__file__).resolve().parents[2] / "actors/redis/README.md").read_text()
+    table = "".join(line for line in page.split("\n## Commands\n")[1].split("\n## ")[0].splitlines() if line.startswith("|"))
+    listed = {name.split()[0] for name in re.findall(r"`([^`]+)`", re.sub(r"\(.*?\)", "", table))}
+    check(names == listed, "COMMAND and the documentation differ in %s" % sorted(names ^ listed))
+    missing = names - redis_commands.command_names() - {"ACL", "LATENCY", "SLOWLOG"}  # These describe the server.
+    check(not missing, "the differential test lacks %s" % sorted(missing))
+
+
+def elements_go_to_waiters_that_are_there(cluster):
+    gone, first, second = (waiter(cluster, "b", "BLPOP", "jobs", 0) for _ in range(3))
+    other_database = cluster.client("b")
+    other_database("SELECT", 1)
+    other_database.send(("BLPOP", "jobs", 0))
+    gone.close()
+    wait_until(lambda: blocked(cluster, "b") == 3, "the closed connection no longer waits")
+    cluster.client("a")("RPUSH", "jobs", 1, 2, 3)
+    check([first.read(), second.read()] == [[b"jobs", b"1"], [b"jobs", b"2"]], "waiters are served in the order of their arrival")
+    check(cluster.client("c")("LRANGE", "jobs", 0, -1) == [b"3"], "nothing is popped for a closed connection or another database")
+    cluster.client("c")("MOVE", "jobs", 1)
+    check(other_database.read() == [b"jobs", b"3"], "a moved key wakes the waiters of its new database")
+
+
+def expensive_work_causes_no_election(cluster):
+    """Together, the commands take several times the timeout of an election."""
+    client = cluster.client("a", timeout=120)
+    for start in range(0, 100_000, 10_000):
+        client("SADD", "large", *range(start, start + 10_000))
+    elections = lambda: sum(cluster.logged(name, "starts an election") for name in "abc")
+    before = elections()
+    check(client.pipeline([("SUNIONSTORE", "copy", "large", "large")] * 40)[0] == 100_000, "the first union")
+    check(str(client.pipeline([("SRANDMEMBER", "large", -9999999999)])[0]).startswith("ERR the command exceeds the work limit"), "a huge count")
+    return elections() - before
+
+
+def slow_subscribers_are_disconnected(cluster):
+    slow, publisher = cluster.client("b"), cluster.client("a", timeout=60)
+    slow("SUBSCRIBE", "flood")
+    wait_until(lambda: publisher.retry("PUBLISH", "flood", bytes(2 << 20)) == 0, "the subscriber is disconnected", limit=120)
+
+
+def listeners_survive_a_failover(cluster):
+    lost = cluster.leader()
+    here, there = (name for name in "abc" if name != lost)
+    client = cluster.client(there)
+    client("CONFIG", "SET", "synod-change-feed", "1mb")
+    client("SET", "before", 1)
+    last_id = cluster.client(lost)("XREAD", "STREAMS", FEED, 0)[0][1][-1][0]
+    worker = waiter(cluster, here, "BZPOPMIN", "due", 0)
+    doomed, listener = cluster.client(lost), cluster.client(here, timeout=60)
+    doomed("SUBSCRIBE", "news")
+    listener("PSUBSCRIBE", "n*")
+    wait_until(lambda: client("PUBSUB", "NUMSUB", "news") == [b"news", 1] and client("PUBSUB", "NUMPAT") == 1, "all nodes count")
+    check(client("PUBLISH", "news", 1) == 2 and doomed.read() == [b"message", b"news", b"1"], "a message crosses nodes")
+
+    cluster.kill(lost)
+    wait_until(lambda: client.retry("PUBSUB", "NUMSUB", "news") == [b"news", 0], "the dead node's subscriber is forgotten", limit=60)
+    client("PUBLISH", "news", 2)
+    check([listener.read()[-1], listener.read()[-1]] == [b"1", b"2"], "the subscriber gets every message")
+    client("ZADD", "due", 5, "job")
+    check(worker.read() == [b"due", b"job", b"5"], "the waiter gets its element")
+    changes = [(fields[3], fields[5]) for _, fields in client("XREAD", "STREAMS", FEED, last_id)[0][1]]
+    check(changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], "the feed resumes on another node: %s" % changes)
+    cluster.start(lost)
+    check(cluster.client(lost).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections")
+
+
+with Cluster() as nodes:
+    nodes.wait_for_service()
+    all_commands_are_documented_and_compared(nodes)
+    elements_go_to_waiters_that_are_there(nodes)
+    # A busy machine can cause an election by itself, but not each time.
+    check(any(expensive_work_causes_no_election(nodes) == 0 for _ in range(3)), "expensive commands cause elections")
+    slow_subscribers_are_disconnected(nodes)
+    listeners_survive_a_failover(nodes)
+print("data_types: waiters, subscribers and the change feed work across nodes")

@@ -1,0 +1,1 @@
+synod_sources(unit-tests tree_test.cpp)

@@ -1,0 +1,1 @@
+synod_sources(unit-tests key_events_test.cpp)

@@ -1,0 +1,152 @@
+// A connection in a blocking command, with subscriptions, or in another database.
+#include "redis/gateway/connection_fixture.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::connection_listening_test {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+struct fixture : test::connection_fixture {
+  void find_nothing(size_t index) {
+    give(index, [](auto reply) { reply.setNoArray(); });
+    subject.resume();
+  }
+  void wake() {
+    services_.waiting_clients.wake_all();
+    subject.resume();
+  }
+  void fail(size_t index, const char* error) {
+    subject.deliver_error(services_.all[index].origin.number, error);
+    subject.resume();
+  }
+  void pass(std::chrono::milliseconds time) {
+    services_.time += time;
+    subject.resume();
+  }
+  /// Leaves the second attempt of a BLPOP in flight.
+  void retry_pop() {
+    say("BLPOP q 2\r\nPING");
+    find_nothing(0);
+    CHECK(submitted(1) == "nothing");
+    wake();
+    REQUIRE(submitted(1) == "decide gateway|retry 0 BLPOP q 2");
+  }
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "a waiter has one attempt in flight, and does not time out during it") {
+  retry_pop();
+  wake();
+  pass(5s);
+  CHECK(submitted(2) == "nothing");
+  CHECK(out().empty());
+  SUBCASE("it gets the element") {
+    answer(1, "element");
+    CHECK(out() == "+element\r\n+PONG\r\n");
+  }
+  SUBCASE("it times out afterwards") {
+    find_nothing(1);
+    CHECK(out() == "*-1\r\n+PONG\r\n");
+  }
+  CHECK(services_.waiting_clients.empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "after an unknown outcome, a waiter gets the error and never pops again") {
+  retry_pop();
+  fail(1, "UNKNOWN no majority");
+  CHECK(out() == "-UNKNOWN no majority\r\n+PONG\r\n");
+  wake();
+  CHECK(submitted(2) == "nothing");
+}
+
+TEST_CASE_FIXTURE(fixture, "a retry that was not performed is repeated after a pause") {
+  retry_pop();
+  fail(1, "DISKFULL the command was not performed");
+  CHECK(submitted(2) == "nothing");
+  pass(500ms);
+  CHECK(submitted(2) == submitted(1));
+  CHECK(out().empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a waiter keeps reading, and pops nothing after the end of its input") {
+  say("BLPOP q 0\r\nBLPOP q 0");
+  find_nothing(0);
+  CHECK(subject.wants_input());
+  subject.end_input();
+  wake();
+  CHECK(submitted(1) == "nothing");
+  CHECK(subject.finished());
+}
+
+TEST_CASE_FIXTURE(fixture, "a wait ends when the connection could no longer notice the end of its input") {
+  say("BLPOP q 0");
+  find_nothing(0);
+  subject.receive(std::string(2 << 20, '\n'), {});
+  wake();
+  CHECK(submitted(1) == "nothing");
+  CHECK(out().starts_with("-ERR too much input"));
+}
+
+TEST_CASE_FIXTURE(fixture, "an attempt is not queued while the gateway has no session") {
+  services_.has_session = false;
+  say("BLPOP q 0");
+  CHECK(subject.waits_for_session());
+  subject.end_input();
+  services_.has_session = true;
+  subject.resume();
+  CHECK(submitted(0) == "nothing");
+}
+
+TEST_CASE_FIXTURE(fixture, "XREAD resolves $ once, and takes no slot") {
+  say("SELECT 4\r\nXREAD BLOCK 0 STREAMS a b $ 7");
+  CHECK(submitted(0) == "read gateway|attempt 4 XREAD BLOCK 0 STREAMS a b $ 7");
+  write_bulk(0, "5-1 7-0");
+  wake();
+  CHECK(submitted(1) == "read gateway|retry 4 XREAD BLOCK 0 STREAMS a b 5-1 7-0");
+}
+
+TEST_CASE_FIXTURE(fixture, "a SELECT in a transaction applies to the commands after it") {
+  say("MULTI\r\nGET a\r\nSELECT 2\r\nGET b");
+  auto& queued = subject.view().queue.commands();
+  CHECK(queued.front().args == std::vector<std::string>{"GET", "a"});
+  CHECK(queued.back().args == std::vector<std::string>{"gateway|select", "2", "GET", "b"});
+  say("DISCARD\r\nGET c");
+  CHECK(submitted(0) == "read GET c");
+  CHECK(say("gateway|select 2 GET c").empty());
+  answer(0, "x");
+  CHECK(out().starts_with("+x\r\n-ERR unknown command"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a subscription starts and ends with a read, and messages wait for its confirmation") {
+  say("SUBSCRIBE news\r\nGET k");
+  CHECK(submitted(0) == "read synod.at");
+  CHECK(services_.subscribed_clients.client_count() == 0);
+  give(0, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
+  subject.push({key_value::channel_kind::plain, "news", "x"}, std::nullopt);
+  subject.resume();
+  CHECK(out().empty());
+  subject.confirm(services_.confirmations.at(0).number);
+  CHECK(out().starts_with(
+    "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nx\r\n-ERR Can't execute 'get'"));
+  services_.has_all_messages = false;
+  say("UNSUBSCRIBE");
+  give(1, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{12}))); });
+  subject.resume();
+  CHECK(services_.subscribed_clients.client_count() == 1);
+  services_.has_all_messages = true;
+  subject.resume();
+  CHECK(services_.subscribed_clients.client_count() == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "CLIENT REPLY silences the replies of one command, or of all") {
+  CHECK(say("CLIENT REPLY SKIP\r\nSET a 1\r\nPING").empty());
+  answer(0, "OK");
+  CHECK(out() == "+PONG\r\n");
+  CHECK(say("CLIENT REPLY OFF\r\nPING\r\nNOSUCH\r\nCLIENT REPLY ON") == "+OK\r\n");
+}
+
+} // namespace synod::connection_listening_test

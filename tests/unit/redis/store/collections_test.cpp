@@ -1,0 +1,238 @@
+// What Redis cannot show about collections: limits, equal replicas, snapshots and work in steps.
+#include "redis/store/key_value_fixture.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::collections_test {
+
+namespace {
+
+const auto over_limit = std::string{"-"} + key_value::work_budget::exceeded_error;
+
+struct fixture : test::collections_fixture {
+  void fill_all_types(int count) {
+    with_numbers({"RPUSH", "list"}, 0, count);
+    with_numbers({"SADD", "set"}, 0, count);
+    with_numbers({"HSET", "hash"}, 0, count, 2);
+    with_numbers({"gateway|select", "5", "ZADD", "ranked"}, 0, count, 2);
+    for (int i = 0; i < count / 10; ++i)
+      run({"XADD", "stream", "*", "field", std::to_string(i)});
+    for (auto* line : {"XGROUP CREATE stream g 0", "XREADGROUP GROUP g c COUNT 5 STREAMS stream >", "SETRANGE large 700000 x",
+                       "PEXPIRE list 500", "CONFIG|SET synod-change-feed 1mb", "CONFIG|SET notify-keyspace-events KA",
+                       "gateway|subscribers 9 1 0 news 2", "SET k v"})
+      REQUIRE_FALSE((*this)(line).starts_with('-'));
+  }
+  /// Performs a command as a replica without the client does.
+  void apply_silently(const std::string& line) {
+    auto command = words(line);
+    subject.apply(std::vector<std::string_view>{command.begin(), command.end()}, reply{});
+  }
+};
+
+} // namespace
+
+// -- limits -------------------------------------------------------------------
+
+TEST_CASE_FIXTURE(fixture, "a command above the work limit fails before it allocates or changes anything") {
+  auto& r = *this;
+  std::string large(7 << 20, 'x');
+  for (int i = 0; i < 10; ++i)
+    run({"RPUSH", "list", large});
+  run({"SADD", "set", "a"});
+  run({"SADD", "heavy", large});
+  auto before = subject.version("list");
+  for (auto* line :
+       {"SRANDMEMBER set -9999999999", "SRANDMEMBER heavy -100", "LPOP list 10", "LMPOP 1 list LEFT COUNT 9", "LRANGE list 0 -1"})
+    CHECK(r(line) == over_limit);
+  apply_silently("RPOP list 10");
+  CHECK(r("LLEN list") == ":10");
+  CHECK(subject.version("list") == before);
+  CHECK(r("LPOP list 8").size() > 8 * large.size());
+}
+
+TEST_CASE("a transaction has one budget, which its reads use up even where no client waits") {
+  for (auto has_client : {true, false}) {
+    fixture x;
+    x.run({"RPUSH", "list", std::string(7 << 20, 'x')});
+    x.subject.begin_transaction({});
+    for (int i = 0; i < 8; ++i)
+      has_client ? void(x("LRANGE list 0 0")) : x.apply_silently("LRANGE list 0 0");
+    CHECK(x("LPOP list") == over_limit);
+    x.subject.end_transaction();
+    CHECK(x("LPOP list").size() == (7 << 20) + 1);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a failed command ends its transaction's work, and its partial reply stays in the reply's budget") {
+  auto& r = *this;
+  r("SETRANGE b 8388607 x");
+  subject.begin_transaction({});
+  for (int i = 0; i < 29; ++i)
+    REQUIRE(r("BITCOUNT b") == ":4");
+  builder<schema::Reply> built;
+  reply_budget budget{reply_limit_bytes};
+  for (int i = 0; i < 3; ++i)
+    subject.apply(std::vector<std::string_view>{"GETEX", "b", "EX", "9"}, reply{*built, budget});
+  CHECK(budget.taken() / (8 << 20) == 1);
+  CHECK(budget.has_replaced());
+  CHECK(r("TTL b") == over_limit);
+  subject.end_transaction();
+  CHECK(r("TTL b") == ":-1");
+  CHECK(r("XREADGROUP GROUP g c STREAMS s s > 0") == "-ERR XREADGROUP may name each stream only once");
+}
+
+TEST_CASE_FIXTURE(fixture, "the store's limit counts all types and deadlines, and a change counts at once") {
+  auto& r = *this;
+  fill_all_types(1000);
+  for (auto* line : {"DEL list", "SPOP set 999", "HDEL hash 1", "XACK stream g 1000-0", "XTRIM stream MAXLEN 3",
+                     "gateway|select 5 ZPOPMIN ranked 9"}) {
+    auto before = subject.bytes();
+    r(line);
+    CHECK(subject.bytes() < before);
+  }
+  auto without_deadline = subject.bytes();
+  r("EXPIRE k 100");
+  CHECK(subject.bytes() == without_deadline + 1 + 24);
+  r("CONFIG|SET maxmemory 1000");
+  for (auto* line :
+       {"LPUSH list a", "SADD set x", "HSET hash x y", "ZADD z 1 a", "XADD stream * a b", "SETBIT b 1 1", "COPY set other"})
+    CHECK(r(line).starts_with("-OOM"));
+  r("FLUSHALL");
+  CHECK(subject.bytes() == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "a full store refuses a transaction as a whole, or not at all") {
+  auto& r = *this;
+  auto begin = [&](std::vector<std::vector<std::string>> commands) {
+    operation_writer packed;
+    packed.transaction(std::map<std::string, uint64_t>{}, commands);
+    builder<schema::Operations> built;
+    packed.write(*built);
+    operation_reader all{built->asReader()};
+    REQUIRE(all.next());
+    return subject.begin_transaction(*all);
+  };
+  r("RPUSH from job");
+  r("CONFIG|SET maxmemory 1000");
+  REQUIRE_FALSE(begin({{"SETRANGE", "large", "5000", "x"}, {"RPUSH", "from", "next"}}));
+  r("SETRANGE large 5000 x");
+  CHECK(r("RPUSH from next") == ":2");
+  subject.end_transaction();
+  CHECK(begin({{"LPOP", "from"}, {"gateway|select", "1", "RPUSH", "to", "job"}}).value().starts_with("EXECABORT"));
+  CHECK_FALSE(begin({{"LPOP", "from"}, {"DEL", "large"}, {"gateway|select"}, {}}));
+}
+
+// -- equal replicas -----------------------------------------------------------
+
+TEST_CASE_FIXTURE(fixture, "a restored replica has the same size, cursors and random choices, although its trees differ") {
+  fill_all_types(3000);
+  with_numbers({"SREM", "set"}, 500, 2500);
+  fixture other;
+  REQUIRE_FALSE(other.restore(chunks_of(subject)));
+  CHECK(other.subject.bytes() == subject.bytes());
+  for (auto* each : {static_cast<fixture*>(this), &other})
+    each->subject.begin_batch(1200, 7);
+  for (auto* line :
+       {"SPOP set 5", "SSCAN set 2000000000 COUNT 7", "HRANDFIELD hash -3", "XADD stream * a b", "PUBLISH news x", "PTTL list",
+        "gateway|select 5 ZRANDMEMBER ranked 4", "XINFO STREAM stream FULL", "XRANGE __synod_changes__ - +"})
+    CHECK(other(line) == (*this)(line));
+  CHECK(chunks_of(other.subject) == chunks_of(subject));
+}
+
+TEST_CASE_FIXTURE(fixture, "databases have separate keys and versions") {
+  auto& r = *this;
+  auto in_five = key_value::for_gateways::versioned_name(5, "k");
+  r("SET k zero");
+  CHECK(subject.version(in_five) == 0);
+  CHECK(r("COPY k k DB 5") == ":1");
+  auto zero = subject.version("k"), five = subject.version(in_five);
+  CHECK(r("gateway|select 5 FLUSHDB") == "+OK");
+  CHECK(subject.version("k") == zero);
+  CHECK(subject.version(in_five) != five);
+  CHECK(key_value::for_gateways::versioned_name(0, in_five) != in_five);
+  for (auto* line : {"gateway|select 16 GET k", "gateway|select -1 GET k", "gateway|select 1 GET",
+                     "gateway|select 1 gateway|select 1 GET k", "XGROUP NOPE"})
+    CHECK(r(line).starts_with("-ERR"));
+}
+
+TEST_CASE("before the version rises, snapshots, sizes and errors stay as they were") {
+  test::key_value_fixture old;
+  old.subject.use_version(key_value::version_with_config);
+  old.at(1000);
+  for (int i = 0; i < 3000; ++i)
+    old.run({"SET", std::to_string(1000 + i), "v", "PX", "5"});
+  CHECK(old.subject.bytes() == 3000 * (4 + 1 + 96));
+  CHECK(old("COPY 1000 x DB 1") == "-ERR DB index is out of range");
+  CHECK(old("CONFIG|SET notify-keyspace-events KA").starts_with("-ERR Unknown option"));
+  CHECK(fixture::chunks_of(old.subject)[0].starts_with(std::string_view{"synkv\0\0\2", 8}));
+  old.at(2000);
+  CHECK(old.subject.data().size() == 0);
+}
+
+// -- snapshots ----------------------------------------------------------------
+
+TEST_CASE_FIXTURE(fixture, "a snapshot writes large values in small chunks, as they were at its start") {
+  fill_all_types(30'000);
+  auto then = chunks_of(subject);
+  auto digest_of = [&](auto between_chunks) {
+    std::vector<std::string> chunks;
+    auto source = subject.begin_snapshot();
+    for (auto chunk = source->next(); !chunk.empty(); chunk = source->next()) {
+      CHECK(chunks.emplace_back(chunk).size() < 2 * snapshot_chunk_bytes);
+      between_chunks(*source, chunks.size());
+    }
+    fixture other;
+    REQUIRE_FALSE(other.restore(chunks));
+    CHECK(chunks_of(other.subject) == then);
+    return source->digest();
+  };
+  auto quiet = digest_of([](auto&, auto) {});
+  CHECK(quiet == digest_of([&](snapshot_source& source, size_t count) {
+          for (auto* line : {"LPOP list 3", "SPOP set", "HSET hash 5 x", "SETRANGE large 9 y", "XADD stream * a b",
+                             "gateway|select 5 ZPOPMAX ranked"})
+            (*this)(line);
+          CHECK((count > 4 || source.held_bytes() < 1'000'000)); // The large string, and a few paths.
+          if (count == 5)
+            (*this)("FLUSHALL");
+          subject.background_step();
+        }));
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot that ends early is refused, and leaves no state") {
+  fill_all_types(20);
+  (*this)("DEL large");
+  auto whole = chunks_of(subject).at(0);
+  size_t refused = 0;
+  for (size_t size = 0; size < whole.size(); size += 7)
+    if (fixture other; other.restore({whole.substr(0, size)})) {
+      ++refused;
+      CHECK(other.subject.bytes() == 0);
+    }
+  CHECK(refused > whole.size() / 7 - 10); // The file format detects a cut between two entries.
+}
+
+// -- steps --------------------------------------------------------------------
+
+TEST_CASE_FIXTURE(fixture, "a batch removes a bounded number of expired keys, and each new deadline removes another") {
+  for (int i = 0; i < 2500; ++i)
+    run({"SET", std::to_string(i), "v", "PX", "5"});
+  at(2000);
+  CHECK(subject.data().size() == 2500 - key_value::machine::expiries_per_batch);
+  CHECK((*this)("EXISTS 2499 999") == ":0");
+  (*this)("SET new v PX 5");
+  CHECK(subject.data().size() == 2500 - key_value::machine::expiries_per_batch);
+  CHECK(subject.next_deadline() == 1005);
+}
+
+TEST_CASE_FIXTURE(fixture, "FLUSHALL takes effect at once, and frees its keys in steps") {
+  with_numbers({"MSET"}, 0, 60'000, 2);
+  CHECK_FALSE(subject.background_step());
+  (*this)("FLUSHALL");
+  CHECK((*this)("DBSIZE") == ":0");
+  size_t steps = 0;
+  while (subject.background_step())
+    ++steps;
+  CHECK(steps >= 5);
+}
+
+} // namespace synod::collections_test

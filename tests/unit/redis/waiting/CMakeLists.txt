@@ -1,0 +1,4 @@
+synod_sources(unit-tests
+  subscriptions_test.cpp
+  waiters_test.cpp
+)
