@@ -21,8 +21,9 @@ bool is_refusal(const std::string& reply) {
   return reply.starts_with("TRYAGAIN") || reply.starts_with("DISKFULL") || reply.starts_with("TIMEOUT");
 }
 
+/// Also holds for the errors which state that the command was performed, but lack its reply.
 bool is_unknown(const std::optional<std::string>& reply) {
-  return !reply || reply->starts_with("UNKNOWN") || reply->find(" was performed, its reply") != reply->npos;
+  return !reply || reply->starts_with("UNKNOWN") || reply->find(" was performed, ") != reply->npos;
 }
 
 } // namespace

@@ -269,6 +269,7 @@ TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot has a lim
   CHECK(subject->held_bytes() == 0);
   for (int i = 0; i < 80; ++i)
     set(std::to_string(i), large);
+  now += std::chrono::minutes{1};
   begin_at(10);
   for (int i = 0; i < 80; ++i)
     set(std::to_string(i), "small");
