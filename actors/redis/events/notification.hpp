@@ -12,6 +12,11 @@ namespace synod::key_value {
 /// The numbers are part of commands and snapshots.
 enum class channel_kind : uint8_t { plain, pattern, shard };
 
+/// Returns a key that orders channels by their kind, and then by their name.
+inline std::string channel_key(channel_kind kind, std::string_view name) {
+  return std::string{static_cast<char>(kind)}.append(name);
+}
+
 /// For PUBLISH and for subscriptions. The channel of a keyspace notification may be longer.
 constexpr size_t max_channel_bytes = 64u << 10;
 

@@ -14,7 +14,7 @@ uint64_t subscriber_counts::report(uint64_t node, uint64_t start, std::span<cons
     garbage_.add(std::exchange(record, {start, slot}).counts);
   record.deadline = now + lease_ms;
   for (auto& [kind, name, subscribers] : changes) {
-    auto key = key_of(kind, name);
+    auto key = channel_key(kind, name);
     auto found = record.counts.find(key);
     if (subscribers == 0)
       record.counts.erase(found.rank, found.rank + found.value.has_value(), garbage_);
@@ -41,7 +41,7 @@ std::optional<int64_t> subscriber_counts::next_deadline() const {
 
 uint64_t subscriber_counts::count(channel_kind kind, std::string_view name) const {
   uint64_t sum = 0;
-  auto key = key_of(kind, name);
+  auto key = channel_key(kind, name);
   for (auto& [node, record] : records_)
     if (auto value = record.counts.find(key).value)
       sum += number_in(*value);
@@ -54,7 +54,7 @@ uint64_t subscriber_counts::number_in(std::string_view value) {
 
 tree::iterator subscriber_counts::names_of(const gateway_record& record, channel_kind kind) {
   auto next_kind = static_cast<channel_kind>(static_cast<uint8_t>(kind) + 1);
-  return record.counts.range(record.counts.find(key_of(kind, "")).rank, record.counts.find(key_of(next_kind, "")).rank);
+  return record.counts.range(record.counts.find(channel_key(kind, "")).rank, record.counts.find(channel_key(next_kind, "")).rank);
 }
 
 } // namespace synod::key_value

@@ -22,7 +22,7 @@ public:
     uint64_t start = 0;   ///< identifies one run of the gateway
     uint64_t created = 0; ///< the slot of the first report
     int64_t deadline = 0;
-    tree counts{}; ///< from `key_of` to a number of 8 bytes, which is never 0
+    tree counts{}; ///< from `channel_key` to a number of 8 bytes, which is never 0
   };
   using records = std::map<uint64_t, gateway_record>; ///< by node
 
@@ -53,9 +53,6 @@ public:
   tree_garbage& removed() { return garbage_; }
 
 private:
-  static std::string key_of(channel_kind kind, std::string_view name) {
-    return std::string{static_cast<char>(kind)}.append(name);
-  }
   static uint64_t number_in(std::string_view value);
   static tree::iterator names_of(const gateway_record& record, channel_kind kind);
 

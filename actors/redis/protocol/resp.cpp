@@ -338,17 +338,17 @@ void writer::push(size_t size) {
 }
 
 void writer::elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Shape shape) {
-  using enum schema::Reply::Shape;
-  if (version_ < 3 || ((shape == MAP || shape == PAIRS) && all.size() % 2 != 0))
-    shape = PLAIN;
-  if (shape == MAP || shape == NESTED_MAP)
-    map(shape == MAP ? all.size() / 2 : all.size());
+  using kind = schema::Reply::Shape;
+  if (version_ < 3 || ((shape == kind::MAP || shape == kind::PAIRS) && all.size() % 2 != 0))
+    shape = kind::PLAIN;
+  if (shape == kind::MAP || shape == kind::NESTED_MAP)
+    map(shape == kind::MAP ? all.size() / 2 : all.size());
   else
-    shape == SET ? set(all.size()) : array(shape == PAIRS ? all.size() / 2 : all.size());
+    shape == kind::SET ? set(all.size()) : array(shape == kind::PAIRS ? all.size() / 2 : all.size());
   for (unsigned i = 0; i < all.size(); ++i) {
-    if (shape == PAIRS && i % 2 == 0)
+    if (shape == kind::PAIRS && i % 2 == 0)
       array(2);
-    if (shape != NESTED_MAP) {
+    if (shape != kind::NESTED_MAP) {
       reply(all[i]);
       continue;
     }

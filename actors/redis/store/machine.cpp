@@ -283,8 +283,8 @@ void machine::on_added(const entry& stored, bool is_new) {
     events_.wake(selected_, stored.key(), type);
 }
 
-void machine::on_removed(const entry& stored, cause why) {
-  if (why == cause::expiry)
+void machine::on_removed(const entry& stored, bool has_expired) {
+  if (has_expired)
     notify(event_class::expired, "expired", stored.key());
   if (stored.type() == value_type::stream) // The readers of its groups get an error.
     events_.wake(selected_, stored.key(), value_type::stream);

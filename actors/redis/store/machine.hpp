@@ -111,7 +111,7 @@ private:
   size_t remove_expired(size_t max_keys);
   bool free_garbage(size_t allocations);
   void on_added(const entry& stored, bool is_new) override;
-  void on_removed(const entry& stored, cause why) override;
+  void on_removed(const entry& stored, bool has_expired) override;
 
   // Replicated state.
   mutable std::array<std::unique_ptr<store>, database_count> databases_;

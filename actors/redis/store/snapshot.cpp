@@ -140,13 +140,15 @@ public:
     auto copy = stored.copy(stored.value().size(), stored.may_expire());
     if (stored.may_expire())
       copy->expires(stored.expires());
-    count_saved(*copy, 1);
+    entry_bytes_ += copy->held_bytes();
+    tree_bytes_ += tree_bytes_of(*copy);
     saved_.push_back(std::move(copy));
   }
   bool has_saved() const { return !saved_.empty(); }
   const entry& first_saved() const { return *saved_.front(); }
   void drop_first_saved() {
-    count_saved(first_saved(), SIZE_MAX); // Multiplying by SIZE_MAX subtracts.
+    entry_bytes_ -= first_saved().held_bytes();
+    tree_bytes_ -= tree_bytes_of(first_saved());
     store_.removed().add(std::move(saved_.front()));
     saved_.pop_front();
   }
@@ -165,10 +167,7 @@ private:
   }
   void on_cleared() override { is_cleared_ = true; }
 
-  void count_saved(const entry& copy, size_t factor) {
-    entry_bytes_ += factor * copy.held_bytes();
-    tree_bytes_ += copy.is_string() ? 0 : factor * copy.items().bytes();
-  }
+  static size_t tree_bytes_of(const entry& copy) { return copy.is_string() ? 0 : copy.items().bytes(); }
 
   store& store_;
   work_budget* budget_;

@@ -201,7 +201,7 @@ entry& store::place(location where, entry_ptr added, int64_t expires, uint64_t v
     before_change(where);
     bytes_ -= footprint(*where.stored());
     if (listener_)
-      listener_->on_removed(*where.stored(), is_new ? listener::cause::expiry : listener::cause::replacement);
+      listener_->on_removed(*where.stored(), is_new);
     garbage_.add(std::exchange(where.stored(), std::move(added)));
   } else {
     (*shards_)[where.shard_index].insert(std::move(added));
@@ -262,7 +262,7 @@ void store::remove(const location& where) {
   --size_;
   bytes_ -= footprint(*removed);
   if (listener_)
-    listener_->on_removed(*removed, expired(*removed) ? listener::cause::expiry : listener::cause::command);
+    listener_->on_removed(*removed, expired(*removed));
   garbage_.add(std::move(removed));
 }
 

@@ -38,10 +38,9 @@ public:
   /// Is notified when a key starts or ceases to exist with its type, except by `clear`. It must not change the store.
   class listener {
   public:
-    enum class cause : uint8_t { command, expiry, replacement };
     /// `is_new` is false if the key had a value of another kind before.
     virtual void on_added(const entry& stored, bool is_new) = 0;
-    virtual void on_removed(const entry& stored, cause why) = 0;
+    virtual void on_removed(const entry& stored, bool has_expired) = 0;
 
   protected:
     ~listener() = default;

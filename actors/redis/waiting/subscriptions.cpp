@@ -28,7 +28,7 @@ void subscriptions::erase(channel_map::iterator unused) {
 }
 
 void subscriptions::add(uint64_t client, channel_kind kind, std::string_view name, const position& from) {
-  auto found = find_or_add(key_of(kind, name));
+  auto found = find_or_add(key_value::channel_key(kind, name));
   if (!found->second.subscribers.try_emplace(client, from).second)
     return;
   clients_[client][static_cast<size_t>(kind)].insert(std::string_view{found->first}.substr(1));
@@ -37,7 +37,7 @@ void subscriptions::add(uint64_t client, channel_kind kind, std::string_view nam
 }
 
 void subscriptions::remove(uint64_t client, channel_kind kind, std::string_view name) {
-  auto found = channels_.find(key_of(kind, name));
+  auto found = channels_.find(key_value::channel_key(kind, name));
   if (found == channels_.end() || found->second.subscribers.erase(client) == 0)
     return;
   auto& names = clients_.at(client);
@@ -93,12 +93,12 @@ bool subscriptions::deliver(const key_value::published_message& message, const p
     }
     return true;
   };
-  if (auto exact = channels_.find(key_of(message.kind, message.channel));
+  if (auto exact = channels_.find(key_value::channel_key(message.kind, message.channel));
       exact != channels_.end() && exact->first >= next.channel && !visit(*exact, std::nullopt, false))
     return false;
   if (message.kind != channel_kind::plain)
     return true;
-  for (auto each = channels_.lower_bound(std::max(next.channel, key_of(channel_kind::pattern, "")));
+  for (auto each = channels_.lower_bound(std::max(next.channel, key_value::channel_key(channel_kind::pattern, "")));
        each != channels_.end() && each->first[0] == static_cast<char>(channel_kind::pattern); ++each) {
     if (work_left <= 0) {
       next = {each->first, each->first == next.channel ? next.client : 0};

@@ -28,7 +28,7 @@ public:
   static constexpr size_t report_bytes_per_tick = 32u << 10;
   static constexpr std::chrono::seconds renewal_interval{1};
 
-  /// `start` identifies this run of the gateway, and should be random.
+  /// `start` must differ between the runs of a gateway.
   explicit subscriptions(uint64_t start) : start_{start} {}
 
   // -- clients
@@ -84,9 +84,6 @@ private:
   };
   using channel_map = std::map<std::string, channel, std::less<>>; // by kind and name
 
-  static std::string key_of(channel_kind kind, std::string_view name) {
-    return std::string{static_cast<char>(kind)}.append(name);
-  }
   void note_change(channel_map::iterator changed);
   channel_map::iterator find_or_add(std::string key);
   void erase(channel_map::iterator unused);
