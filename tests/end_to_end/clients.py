@@ -151,7 +151,7 @@ def use_redis_py(port):
         except redis.WatchError:
             pass
     check(r.get("k") == "changed", "the aborted transaction had an effect")
-    for wrong in (["GET"], ["NOPE", "x"], ["INCR", "k"], ["SET", "k", "v", "EX", "0"], ["SELECT", "5"]):
+    for wrong in (["GET"], ["NOPE", "x"], ["INCR", "k"], ["SET", "k", "v", "EX", "0"], ["SELECT", "16"]):
         try:
             r.execute_command(*wrong)
             check(False, "%s was accepted" % wrong)

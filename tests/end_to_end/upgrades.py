@@ -58,7 +58,7 @@ def rolling_upgrade():
         check(str(transaction[-1]).startswith("EXECABORT") and reply(cluster, "c", "GET", "part") is None, "%r" % transaction)
         check(totals(cluster) == [0, 0, 0], "no replica has performed ORDER")
         status, out, _ = ctl(cluster, "status")
-        check(status == 0 and "synod-ctl raise-version" in out and "node b supports 3" in out, out)
+        check(status == 0 and "synod-ctl raise-version" in out and "node b supports 4" in out, out)
         refused(cluster, "node c supports only up to version 3", "raise-version")
         install(cluster, "2", "c")
         cluster.kill(*"abc")  # The replicas start without a snapshot, and so without a version.
