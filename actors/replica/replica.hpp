@@ -182,6 +182,7 @@ private:
   // -- long work
 
   void yield();
+  bool waits_for_turn() const { return !execution_->can_perform() && decisions_.has(slot_out()); }
   void resume_work();
   void step_in_background();
 
@@ -250,6 +251,8 @@ private:
   // -- catching up
 
   void on_learned(const message<schema::Learned>& learned);
+  void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
+  void resume_learning();
   /// Returns the slot_out that this replica has to reach.
   slot_number target() const { return catch_up_.target(decisions_.all(), reads_.waits_for()); }
   slot_number missing_slots() const { return target() - std::min(target(), slot_out()); }
@@ -361,8 +364,9 @@ private:
   latency_histogram perform_times_;
   std::map<std::string, int64_t> logged_options_ = options_.file_options;
   log_throttle failure_log_{[this](const std::string& line) { environment_->log().error("replica: {}", line); }};
-  time_point wakes_at_{};                // when the next wake_atom arrives
-  std::optional<time_point> resumes_at_; // set by `yield`
+  time_point wakes_at_{};                 // when the next wake_atom arrives
+  std::optional<time_point> resumes_at_;  // set by `yield`
+  std::optional<slot_number> learned_at_; // slot_out when learned values arrived that wait for a turn
 };
 
 } // namespace synod

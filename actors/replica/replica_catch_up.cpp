@@ -27,14 +27,19 @@ void replica::ask(const catch_up::plan& plan) {
     }
 }
 
-/// A reply may contain more values than `decisions_` can store, so they are performed in between.
 void replica::on_learned(const message<schema::Learned>& learned) {
   auto before = slot_out();
-  auto from = before;
   if (events_.enabled() && learned->getAccepted().size() > 0 && learned->getNextSlot() <= before)
     events_.ignored("learned pvalues", "their slots were already performed",
                     {{"acceptor", node_ref{learned->getAcceptor()}}, {"slot_out", before}});
-  for (auto chosen = catch_up_.on_learned(learned); !chosen.empty();) {
+  perform_learned(catch_up_.on_learned(learned), before);
+}
+
+/// A reply may contain more values than `decisions_` can store, so they are performed in between. `before` is slot_out at the
+/// time of the reply.
+void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before) {
+  auto has_values = !chosen.empty();
+  for (auto from = slot_out(); !chosen.empty();) {
     for (auto& pvalue : chosen) {
       if (decisions_.has(slot_out()) && !decisions_.can_store(pvalue, slot_out()))
         perform_decided();
@@ -49,8 +54,17 @@ void replica::on_learned(const message<schema::Learned>& learned) {
     events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
   if (catch_up_.needs_snapshot(slot_out()))
     return fetch_snapshot();
-  ask(slot_out() > before ? catch_up_.on_progress(slot_out(), target(), connected_acceptors_, clock().now())
-                          : catch_up_.on_no_progress(slot_out(), target(), connected_acceptors_));
+  if (has_values && waits_for_turn())
+    learned_at_ = learned_at_.value_or(before);
+  if (!learned_at_)
+    ask(slot_out() > before ? catch_up_.on_progress(slot_out(), target(), connected_acceptors_, clock().now())
+                            : catch_up_.on_no_progress(slot_out(), target(), connected_acceptors_));
+}
+
+/// Without this, each yield would stop the learning until a retry is due.
+void replica::resume_learning() {
+  if (learned_at_ && !waits_for_turn())
+    perform_learned(catch_up_.next_chosen(slot_out()), *std::exchange(learned_at_, std::nullopt));
 }
 
 } // namespace synod

@@ -20,6 +20,7 @@ void replica::resume_work() {
   serve_subscribers();
   take_snapshot();
   perform_decided();
+  resume_learning();
   step_in_background();
 }
 
