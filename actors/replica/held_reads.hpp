@@ -22,8 +22,9 @@ struct pending_read {
 /// Shares a client's flow control window among its streams (client.capnp), which for a gateway are its connections. With a single
 /// queue, a small read would wait for all large replies that other connections have requested.
 ///
-/// The reads of a stream stay in order. A stream keeps its turn until the window is full. Streams that have had no turn get three
-/// of four turns. A new stream therefore waits for about one reply of each other new stream, and no stream starves.
+/// The reads of a stream stay in order. A stream keeps its turn until a message or the window is full. Streams that have had no
+/// turn get three of four turns. A new stream therefore waits for about one reply of each other new stream, and no stream
+/// starves.
 ///
 /// Bound: the caller limits the sum of `bytes_of`.
 class held_reads {
@@ -35,7 +36,7 @@ public:
   void add(pending_read read);
   /// Removes and returns the next read. Requires `!empty()`.
   pending_read take();
-  /// Call when the window is full.
+  /// Call when a message or the window is full.
   void end_turn();
 
   bool empty() const { return streams_.empty(); }

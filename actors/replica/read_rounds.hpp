@@ -75,7 +75,7 @@ public:
   std::vector<client> holding() const;
   /// Removes and returns the client's next held query, or `nullopt` if there is none.
   std::optional<read> take_held(const client& from);
-  /// Call when flow control blocks the client again.
+  /// Lets the client's next stream continue.
   void end_turn(const client& from);
   /// Drops the held queries of a terminated client.
   void forget(const caf::actor_addr& ended);

@@ -6,17 +6,21 @@ namespace synod {
 /// Sends the answers to a query to its client.
 class replica::query_sink : public reply_sink<query_format> {
 public:
-  query_sink(replica& self, const pending_read& query) : self_{self}, client_{query.from}, offset_{query.offset} {}
-  bool can_send() override { return self_.clients_.can_send_query_replies(client_, self_.clock().now()); }
+  query_sink(replica& self, const pending_read& query)
+    : self_{self}, client_{query.from}, offset_{query.offset}, is_held_{query.stream.has_value()} {}
+  bool can_send() override { return !is_turn_over_ && self_.clients_.can_send_query_replies(client_, self_.clock().now()); }
   void send(builder<schema::QueryReplies>& part) override {
     part->setFirst(offset_ + part->getFirst());
     self_.send_to_client(client_, part);
+    is_turn_over_ = is_held_;
   }
 
 private:
   replica& self_;
   const caf::strong_actor_ptr& client_;
   unsigned offset_;
+  bool is_held_;
+  bool is_turn_over_ = false; // of the query's stream (held_reads.hpp)
 };
 
 // Query: a read, which takes no slot (section 4.5).
@@ -120,7 +124,9 @@ void replica::hold(read_rounds::read query) {
   events_.delayed("Query",
                   execution_->can_read() ? "the client must acknowledge earlier replies first" : "other actors run first",
                   {{"number", query.content->getNumber()}, {"answered", query.first}});
+  auto client = query.from;
   reads_.hold(std::move(query));
+  reads_.end_turn(client);
 }
 
 /// Answers a client's held queries while flow control allows.
