@@ -76,7 +76,8 @@ def rolling_upgrade():
 
         cluster.kill("c")
         stops_as_too_old(cluster, "c")  # in the log
-        change(cluster, "--node=c", "backup", os.path.join(cluster.dir, "backup"))
+        for name in "abc":  # Node d below then gets a snapshot of the new version. With an older one, it would stop like c.
+            change(cluster, "--node=" + name, "backup", os.path.join(cluster.dir, "backup-" + name))
         cluster.kill("c")
         stops_as_too_old(cluster, "c")  # in the snapshot
         cluster.wait_for_service()

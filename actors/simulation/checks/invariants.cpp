@@ -157,7 +157,7 @@ void invariants::lost_disk(uint32_t node) {
 std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_ptr<state_machine> machine) {
   auto observed =
     std::make_unique<observed_machine>(std::move(machine), std::make_shared<machine_observer>(*this, node, ++machine_count_));
-  if (machine_count_ % 3 == 0)
+  if (has_expensive_machines && machine_count_ % 3 == 0)
     observed->make_expensive(2 + machine_count_ % 29);
   auto& view = replicas_[node];
   if (view.role) {

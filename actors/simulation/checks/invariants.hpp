@@ -59,6 +59,8 @@ public:
 
   /// Wraps a replica's new state machine, so that everything it performs is compared with the reference.
   std::unique_ptr<state_machine> observe(uint32_t node, std::unique_ptr<state_machine> machine);
+  /// Makes some commands of every third state machine cost a whole turn, so that replicas yield often.
+  bool has_expensive_machines = true;
 
   /// Checks at the end of a run that all replicas have the state of the reference.
   void check_end();

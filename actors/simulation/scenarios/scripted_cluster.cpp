@@ -9,6 +9,7 @@ namespace synod::simulation {
 
 scripted_cluster::scripted_cluster(simulated_cluster& world) : world_{world} {
   world_.connect({this});
+  world_.checks->has_expensive_machines = false; // A story makes claims about times and snapshots.
   world_.net->on_send = [this, check_invariants = world_.net->on_send](uint32_t from, const caf::message& content) {
     check_invariants(from, content);
     on_send(from, content);
