@@ -62,7 +62,7 @@ struct Reply {
     array @5 :List(Reply);
     noArray @6 :Void;        # the null array of RESP2: a transaction that was not performed
   }
-  shape @7 :Shape;           # what `bulk` or `array` means, for protocols with more types; a reader may ignore it
+  shape @7 :Shape;           # what the value means, for protocols with more types; a reader may ignore it
   enum Shape {
     plain @0;
     decimal @1;              # `bulk` is a floating-point number
@@ -70,6 +70,9 @@ struct Reply {
     map @3;                  # `array` has keys and values in turn
     pairs @4;                # the same, but the order matters, and keys may repeat
     nestedMap @5;            # each element of `array` is an array of a key and its value
+    boolean @6;              # `integer` is 0 or 1
+    bigNumber @7;            # `bulk` is an integer of any size
+    verbatim @8;             # `bulk` is a format of three letters, a colon and a text
   }
 }
 

@@ -28,6 +28,8 @@ std::optional<user_rights> parse_rights(const std::string& text) {
       rights.admin = true;
     else if (word == "monitor")
       rights.monitor = true;
+    else if (word == "script")
+      rights.script = true;
     else
       return std::nullopt;
   }
@@ -57,7 +59,8 @@ std::optional<std::string> user_table::add(const std::string& line) {
   words >> rights_text;
   auto rights = parse_rights(rights_text);
   if (!rights)
-    return "expected NAME RIGHTS HASH, where RIGHTS is read, write, admin or monitor, or several of them joined by commas";
+    return "expected NAME RIGHTS HASH, where RIGHTS is read, write, script, admin or monitor, or several of them joined by "
+           "commas";
   std::vector<std::string> hashes;
   for (std::string word; words >> word;)
     hashes.push_back(lower_case(word));
@@ -81,7 +84,9 @@ std::optional<std::string_view> user_table::find(std::string_view user) const {
 std::string user_table::fingerprint() const {
   std::ostringstream all;
   for (auto& [name, user] : users_) {
-    all << '\n' << name << ' ' << user.rights.read << user.rights.write << user.rights.admin << (user.rights.monitor ? "m" : "");
+    all << '\n'
+        << name << ' ' << user.rights.read << user.rights.write << user.rights.admin << (user.rights.monitor ? "m" : "")
+        << (user.rights.script ? "s" : "");
     for (auto& accepted : std::set<std::string>{user.hashes.begin(), user.hashes.end()})
       all << accepted;
   }

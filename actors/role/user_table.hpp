@@ -18,6 +18,7 @@ struct user_rights {
   bool write = false;   ///< all other commands of the state machine
   bool admin = false;   ///< CLIENT LIST, CLIENT KILL, CONFIG and SLOWLOG
   bool monitor = false; ///< /metrics at the HTTP port
+  bool script = false;  ///< EVAL, EVALSHA and SCRIPT; the commands of a script also need `read` or `write`
 };
 
 /// A successful login of one connection.

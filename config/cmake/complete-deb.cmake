@@ -17,6 +17,14 @@ file(COPY ${CPACK_SYNOD_SOURCE}/config/three-nodes.conf DESTINATION ${usr}/share
 file(RENAME ${usr}/share/doc/synod/examples/three-nodes.conf ${usr}/share/doc/synod/examples/cluster.conf)
 file(COPY ${CPACK_SYNOD_SOURCE}/LICENSE DESTINATION ${usr}/share/doc/synod FILE_PERMISSIONS ${readable})
 file(RENAME ${usr}/share/doc/synod/LICENSE ${usr}/share/doc/synod/copyright)
+# These libraries are linked statically, and their licenses require a copy of the notice.
+foreach(package liblua5.1-0-dev lua-bitop-dev lua-cjson-dev)
+  set(notice "See the file copyright of that Debian package.\n")
+  if(EXISTS /usr/share/doc/${package}/copyright) # Some minimal systems omit documentation.
+    file(READ /usr/share/doc/${package}/copyright notice)
+  endif()
+  file(APPEND ${usr}/share/doc/synod/copyright "\n---- Synod contains the library of ${package} ----\n\n${notice}")
+endforeach()
 file(GLOB pages ${usr}/share/man/man1/*.1)
 if(NOT pages)
   message(FATAL_ERROR "there are no man pages: help2man is missing (config/install-packages config/debian-packages.txt installs it)")

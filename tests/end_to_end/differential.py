@@ -386,4 +386,5 @@ def main():
     print("differential: %d sequences have the same replies as in Redis" % sequences)
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -58,8 +58,8 @@ def rolling_upgrade():
         check(str(transaction[-1]).startswith("EXECABORT") and reply(cluster, "c", "GET", "part") is None, "%r" % transaction)
         check(totals(cluster) == [0, 0, 0], "no replica has performed ORDER")
         status, out, _ = ctl(cluster, "status")
-        check(status == 0 and "synod-ctl raise-version" in out and "node b supports 4" in out, out)
-        refused(cluster, "node c supports only up to version 3", "raise-version")
+        check(status == 0 and "synod-ctl raise-version" in out and "node b supports 5" in out, out)
+        refused(cluster, "node c supports only up to version 4", "raise-version")
         install(cluster, "2", "c")
         cluster.kill(*"abc")  # The replicas start without a snapshot, and so without a version.
         cluster.start(*"abc")
@@ -70,7 +70,7 @@ def rolling_upgrade():
         cluster.kill("c")
         refused(cluster, "node c does not answer", "raise-version")
         cluster.start("c")
-        check(change(cluster, "raise-version").startswith("version 4 (rules 3) is in use"), "the version rises")
+        check(change(cluster, "raise-version").startswith("version 5 (rules 3) is in use"), "the version rises")
         check("already in use" in change(cluster, "raise-version"), "the command can be repeated")
         check(reply(cluster, "a", "ORDER", 7) == 7 and totals(cluster) == [7, 7, 7], "all replicas perform ORDER")
 
@@ -85,7 +85,7 @@ def rolling_upgrade():
 
         cluster.environment["d"] = {"ORDERS_RELEASE": "1"}
         join(cluster, "d", "abc")
-        refused(cluster, "node d supports up to version 3", "add-node", "d")
+        refused(cluster, "node d supports up to version 4", "add-node", "d")
         status, out, _ = ctl(cluster, "--json", "status", config=os.path.join(cluster.dir, "d.conf"))
         check(status == 1 and "release-too-old" in out, out)
         cluster.kill("d")
@@ -115,7 +115,7 @@ def restored_cluster():
             if round_number == 0:
                 check_refused(cluster, "a")
                 change(cluster, "raise-version")
-            check(reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 4 on")
+            check(reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 5 on")
 
 
 def restored_from_survivor():
@@ -144,7 +144,7 @@ def forgotten_version():
     cluster.environment["c"]["ORDERS_FORGETS_VERSION"] = "1"
     with cluster:
         cluster.wait_for_service("ab")
-        wait_until(lambda: "order, arity 2, write, since version 3" in cluster.refusal("a", "c"), "a refuses c and names the command")
+        wait_until(lambda: "order, arity 2, write, since version 4" in cluster.refusal("a", "c"), "a refuses c and names the command")
 
 
 if __name__ == "__main__":

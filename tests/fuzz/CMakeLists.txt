@@ -1,4 +1,4 @@
-foreach(target client http link member)
+foreach(target client http link member script)
   add_executable(fuzz-${target} ${target}.cpp)
   target_include_directories(fuzz-${target} PRIVATE ../unit)
   target_link_libraries(fuzz-${target} PRIVATE synod_simulation -fsanitize=fuzzer)
@@ -9,3 +9,4 @@ add_test(NAME fuzz-client COMMAND fuzz-client ${briefly} -runs=10000 -dict=${CMA
 add_test(NAME fuzz-http COMMAND fuzz-http ${briefly} -runs=20000 -dict=${CMAKE_CURRENT_SOURCE_DIR}/http.dict)
 add_test(NAME fuzz-link COMMAND fuzz-link ${briefly} -runs=5000)
 add_test(NAME fuzz-member COMMAND fuzz-member ${briefly} -runs=1000)
+add_test(NAME fuzz-script COMMAND fuzz-script ${briefly} -runs=20000)

@@ -48,6 +48,15 @@ void set_feed_limit(machine& m, std::string_view name, std::string_view value) {
   m.events().wake(0, change_feed::key, value_type::stream); // Waiting readers may have to get an error.
 }
 
+void set_script_limit(machine& m, std::string_view name, std::string_view value) {
+  constexpr int64_t lowest = 1'000'000, highest = work_budget::limit;
+  auto work = redis::parse_integer(value).value_or(0);
+  if (work < lowest || work > highest)
+    refuse(errors::invalid_setting(name, "argument must be between " + std::to_string(lowest) + " and " + std::to_string(highest)
+                                           + " inclusive"));
+  m.set_script_limit(static_cast<uint64_t>(work));
+}
+
 struct decided_setting {
   uint16_t since;
   std::string (*get)(const machine&);
@@ -59,6 +68,7 @@ constexpr decided_setting decided_settings[] = {
   {version_with_config, [](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
   {version_with_collections, [](const machine& m) { return m.events().filter.text(); }, set_event_filter},
   {version_with_collections, [](const machine& m) { return std::to_string(m.events().feed.limit_bytes()); }, set_feed_limit},
+  {version_with_scripts, [](const machine& m) { return std::to_string(m.script_limit()); }, set_script_limit},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 

@@ -3,29 +3,17 @@
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/actors/redis/store/machine.hpp"
 
-#include <array>
-#include <cstdio>
-
 namespace synod::key_value {
 
 namespace {
 
-/// Formats a size as Redis does: 1536 becomes "1.50K".
-std::string readable(size_t bytes) {
-  constexpr std::string_view units = "BKMGTP";
-  auto number = static_cast<double>(bytes);
-  size_t unit = 0;
-  for (; number >= 1024 && unit + 1 < units.size(); ++unit)
-    number /= 1024;
-  std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), unit == 0 ? "%.0f%c" : "%.2f%c", number, units[unit]);
-  return text.data();
-}
-
 void append_memory(const machine& m, std::string& text) {
   auto used = m.bytes(), limit = m.bounds().store_bytes;
-  text += "# Memory\r\nused_memory:" + std::to_string(used) + "\r\nused_memory_human:" + readable(used) + "\r\nmaxmemory:"
-          + std::to_string(limit) + "\r\nmaxmemory_human:" + readable(limit) + "\r\nmaxmemory_policy:noeviction\r\n";
+  text += "# Memory\r\nused_memory:" + std::to_string(used) + "\r\nused_memory_human:" + redis::format_size(used)
+          + "\r\nmaxmemory:" + std::to_string(limit) + "\r\nmaxmemory_human:" + redis::format_size(limit)
+          + "\r\nmaxmemory_policy:noeviction\r\n";
+  if (m.has_scripts())
+    text += "number_of_cached_scripts:" + std::to_string(m.known_scripts().size()) + "\r\n";
 }
 
 /// The sample before `version_with_collections`. Sessions keep replies, so a replay of older batches needs the same one.

@@ -36,9 +36,11 @@ void write_texts(const machine& m, std::span<const std::string_view> texts, repl
 void write_help(const machine& m, arguments args, reply result) {
   auto prefix = lower_case(args[0]) + '|';
   std::vector<const char*> names;
-  for (auto& [spec, apply, query, grows, waits] : all_commands())
+  for (auto& each : all_commands()) {
+    auto& spec = each.spec;
     if (std::string_view{spec.name}.starts_with(prefix) && spec.since <= std::max(m.version_in_use(), version_with_collections))
       names.push_back(spec.name + prefix.size());
+  }
   array_writer out{result, names.size()};
   for (auto* name : names)
     out.next().status(name);

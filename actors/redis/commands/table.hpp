@@ -14,6 +14,7 @@ std::span<const command> hash_commands();
 std::span<const command> info_commands();
 std::span<const command> key_commands();
 std::span<const command> list_commands();
+std::span<const command> script_commands();
 std::span<const command> set_commands();
 std::span<const command> set_algebra_commands();
 std::span<const command> sorted_set_commands();

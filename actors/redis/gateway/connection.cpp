@@ -61,7 +61,10 @@ void connection::receive(std::string_view bytes, time_point now) {
 
 bool connection::resume() {
   blocked_ = false;
-  return process();
+  auto waiting_changes = changes_.size();
+  apply_subscription_changes();
+  auto has_changed = changes_.size() < waiting_changes;
+  return process() || has_changed;
 }
 
 /// Dispatches commands until one has to wait. Returns whether there was any progress.
@@ -135,13 +138,17 @@ bool connection::dispatch(arguments args) {
     closing_ = true;
     return true;
   }
-  if (transaction_.waits() || barrier_ == barrier::in_flight || (wait_ && wait_->now == blocking_wait::phase::attempting))
+  if (transaction_.waits() || (wait_ && wait_->now == blocking_wait::phase::attempting))
     return false;
-  if (barrier_ == barrier::passed || (wait_ && wait_->now == blocking_wait::phase::answered)) {
+  if (wait_ && wait_->now == blocking_wait::phase::answered) {
     end_command();
     return true;
   }
   auto found = services_.commands().look_up(args);
+  if (!changes_.empty()
+      && (found.error || found.command->how != gateway_command::kind::subscribe
+          || (services_.users() && denial_of(*found.command))))
+    return false; // Its reply must follow the confirmations.
   if (!found.error && services_.users() && (found.error = denial_of(*found.command)))
     services_.report_denied(client_.login ? denial::no_permission : denial::no_login, client_.login ? client_.user() : "",
                             client_.remote_address);
@@ -157,7 +164,6 @@ bool connection::dispatch(arguments args) {
 
 void connection::end_command() {
   waits_for_session_ = false;
-  barrier_ = barrier::none;
   client_.muted_commands -= client_.muted_commands > 0;
   if (prefixed_.capacity() > max_pending)
     resp::clear_and_free(prefixed_);
@@ -178,6 +184,24 @@ arguments connection::in_database(arguments args, size_t database, const char* p
   return prefixed_;
 }
 
+/// Returns the RIGHTS for `for_gateways::restrict`, or null if the command needs no restriction. Replicas cannot look them up,
+/// because users files differ between hosts.
+const char* connection::restriction_of(const gateway_command& command) const {
+  if (command.needs != gateway_command::requirement::script || !client_.login)
+    return nullptr;
+  auto& rights = client_.login->rights;
+  return !rights.write ? (rights.read ? "r" : "") : rights.read ? nullptr : "w";
+}
+
+arguments connection::for_replicas(arguments args, const gateway_command& command, size_t database) {
+  auto* rights = restriction_of(command);
+  if (!rights)
+    return database != 0 && uses_database(command) ? in_database(args, database) : args;
+  in_database(args, database, key_value::for_gateways::restrict);
+  prefixed_.insert(prefixed_.begin() + 2, rights);
+  return prefixed_;
+}
+
 /// Returns the error for a command that this client may not use, or `nullopt`.
 std::optional<std::string> connection::denial_of(const gateway_command& command) const {
   if (command.needs == gateway_command::requirement::nothing)
@@ -187,9 +211,13 @@ std::optional<std::string> connection::denial_of(const gateway_command& command)
   if (!command.is_permitted(client_.login->rights))
     return std::string{"NOPERM this user has no permissions to run the '"} + command.spec.name + "' command";
   if (command.how == gateway_command::kind::exec) // The rights may have changed since the commands were queued.
-    for (auto& waiting : transaction_.commands())
+    for (auto& waiting : transaction_.commands()) {
       if (auto denial = denial_of(*waiting.command))
         return denial;
+      if (auto* rights = restriction_of(*waiting.command);
+          rights && (waiting.args[0] != key_value::for_gateways::restrict || waiting.args[2] != rights))
+        return "NOPERM the rights of this user have changed since the script was queued";
+    }
   return std::nullopt;
 }
 
@@ -305,7 +333,7 @@ bool connection::submit(arguments args, const gateway_command& command) {
     return false;
   if (as_read && turns_to_await_ > 0 && waits_for_waiters())
     return false;
-  auto sent = client_.database != 0 && uses_database(command) ? in_database(args, client_.database) : args;
+  auto sent = for_replicas(args, command, client_.database);
   if (as_read ? !services_.submit_read(next_ticket(), sent) : !services_.submit(next_ticket(), sent))
     return wait_for_session();
   if (command.spec.access == command_spec::write)
@@ -329,8 +357,7 @@ void connection::queue(arguments args, const gateway_command& command) {
   ++statistics_.by_command[&command].calls;
   if (command.spec.name == std::string_view{"select"} && !redis::check_database_index(args[1], services_.commands().databases()))
     transaction_.select(static_cast<size_t>(*redis::parse_integer(args[1])));
-  if (transaction_.queue(uses_database(command) ? in_database(args, transaction_.database().value_or(client_.database)) : args,
-                         command))
+  if (transaction_.queue(for_replicas(args, command, transaction_.database().value_or(client_.database)), command))
     return reply_status("QUEUED");
   report_refused("the transaction exceeds a limit");
   if (transaction_.has_too_many_infos())

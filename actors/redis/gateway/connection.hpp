@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <map>
 #include <string>
 
@@ -19,8 +20,8 @@ namespace synod {
 ///   logged too.
 /// - A logged command waits until the reads that bypassed the log are answered.
 ///
-/// A blocking command stays the connection's current command until it ends (connection_blocking.cpp). So does SUBSCRIBE until its
-/// subscriptions exist (connection_subscriptions.cpp).
+/// A blocking command stays the connection's current command until it ends (connection_blocking.cpp). Consecutive changes of
+/// subscriptions are in flight together, and other commands wait for them (connection_subscriptions.cpp).
 ///
 /// Bounds: `resp::parser` and `transaction` limit the input. A new connection may have `initial_pending` commands in flight. That
 /// number then adapts, up to `max_pending`, so that replies of the recent size add up to `pending_limit_bytes`. Replies are never
@@ -58,6 +59,8 @@ public:
   /// Accepts the reply to a submitted command. Does nothing if the command was answered already.
   void deliver(uint64_t ticket, schema::Reply::Reader reply);
   void deliver_error(uint64_t ticket, std::string_view text);
+  /// Lets each SUBSCRIBE and UNSUBSCRIBE take effect that need not wait for its barrier or for earlier messages.
+  void apply_subscription_changes();
   /// Sends the confirmations of a SUBSCRIBE or UNSUBSCRIBE, and the messages that wait for them.
   void confirm(uint64_t ticket);
   /// Sends a message of a subscription. `pattern` is set if the subscription is one of PSUBSCRIBE.
@@ -80,12 +83,14 @@ public:
   bool paused() const { return paused_; }
   /// Returns whether no further command can start now.
   bool blocked() const {
-    return blocked_ || paused_ || pending_.size() >= pending_limit_ || waiting_bytes() >= waiting_limit_bytes;
+    auto limit = changes_.empty() && unconfirmed_ == 0 ? pending_limit_ : max_pending; // Confirmations are small.
+    return blocked_ || paused_ || pending_.size() >= limit || waiting_bytes() >= waiting_limit_bytes;
   }
   /// Returns whether the caller should read from the socket.
   bool wants_input() const { return !closing_ && (wait_ ? has_space_to_wait() : !blocked()); }
   /// Returns whether the client is in a blocking command or has subscriptions, and so does not count as idle.
   bool is_listening() const { return wait_ || client_.is_subscribed(); }
+  bool is_changing_subscriptions() const { return !changes_.empty(); }
   /// Returns the size of the replies that the connection holds, including `output`.
   size_t waiting_bytes() const { return output_.size() + held_bytes_; }
   size_t last_reply_bytes() const { return last_reply_bytes_; }
@@ -95,7 +100,7 @@ public:
   bool closing() const { return closing_; }
   /// Returns whether the last reply is in `output`. The caller closes the socket after sending it.
   bool finished() const {
-    auto all_read = input_ended_ && all_parsed_ && !have_command_ && !blocked();
+    auto all_read = input_ended_ && all_parsed_ && !have_command_ && changes_.empty() && !blocked();
     return (closing_ || all_read) && pending_.empty();
   }
   const std::string& remote() const { return client_.remote_address; }
@@ -138,6 +143,16 @@ private:
     std::string resolved_ids{}; // from XREAD's first attempt
   };
 
+  /// A SUBSCRIBE or UNSUBSCRIBE that has not taken effect.
+  struct subscription_change {
+    uint64_t ticket; // of its barrier
+    std::vector<std::string> args;
+    size_t bytes;                               // in `held_bytes_`
+    std::optional<time_point> drain_deadline{}; // set when the barrier is answered
+    std::optional<position> barrier{};
+    std::string error{}; // instead of `barrier`
+  };
+
   bool process();
   bool parse_command();
 
@@ -154,6 +169,9 @@ private:
 
   /// Returns the command with the prefix for the selected database. The result is valid until the next call.
   arguments in_database(arguments args, size_t database, const char* prefix = key_value::for_gateways::select);
+  /// The same, with the prefix that this command and this client's rights need.
+  arguments for_replicas(arguments args, const gateway_command& command, size_t database);
+  const char* restriction_of(const gateway_command& command) const;
   void end_command();
 
   /// A waiter must keep reading, or it would not notice the end of the input.
@@ -166,7 +184,6 @@ private:
   bool waits_for_waiters();
 
   void on_barrier(pending_reply& awaited, schema::Reply::Reader reply);
-  bool is_drained();
   void confirm_subscriptions(arguments args, std::optional<position> from);
 
   std::optional<std::string> denial_of(const gateway_command& command) const;
@@ -223,11 +240,9 @@ private:
   std::vector<std::string_view> prefixed_; // for `in_database`
   std::string database_text_;              // likewise
   std::optional<blocking_wait> wait_;
-  unsigned turns_to_await_ = 0;                                                                // by the next read
-  enum class barrier : uint8_t { none, in_flight, draining, passed } barrier_ = barrier::none; // of the current (UN)SUBSCRIBE
-  size_t unconfirmed_ = 0;                                                                     // changes of subscriptions
-  position drain_up_to_;
-  time_point drain_deadline_;
+  unsigned turns_to_await_ = 0; // by the next read
+  std::list<subscription_change> changes_;
+  size_t unconfirmed_ = 0; // changes of subscriptions that have taken effect
 
   bool have_command_ = false; // a command is parsed and not dispatched
   bool paused_ = false;

@@ -23,8 +23,7 @@ bool connection::begin_wait(const gateway_command& command, arguments args) try 
 /// Takes the next step. No attempt is in flight, so ending the wait here can lose no element.
 bool connection::block(const gateway_command& command, arguments args) {
   auto is_first = wait_->now == blocking_wait::phase::before_first_attempt;
-  if (input_ended_) {
-    reply_error("TRYAGAIN the connection is closing: the command was not performed");
+  if (input_ended_) { // Like Redis, send no reply: ioredis disconnects in this way, and would report an error.
     closing_ = true;
     return true;
   }

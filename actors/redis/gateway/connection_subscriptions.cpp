@@ -23,57 +23,65 @@ channel_kind channel_kind_of(std::string_view command) {
 } // namespace
 
 /// A subscription starts and ends at the position of a read, the *barrier*. It therefore gets the messages that were acknowledged
-/// in between, and none from before.
+/// in between, and none from before. The barrier does not wait for earlier changes, because Celery sends SUBSCRIBE, ignores the
+/// confirmation, and expects every message that follows a GET on another connection.
 bool connection::change_subscriptions(const gateway_command& command, arguments args) {
   constexpr size_t max_names = 16u << 10; // Limits how long this command blocks other clients.
   auto ends = is_unsubscribe(args[0]);
   auto names = ends ? arguments{} : args.subspan(1);
   auto is_too_long = [](auto name) { return name.size() > key_value::max_channel_bytes; };
+  auto is_too_large = names.size() > max_names || std::any_of(names.begin(), names.end(), is_too_long);
   if (transaction_.open()) {
     transaction_.fail();
     reply_error("ERR Command not allowed inside a transaction");
-  } else if (reads_in_flight_ + logged_in_flight_ > 0) {
+  } else if (changes_.empty() ? reads_in_flight_ + logged_in_flight_ > 0 : is_too_large || !services_.has_majority()) {
     return false;
-  } else if (barrier_ == barrier::draining && !is_drained()) {
-    return false;
-  } else if (ends && (barrier_ == barrier::draining || !client_.is_subscribed() || !services_.has_majority())) {
+  } else if (ends && changes_.empty() && (!client_.is_subscribed() || !services_.has_majority())) {
     confirm_subscriptions(args, std::nullopt);
-  } else if (names.size() > max_names || std::any_of(names.begin(), names.end(), is_too_long)) {
+  } else if (is_too_large) {
     reply_error("ERR one command may subscribe to at most 16384 names of at most 64 KiB each");
   } else if (!services_.has_majority()) {
     refuse_without_majority();
   } else if (!services_.submit_read(next_ticket(), {&reserved::at, 1})) {
-    return wait_for_session();
+    return changes_.empty() && wait_for_session(); // The error of `give_up` must not overtake earlier confirmations.
   } else {
+    changes_.push_back({next_ticket_, {args.begin(), args.end()}, counted_bytes(args) + args.size() * sizeof(std::string)});
+    held_bytes_ += changes_.back().bytes;
     begin_pending(kind::barrier, true, command);
-    barrier_ = barrier::in_flight;
-    return false;
   }
   return true;
 }
 
 void connection::on_barrier(pending_reply& awaited, schema::Reply::Reader reply) {
   constexpr std::chrono::seconds max_drain_time{5};
-  auto present = notification_feed::position_in(reply);
+  auto& change = *std::find_if(changes_.begin(), changes_.end(), [&](auto& each) { return each.ticket == awaited.ticket; });
+  change.barrier = notification_feed::position_in(reply);
+  change.drain_deadline = services_.now() + max_drain_time;
+  if (std::string_view error = reply.isError() ? reply.getError().cStr() : "ERR"; !change.barrier)
+    change.error =
+      error.starts_with("ERR") ? "ERR the version in use has no subscriptions; they need synod-ctl raise-version" : error;
   end_pending(awaited, {});
-  if (is_unsubscribe(parser_.arguments()[0])) {
-    barrier_ = barrier::draining;
-    drain_up_to_ = present.value_or(position{});
-    drain_deadline_ = services_.now() + max_drain_time;
-    return;
-  }
-  barrier_ = barrier::passed;
-  if (std::string_view error = reply.isError() ? reply.getError().cStr() : "ERR"; !present)
-    return reply_error(error.starts_with("ERR") ? "ERR the version in use has no subscriptions; they need synod-ctl raise-version"
-                                                : error);
-  if (!services_.subscribed().has_space_for(arguments{parser_.arguments()}.subspan(1)))
-    return reply_error("ERR this node has too many subscriptions");
-  services_.follow_notifications(*present);
-  confirm_subscriptions(parser_.arguments(), present);
+  apply_subscription_changes();
 }
 
-bool connection::is_drained() {
-  return services_.now() >= drain_deadline_ || services_.await_messages(client_.id, drain_up_to_);
+void connection::apply_subscription_changes() {
+  for (; !changes_.empty() && changes_.front().drain_deadline; changes_.pop_front()) {
+    auto& change = changes_.front();
+    const std::vector<std::string_view> args{change.args.begin(), change.args.end()};
+    if (is_unsubscribe(args[0])) {
+      if (change.barrier && services_.now() < *change.drain_deadline && !services_.await_messages(client_.id, *change.barrier))
+        return;
+      confirm_subscriptions(args, std::nullopt);
+    } else if (!change.barrier) {
+      reply_error(change.error);
+    } else if (!services_.subscribed().has_space_for(arguments{args}.subspan(1))) {
+      reply_error("ERR this node has too many subscriptions");
+    } else {
+      services_.follow_notifications(*change.barrier);
+      confirm_subscriptions(args, change.barrier);
+    }
+    held_bytes_ -= change.bytes;
+  }
 }
 
 /// Subscribes, or unsubscribes without `from`. The confirmations wait until PUBLISH counts the change, and messages wait for

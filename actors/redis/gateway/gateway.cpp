@@ -163,7 +163,6 @@ void gateway::on_close(uint64_t id) {
   admitted_ -= found->second.is_admitted;
   clients_.erase(found);
   waiters_.remove(id);
-  feed_watchers_.erase(id);
   subscriptions_.remove_all(id);
 }
 
@@ -419,7 +418,7 @@ void gateway::renew_users() {
 /// Retries blocked connections, and fails commands that have waited for a full session for longer than `request_timeout`.
 void gateway::give_up_waiting(time_point now) {
   for (auto& [id, client] : clients_) {
-    if (client.state.blocked() || client.state.waits_for_session())
+    if (client.state.blocked() || client.state.waits_for_session() || client.state.is_changing_subscriptions())
       mark_dirty(client, id);
     if (!client.state.waits_for_session() || client.state.paused()) // A paused connection waits for its client instead.
       client.waits_since.reset();

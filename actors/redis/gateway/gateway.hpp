@@ -167,6 +167,7 @@ private:
   void on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply);
   void on_notifications(const message<schema::Notifications>& page);
   void deliver_messages();
+  void resume_feed_watchers();
   void push_to(const subscriptions::recipient& to, const key_value::published_message& message);
   void request_notifications();
   void report_subscribers();
@@ -236,10 +237,10 @@ private:
   subscriptions subscriptions_;
   std::deque<confirmation> confirmations_;
   notification_feed feed_;
-  std::set<uint64_t> feed_watchers_;     // clients that wait in `await_messages`
-  bool is_delivering_ = false;           // a wake_atom will continue
-  subscriptions::cursor next_recipient_; // of the feed's first notification
-  time_point next_position_read_{};      // the maximum while one is in flight
+  std::set<std::pair<position, uint64_t>> feed_watchers_; // clients that wait in `await_messages`
+  bool is_delivering_ = false;                            // a wake_atom will continue
+  subscriptions::cursor next_recipient_;                  // of the feed's first notification
+  time_point next_position_read_{};                       // the maximum while one is in flight
 
   log_throttle warnings_;
 

@@ -29,6 +29,8 @@ gateway_command row_of(const command_spec& spec, const command_table<>& of_machi
   gateway_command row{spec};
   if (auto* known = is_key_value(of_machine) ? key_value::all_commands().find(spec.name) : nullptr) {
     row.waits = known->waits;
+    if (known->is_scripting)
+      row.needs = gateway_command::requirement::script;
     row.has_machine_subcommands = !known->apply && !known->query;
   }
   return row;
@@ -67,7 +69,7 @@ std::vector<gateway_command> subcommands_of(std::span<const gateway_command> com
     std::string_view name = spec.name;
     if (auto* parent = of_machine.find(name.substr(0, name.find('|')));
         parent && parent->name != name && row_of(*parent, of_machine).has_machine_subcommands)
-      rows.push_back({spec});
+      rows.push_back(row_of(spec, of_machine));
   }
   return rows;
 }

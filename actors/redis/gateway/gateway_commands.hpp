@@ -31,7 +31,7 @@ struct gateway_command {
   };
 
   /// The requirement in a cluster with users. Commands of the state machine also need the right to read or to write.
-  enum class requirement : uint8_t { nothing, login, admin };
+  enum class requirement : uint8_t { nothing, login, script, admin };
 
   command_spec spec;
   kind how = kind::machine;
@@ -49,6 +49,8 @@ struct gateway_command {
   bool is_permitted(const user_rights& rights) const {
     if (needs == requirement::admin)
       return rights.admin;
+    if (needs == requirement::script)
+      return rights.script;
     if (how == kind::machine || how == kind::watch || how == kind::subscribe)
       return spec.access == command_spec::write ? rights.write : rights.read;
     return true;

@@ -47,26 +47,37 @@ void gateway::on_notifications(const message<schema::Notifications>& page) {
 void gateway::deliver_messages() {
   constexpr int64_t message_work = 128;
   auto work_left = static_cast<int64_t>(state_machine::work_per_turn);
-  for (auto id : std::exchange(feed_watchers_, {}))
-    if (auto found = clients_.find(id); found != clients_.end())
-      mark_dirty(found->second, id);
-  for (const notification_feed::notification* next = nullptr; (next = feed_.front()); feed_.pop()) {
+  resume_feed_watchers();
+  while (auto* next = feed_.front()) {
     if (work_left <= 0 || !subscriptions_.deliver(next->message, next->at, next_recipient_, work_left, [&](auto& to) {
           push_to(to, next->message);
         }))
       break;
     next_recipient_ = {};
     work_left -= message_work;
+    feed_.pop();
+    resume_feed_watchers();
   }
   is_delivering_ = feed_.front() != nullptr;
   if (is_delivering_)
     delayed_send(this, std::chrono::microseconds{1}, wake_atom_v); // The sockets and other actors run first.
 }
 
+/// Runs between messages, because a SUBSCRIBE that waits for an earlier UNSUBSCRIBE may need the next one.
+void gateway::resume_feed_watchers() {
+  while (!feed_watchers_.empty() && feed_.has_passed(feed_watchers_.begin()->first)) {
+    auto id = feed_watchers_.extract(feed_watchers_.begin()).value().second;
+    if (auto found = clients_.find(id); found != clients_.end()) {
+      found->second.state.apply_subscription_changes();
+      mark_dirty(found->second, id);
+    }
+  }
+}
+
 bool gateway::await_messages(uint64_t client_id, const position& up_to) {
   if (feed_.has_passed(up_to))
     return true;
-  feed_watchers_.insert(client_id);
+  feed_watchers_.emplace(up_to, client_id);
   return false;
 }
 

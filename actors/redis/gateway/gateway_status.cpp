@@ -192,6 +192,7 @@ std::string gateway::info(arguments sections) const {
   if (text.begin("Memory")) { // The last section, because the state machine has more lines for it.
     text.line("used_memory_rss", usage.resident_bytes);
     text.line("used_memory_peak", usage.peak_resident_bytes);
+    text.line("used_memory_peak_human", redis::format_size(usage.peak_resident_bytes));
   }
   return text.take();
 }

@@ -1,6 +1,7 @@
 #include "synod/actors/redis/protocol/redis_text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cerrno>
 #include <charconv>
@@ -38,6 +39,17 @@ std::optional<long double> parse_float(std::string_view text) {
   if (end != copy.c_str() + copy.size() || out_of_range || std::isnan(number))
     return std::nullopt;
   return number;
+}
+
+std::string format_size(size_t bytes) {
+  constexpr std::string_view units = "BKMGTP";
+  auto number = static_cast<double>(bytes);
+  size_t unit = 0;
+  for (; number >= 1024 && unit + 1 < units.size(); ++unit)
+    number /= 1024;
+  std::array<char, 32> text;
+  std::snprintf(text.data(), text.size(), unit == 0 ? "%.0f%c" : "%.2f%c", number, units[unit]);
+  return text.data();
 }
 
 std::string format_float(long double number) {

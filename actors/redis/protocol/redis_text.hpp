@@ -23,6 +23,9 @@ std::optional<uint64_t> parse_cursor(std::string_view text);
 /// Formats like INCRBYFLOAT: at most 17 decimals, no trailing zeros, no exponent.
 std::string format_float(long double number);
 
+/// Formats a size as INFO does: 1536 becomes "1.50K".
+std::string format_size(size_t bytes);
+
 /// Returns whether `text` matches a glob pattern with `*`, `?`, `[a-c]`, `[^a]` and backslash escapes. Subtracts the examined
 /// pattern bytes, at worst the product of both lengths, from `bytes_left`. If `bytes_left` reaches 0, the result is meaningless.
 bool matches(std::string_view pattern, std::string_view text, uint64_t& bytes_left);

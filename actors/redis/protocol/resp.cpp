@@ -337,6 +337,18 @@ void writer::push(size_t size) {
   header(version_ >= 3 ? '>' : '*', static_cast<int64_t>(size));
 }
 
+void writer::shaped_text(std::string_view text, schema::Reply::Shape shape) {
+  using kind = schema::Reply::Shape;
+  constexpr size_t format_bytes = 4;
+  if (shape == kind::DECIMAL)
+    return decimal(text);
+  if (version_ < 3 || (shape != kind::BIG_NUMBER && shape != kind::VERBATIM))
+    return bulk(text.substr(shape == kind::VERBATIM ? std::min(format_bytes, text.size()) : 0));
+  shape == kind::VERBATIM ? header('=', static_cast<int64_t>(text.size())) : put("(");
+  put(text);
+  put("\r\n");
+}
+
 void writer::elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Shape shape) {
   using kind = schema::Reply::Shape;
   if (version_ < 3 || ((shape == kind::MAP || shape == kind::PAIRS) && all.size() % 2 != 0))
@@ -367,9 +379,10 @@ void writer::reply(schema::Reply::Reader source) {
     case schema::Reply::ERROR:
       return error({source.getError().begin(), source.getError().size()});
     case schema::Reply::INTEGER:
-      return integer(source.getInteger());
+      return source.getShape() == schema::Reply::Shape::BOOLEAN ? boolean(source.getInteger() != 0)
+                                                                : integer(source.getInteger());
     case schema::Reply::BULK:
-      return source.getShape() == schema::Reply::Shape::DECIMAL ? decimal(view(source.getBulk())) : bulk(view(source.getBulk()));
+      return shaped_text(view(source.getBulk()), source.getShape());
     case schema::Reply::NO_ARRAY:
       return no_array();
     case schema::Reply::ARRAY:

@@ -127,6 +127,7 @@ public:
 private:
   void put(std::string_view bytes) { out_ += bytes.substr(0, full() ? 0 : limit_bytes_ + 1 - out_.size()); }
   void header(char type, int64_t number);
+  void shaped_text(std::string_view text, schema::Reply::Shape shape);
   void elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Shape shape);
 
   std::string& out_;

@@ -15,11 +15,14 @@ constexpr uint16_t version_with_config = 2;
 /// This version adds collections, databases, events, the work limit and snapshot format 3. It counts the index of deadlines in
 /// the store's size, removes fewer expired keys in a batch, and computes INCRBYFLOAT in software.
 constexpr uint16_t version_with_collections = 3;
+/// This version adds scripts and snapshot format 4.
+constexpr uint16_t version_with_scripts = 4;
 
 constexpr size_t database_count = 16;
 
 /// The settings of CONFIG that are replicated state.
-constexpr std::string_view decided_setting_names[] = {"maxmemory", "notify-keyspace-events", "synod-change-feed"};
+constexpr std::string_view decided_setting_names[] = {"maxmemory", "notify-keyspace-events", "synod-change-feed",
+                                                      "synod-script-limit"};
 
 /// The keys and the timeout of a blocking command. The views refer to the command's arguments.
 struct wait_condition {
@@ -40,6 +43,7 @@ struct command {
   /// Set for a blocking command. The state machine never blocks: it returns nil or the null array, and the gateway tries again.
   /// Returns `nullopt` if the command does not wait with these arguments. Throws `refusal` if they are invalid.
   std::optional<wait_condition> (*waits)(arguments) = nullptr;
+  bool is_scripting = false; ///< needs the right to use scripts, and is not allowed in one
 };
 
 /// Returns all commands, of all versions.
@@ -55,6 +59,8 @@ constexpr const char* select = "gateway|select";
 constexpr const char* attempt = "gateway|attempt";
 /// `gateway|retry DATABASE COMMAND...` is a later attempt, for which a key of another type counts as empty.
 constexpr const char* retry = "gateway|retry";
+/// `gateway|restrict DATABASE RIGHTS COMMAND...` runs a script for a user who lacks a right. RIGHTS is "r", "w" or empty.
+constexpr const char* restrict = "gateway|restrict";
 /// `gateway|subscribers NODE START [KIND NAME COUNT]...` calls `subscriber_counts::report`, and returns its result.
 constexpr const char* subscribers = "gateway|subscribers";
 

@@ -108,6 +108,7 @@ void machine::prefetch(std::span<const arguments> commands) const {
 const command& machine::resolve(arguments& args) const {
   selected_ = 0;
   attempt_ = attempt_kind::none;
+  caller_ = {};
   auto* found = all_commands().find(args[0]); // The replica has checked the name and the number of arguments.
   if (!found)
     throw std::invalid_argument{unknown_command_error(args[0])};
@@ -122,8 +123,13 @@ const command& machine::resolve(arguments& args) const {
     attempt_ = name == for_gateways::attempt ? attempt_kind::first
                : name == for_gateways::retry ? attempt_kind::retry
                                              : attempt_kind::none;
-    args = args.subspan(2);
-    found = &checked(all_commands().look_up(args));
+    if (name == for_gateways::restrict)
+      caller_ = {args[2] == "r", args[2] == "w"};
+    args = args.subspan(name == for_gateways::restrict ? 3 : 2);
+    auto inner = all_commands().look_up(args);
+    if (inner.command && inner.command->spec.since > version_in_use()) // A replica with an earlier release does not know it.
+      refuse(unknown_command_error(args[0]));
+    found = &checked(inner);
   }
   if (!has_function())
     found = &checked(all_commands().look_up(std::string{found->spec.name} + '|' + excerpt(args[1]), args.size()));
@@ -153,15 +159,31 @@ void machine::apply(arguments args, reply result) {
   if (!is_in_transaction_)
     budget_.renew(has_collections());
   auto before = budget_.total();
-  reply_or_refuse(result, budget_, [&] { perform(args, result); });
+  is_in_script_ = false;
+  reply_or_refuse(result, budget_, [&] {
+    auto& found = resolve(args);
+    perform(found, args, result);
+  });
   selected_ = 0;
   // `background_step` keeps up with cheap commands. An expensive one may allocate more than a step frees.
   if (auto spent = budget_.total() - before; spent > cheap_work)
     free_garbage(spent / work_per_allocation);
 }
 
-void machine::perform(arguments args, reply result) {
-  auto& found = resolve(args);
+void machine::perform_for_script(const command& found, arguments args, reply result) {
+  is_in_script_ = true;
+  attempt_ = attempt_kind::none;
+  ++decided_seed_;
+  reply_or_refuse(result, budget_, [&] { perform(found, args, result); });
+}
+
+scripts::interpreter& machine::interpreter() {
+  if (!interpreter_)
+    interpreter_ = std::make_unique<scripts::interpreter>();
+  return *interpreter_;
+}
+
+void machine::perform(const command& found, arguments args, reply result) {
   budget_.spend(args.size(), cost::argument);
   if (found.grows && refuses_growth())
     return result.error(redis::errors::out_of_memory);
@@ -172,7 +194,7 @@ void machine::perform(arguments args, reply result) {
     auto index = selected_, deadlines_before = data().expiring();
     found.apply(*this, args, result);
     selected_ = index;
-    if (data().expiring() > deadlines_before && has_collections())
+    if (data().expiring() > deadlines_before && has_collections() && !found.is_scripting)
       remove_expired(data().expiring() - deadlines_before);
   } else if (result.wanted() || (is_in_transaction_ && has_collections())) { // A read uses up the transaction's budget.
     random_.seed(static_cast<std::minstd_rand::result_type>(decided_seed_ % std::minstd_rand::max() + 1));
@@ -198,12 +220,15 @@ void machine::read(const command& found, arguments args, reply result) const {
   read_lookups_.misses += source.lookups().misses - before.misses;
 }
 
-/// SplitMix64. Unlike `random`, it gives unrelated results for the consecutive seeds of a batch.
-size_t machine::random_below(size_t limit) const {
-  auto bits = mixed_random_ += 0x9e3779b97f4a7c15;
+uint64_t next_mixed(uint64_t& state) {
+  auto bits = state += 0x9e3779b97f4a7c15;
   bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
   bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
-  return (bits ^ bits >> 31) % limit;
+  return bits ^ bits >> 31;
+}
+
+size_t machine::random_below(size_t limit) const {
+  return next_mixed(mixed_random_) % limit;
 }
 
 // -- databases ----------------------------------------------------------------
@@ -225,7 +250,7 @@ std::vector<size_t> machine::used_databases() const {
 }
 
 size_t machine::bytes() const {
-  size_t sum = 0;
+  auto sum = known_scripts_.items().bytes();
   for (auto& each : std::span{databases_}.first(database_end_))
     if (each)
       sum += each->bytes() + (has_collections() ? each->deadline_bytes() : 0);
@@ -265,6 +290,7 @@ bool machine::free_garbage(size_t allocations) {
   for (auto& each : std::span{databases_}.first(database_end_))
     if (each)
       allocations = each->removed().free_some(allocations);
+  allocations = known_scripts_.removed().free_some(allocations);
   return subscribers_.removed().free_some(events_.feed.removed().free_some(allocations)) == 0;
 }
 
@@ -305,6 +331,7 @@ void machine::describe(status_entries& to) const {
     .gauge("store bytes", in_bytes(bytes()), "Size of all keys and values, with their overhead")
     .gauge("store limit bytes", in_bytes(limits_.store_bytes), "Above this size, commands that add data fail (maxmemory)")
     .gauge("change feed bytes", in_bytes(events_.feed.items().bytes()), "Size of the change feed")
+    .gauge("scripts", known_scripts_.size(), "Scripts in the cache")
     .counter("expired keys", expired, "Keys that were removed because their time to live ended")
     .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")
     .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found");

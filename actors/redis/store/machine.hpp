@@ -3,6 +3,8 @@
 
 #include "synod/actors/redis/events/key_events.hpp"
 #include "synod/actors/redis/events/subscriber_counts.hpp"
+#include "synod/actors/redis/scripts/interpreter.hpp"
+#include "synod/actors/redis/scripts/script_cache.hpp"
 #include "synod/actors/redis/store/command.hpp"
 #include "synod/actors/redis/store/store.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
@@ -10,6 +12,9 @@
 #include <random>
 
 namespace synod::key_value {
+
+/// Advances `state`, and returns the next number of SplitMix64. Consecutive states give unrelated results.
+uint64_t next_mixed(uint64_t& state);
 
 /// The built-in state machine, with Redis 7's commands, replies and error texts. Dispatches each command to a function of
 /// commands/, which works on the selected database through the second half of this interface.
@@ -62,9 +67,9 @@ public:
   void set_store_limit(size_t bytes) { limits_.store_bytes = bytes; }
   /// Returns the size that counts towards the store's limit.
   size_t bytes() const;
-  /// Returns whether the current command must not add data. A transaction is checked only once, at its start.
+  /// Returns whether the current command must not add data. A transaction is checked only once, at its start. So is a script.
   bool refuses_growth() const {
-    return !(is_in_transaction_ && has_collections()) && attempt_ != attempt_kind::retry && is_full();
+    return !(is_in_transaction_ && has_collections()) && attempt_ != attempt_kind::retry && !is_in_script_ && is_full();
   }
   work_budget& budget() const { return budget_; }
 
@@ -102,10 +107,32 @@ public:
   /// Returns a random number below `limit`, which must not be 0.
   size_t random_below(size_t limit) const;
 
+  // -- for scripts
+
+  /// About a tenth of a second.
+  static constexpr uint64_t default_script_limit = 150'000'000;
+
+  bool has_scripts() const { return version_in_use() >= version_with_scripts; }
+  /// Returns the work that a script may do. The scripts of a transaction share it.
+  uint64_t script_limit() const { return script_limit_; }
+  void set_script_limit(uint64_t work) { script_limit_ = work; }
+  script_cache& known_scripts() { return known_scripts_; }
+  const script_cache& known_scripts() const { return known_scripts_; }
+  scripts::interpreter& interpreter();
+
+  struct caller_rights {
+    bool may_read = true;
+    bool may_write = true;
+  };
+  /// Returns the rights that the gateway has put into the current command.
+  caller_rights caller() const { return caller_; }
+  /// Performs a command in the selected database, even in a full store. `result` must be wanted.
+  void perform_for_script(const command& found, arguments args, reply result);
+
 private:
   store& create_database(size_t index) const;
   const command& resolve(arguments& args) const;
-  void perform(arguments args, reply result);
+  void perform(const command& found, arguments args, reply result);
   void read(const command& found, arguments args, reply result) const;
   void report(event_class kind, std::string_view event, std::string_view key);
   size_t remove_expired(size_t max_keys);
@@ -119,6 +146,8 @@ private:
   limits limits_;
   key_events events_;
   subscriber_counts subscribers_;
+  script_cache known_scripts_;
+  uint64_t script_limit_ = default_script_limit;
   int64_t now_ = 0;
 
   // The current batch and command.
@@ -127,11 +156,14 @@ private:
   bool is_in_transaction_ = false;
   mutable size_t selected_ = 0;
   mutable attempt_kind attempt_ = attempt_kind::none;
+  mutable caller_rights caller_;
+  bool is_in_script_ = false;
   mutable work_budget budget_;
   mutable std::minstd_rand random_;
   mutable uint64_t mixed_random_;
 
-  mutable store::lookup_counts read_lookups_; // of the reads that this replica has answered
+  mutable store::lookup_counts read_lookups_;         // of the reads that this replica has answered
+  std::unique_ptr<scripts::interpreter> interpreter_; // created for the first script
 };
 
 } // namespace synod::key_value

@@ -17,10 +17,12 @@ public:
       refuse("the snapshot is empty");
     if (from_.raw(formats::magic.size()) == formats::magic)
       format_ = from_.number<uint8_t>();
-    if (format_ < 1 || format_ > version_with_collections)
+    if (format_ < 1 || format_ > version_with_scripts)
       refuse(bad_head_error);
     if (format_ >= version_with_config)
       into_.set_store_limit(number());
+    if (format_ >= version_with_scripts)
+      into_.set_script_limit(number());
     auto now = static_cast<int64_t>(number());
     has_parts() ? read_long_head() : read_removals(into_.database(0));
     return now;
@@ -36,7 +38,7 @@ public:
   }
 
   static constexpr const char* bad_head_error =
-    "the snapshot's header is damaged or is not format 1, 2 or 3 of the key-value state machine";
+    "the snapshot's header is damaged or is not format 1 to 4 of the key-value state machine";
 
 private:
   bool has_parts() const { return format_ >= version_with_collections; }
@@ -84,7 +86,8 @@ private:
 
   void read_entry() {
     constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
-    auto space = number_below(formats::subscribers_space + 1, unknown);
+    auto space =
+      number_below((format_ < version_with_scripts ? formats::subscribers_space : formats::scripts_space) + 1, unknown);
     auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
     key_ = text();
     auto expires = static_cast<int64_t>(number());
@@ -94,6 +97,8 @@ private:
       feed_ = read_tree(size);
     else if (space == formats::subscribers_space)
       gateways_.at(version).counts = read_tree(size);
+    else if (space == formats::scripts_space)
+      into_.known_scripts().restore(read_tree(size));
     else if (type == value_type::string)
       into_.database(space).restore(key_, read_string(size), expires, version);
     else
@@ -140,6 +145,8 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
     databases_ = {};
     events_ = {};
     subscribers_ = {};
+    known_scripts_ = {};
+    script_limit_ = default_script_limit;
   };
   clear();
   std::optional<std::string> problem = snapshot_reader::bad_head_error;

@@ -32,10 +32,12 @@ void write_removals(const store& data, number_writer numbers) {
 
 packer head_of(const machine& source) {
   packer head;
-  head.raw(formats::magic).number(static_cast<uint8_t>(std::min(source.version_in_use(), version_with_collections)));
+  head.raw(formats::magic).number(static_cast<uint8_t>(std::min(source.version_in_use(), version_with_scripts)));
   number_writer numbers{head, source.has_collections()};
   if (source.version_in_use() >= version_with_config)
     numbers(source.bounds().store_bytes);
+  if (source.has_scripts())
+    numbers(source.script_limit());
   numbers(source.now());
   if (!source.has_collections()) {
     write_removals(source.database(0), numbers);
@@ -194,6 +196,7 @@ public:
     for (auto index : of.used_databases())
       databases_.emplace_back(index, of.database(index), may_change ? &of.budget() : nullptr);
     add_tree(formats::change_feed_space, 0, of.events().feed.items());
+    add_tree(formats::scripts_space, 0, of.known_scripts().items());
     for (auto& [node, record] : of.subscribers().all())
       add_tree(formats::subscribers_space, node, record.counts);
   }
@@ -270,7 +273,7 @@ private:
   uint64_t digest_;
   std::list<unwritten_entries> databases_;
   std::list<unwritten_entries>::iterator current_;    // has the saved entry that `writer_` writes
-  std::vector<std::pair<uint64_t, entry_ptr>> trees_; // the change feed and the subscribers, with their spaces
+  std::vector<std::pair<uint64_t, entry_ptr>> trees_; // what belongs to no database, with its space
   std::optional<entry_writer> writer_;
 };
 

@@ -23,6 +23,8 @@
 /// Entries follow in any order: space, type, key, deadline, version, size. The size counts the bytes of a string, or the items of
 /// a tree. Parts follow until the size is reached. A part of a string is a text. A part of a tree is a number of items, and the
 /// key and the value of each as texts. A chunk may end before any part.
+///
+/// Format 4 adds synod-script-limit after the store limit, and the space of the scripts.
 namespace synod::key_value::formats {
 
 constexpr std::string_view magic{"synkv\0\0", 7};
@@ -30,6 +32,7 @@ constexpr std::string_view magic{"synkv\0\0", 7};
 /// The space of an entry is its database, or one of these.
 constexpr uint64_t change_feed_space = 16;
 constexpr uint64_t subscribers_space = 17; ///< The entry's version is the gateway's node.
+constexpr uint64_t scripts_space = 18;
 
 /// A part ends as soon as it has this size. The digest depends on it.
 constexpr size_t part_bytes = 32u << 10;

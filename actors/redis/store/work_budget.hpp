@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/state_machine.hpp"
 
+#include <algorithm>
 #include <string>
 
 namespace synod::key_value {
@@ -40,17 +41,29 @@ public:
   void renew(bool is_limited) {
     left_ = is_limited ? limit : UINT64_MAX;
     spare_left_ = limit / 8;
+    ++renewals_;
   }
+  /// Identifies the current command or transaction.
+  uint64_t renewals() const { return renewals_; }
+  void limit_to(uint64_t units) { left_ = std::min(left_, units); }
   /// Pays for `count` times `price`. Throws `refusal` if the rest of the budget is too small. The budget is then used up,
   /// because a transaction could otherwise repeat the work before the failure without limit.
   void spend(uint64_t count, uint64_t price) {
     uint64_t units = 0;
-    if (__builtin_mul_overflow(count, price, &units) || units > left_) {
-      left_ = 0;
+    if (!try_spend(__builtin_mul_overflow(count, price, &units) ? UINT64_MAX : units))
       refuse(exceeded_error);
-    }
-    left_ -= units;
-    total_ += units;
+  }
+  /// Like `spend`, but returns false instead of throwing.
+  bool try_spend(uint64_t units) {
+    auto is_paid = try_deduct(units);
+    total_ += is_paid ? units : 0;
+    return is_paid;
+  }
+  /// Like `try_spend`, for work that other replicas may have to do, but not this one.
+  bool try_deduct(uint64_t units) {
+    auto is_paid = units <= left_;
+    left_ = is_paid ? left_ - units : 0;
+    return is_paid;
   }
   /// Pays for a reply with this number of elements and this much content.
   void spend_on_reply(uint64_t elements, uint64_t bytes) { spend(elements * cost::reply_element + bytes * cost::reply_byte, 1); }
@@ -71,6 +84,7 @@ private:
   uint64_t left_ = UINT64_MAX;
   uint64_t spare_left_ = 0;
   uint64_t total_ = 0;
+  uint64_t renewals_ = 0;
 };
 
 } // namespace synod::key_value

@@ -1,5 +1,6 @@
 #include "synod/actors/simulation/workloads/data_type_clients.hpp"
 
+#include "synod/actors/redis/scripts/interpreter.hpp"
 #include "synod/actors/redis/store/command.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -24,6 +25,29 @@ bool is_refusal(const std::string& reply) {
 /// Also holds for the errors which state that the command was performed, but lack its reply.
 bool is_unknown(const std::optional<std::string>& reply) {
   return !reply || reply->starts_with("UNKNOWN") || reply->find(" was performed, ") != reply->npos;
+}
+
+/// Their results depend on random numbers, log time, addresses, and the point at which the work limit stops them.
+constexpr const char* sample_scripts[] = {
+  "redis.call('rpush', 'queue', ARGV[1]) return redis.call('ltrim', 'queue', -6, -1)",
+  "local t = {} for i = 1, 5 do t[{}] = i end return redis.call('hset', 'hash', 'f' .. select(2, next(t)), tostring(t))",
+  "return redis.call('zadd', 'ranked', math.random() ^ 1.7, 'm' .. redis.call('time')[2] / 1000 % 5)",
+  "return cjson.encode({redis.call('spop', 'set'), redis.call('pttl', 'list'), collectgarbage('count')})",
+  "local s = ('x'):rep(3e5) while true do redis.call('hincrby', 'hash', 'count', 1) string.find(s, 'y', 1, true) end",
+  "redis.call('lpop', 'list') redis.call('incr', 'list') error('failed')"};
+
+std::vector<std::string> draw_script(random_stream& random, const std::string& unique) {
+  const char* source = sample_scripts[random.below(std::size(sample_scripts))];
+  auto choice = random.below(20);
+  if (choice == 0)
+    return {"SCRIPT", "FLUSH"};
+  if (choice == 1)
+    return {"SCRIPT", "LOAD", source};
+  if (choice < 4)
+    return {"CONFIG", "SET", "synod-script-limit", std::to_string(random.between(1, 9) * 1'000'000)};
+  if (choice < 12)
+    return {"EVALSHA", key_value::scripts::sha1_of(source), "0", unique};
+  return {"EVAL", source, "0", unique};
 }
 
 } // namespace
@@ -110,6 +134,8 @@ data_type_clients::command data_type_clients::draw_read() {
 
 /// The collections stay small, because the simulated disks and links are.
 data_type_clients::command data_type_clients::draw_write(const std::string& unique) {
+  if (random_.below(5) == 0)
+    return draw_script(random_, unique);
   auto line = random_.below(3) == 0
                 ? random_.of<const char*>({"RPUSH queue {0}", "LPUSH queue {0}a {0}b", "ZADD due {1} {0}",
                                            "XADD stream MAXLEN 4 * f {0}", "PUBLISH news {0}", "PUBLISH news {0}"})

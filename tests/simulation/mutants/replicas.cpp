@@ -146,6 +146,13 @@ public:
   }
 };
 
+class forgets_scripts : public execution {
+public:
+  forgets_scripts(replicated_state initial, const role_context&) : execution{std::move(initial)} {
+    store_of(*state().machine).known_scripts().clear();
+  }
+};
+
 /// Checks commands against the newest version of its release instead of the version in use.
 class performs_later_commands : public execution {
 public:
@@ -460,6 +467,7 @@ std::vector<mutant> wrong_replicas() {
      nullptr, "store-limit-is-replicated"},
     {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot",
      execution_variant<forgets_the_store_limit>, nullptr, nullptr, "store-limit-is-replicated"},
+    {"forgets-scripts", "a replica loses the script cache when it starts from a snapshot", execution_variant<forgets_scripts>},
     {"compares-across-formats", "a replica compares digests of different snapshot formats", filtered<ignores_formats>},
     {"configuration-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
     {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},

@@ -80,6 +80,7 @@ TEST_CASE_FIXTURE(fixture, "a waiter keeps reading, and pops nothing after the e
   wake();
   CHECK(submitted(1) == "nothing");
   CHECK(subject.finished());
+  CHECK(out().empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "a wait ends when the connection could no longer notice the end of its input") {
@@ -140,6 +141,26 @@ TEST_CASE_FIXTURE(fixture, "a subscription starts and ends with a read, and mess
   services_.has_all_messages = true;
   subject.resume();
   CHECK(services_.subscribed_clients.client_count() == 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "the read of a SUBSCRIBE does not wait for earlier changes of subscriptions") {
+  constexpr size_t rounds = 2 * connection::initial_pending;
+  for (size_t i = 0; i < rounds; ++i)
+    say("SUBSCRIBE old\r\nUNSUBSCRIBE old");
+  say("SUBSCRIBE new\r\nPING");
+  services_.has_all_messages = false;
+  for (size_t i = 0; i <= 2 * rounds; ++i) {
+    REQUIRE(submitted(i) == "read synod.at");
+    give(i, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
+  }
+  CHECK(services_.confirmations.size() == 1);
+  services_.has_all_messages = true;
+  subject.resume();
+  for (auto& each : services_.confirmations)
+    subject.confirm(each.number);
+  CHECK(out().ends_with("$3\r\nold\r\n:0\r\n*3\r\n$9\r\nsubscribe\r\n$3\r\nnew\r\n:1\r\n*2\r\n$4\r\npong\r\n$0\r\n\r\n"));
+  subject.output().clear();
+  CHECK(subject.waiting_bytes() == 0);
 }
 
 TEST_CASE_FIXTURE(fixture, "CLIENT REPLY silences the replies of one command, or of all") {

@@ -99,6 +99,19 @@ TEST_CASE_FIXTURE(fixture, "a transaction fails if its user has lost a right sin
   CHECK(services_.all.empty());
 }
 
+TEST_CASE_FIXTURE(fixture, "a script needs its own right, and is decided together with the other rights") {
+  set_user("read,write,admin");
+  CHECK(say("AUTH app right") == "+OK\r\n");
+  for (auto* line : {"EVAL x 0", "EVALSHA_RO x 0", "SCRIPT FLUSH", "SCRIPT EXISTS x"})
+    CHECK(say(line).starts_with("-NOPERM"));
+  set_user("read,write,script");
+  CHECK(say("MULTI\r\nEVAL x 0") == "+OK\r\n+QUEUED\r\n");
+  set_user("read,script");
+  CHECK(say("EXEC").starts_with("-EXECABORT Transaction discarded because of: NOPERM"));
+  say("SELECT 3\r\nEVAL x 0");
+  CHECK(services_.all.back().what == "decide gateway|restrict 3 r EVAL x 0");
+}
+
 TEST_CASE_FIXTURE(fixture, "a login ends when its password is deleted") {
   CHECK(say("AUTH app right") == "+OK\r\n");
   CHECK(!set_user("read,write", "new"));

@@ -260,12 +260,12 @@ TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
 
 TEST_CASE_FIXTURE(fixture, "a snapshot keeps the version in use, and an earlier release does not mistake it for damage") {
   state = fresh_with_orders(true);
-  state.use({2, 4});
+  state.use({2, 5});
   write();
   auto later = fresh_with_orders(true), earlier = fresh_with_orders(false);
   REQUIRE(restore_snapshot(*files, path, origin, later));
-  CHECK(later.version == cluster_version{2, 4});
-  CHECK(later.machine->version_in_use() == 4);
+  CHECK(later.version == cluster_version{2, 5});
+  CHECK(later.machine->version_in_use() == 5);
   auto refused = restore_snapshot(*files, path, origin, earlier);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() != caf::sec::invalid_argument);

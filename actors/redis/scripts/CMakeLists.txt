@@ -1,0 +1,13 @@
+include(lua.cmake)
+synod_sources(synod
+  conversions.cpp
+  heap.cpp
+  interpreter.cpp
+  message_pack.cpp
+  metered_lua.cpp
+  metered_numbers.cpp
+  patterns.cpp
+  redis_table.cpp
+  sandbox.cpp
+  script_cache.cpp
+)

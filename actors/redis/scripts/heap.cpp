@@ -1,0 +1,53 @@
+#include "synod/actors/redis/scripts/heap.hpp"
+
+#include <sys/mman.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <new>
+
+namespace synod::key_value::scripts {
+
+lua_heap::lua_heap() {
+  constexpr size_t alignment = size_t{1} << 32;
+  auto* space = mmap(nullptr, alignment + limit_bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  if (space == MAP_FAILED)
+    throw std::bad_alloc{};
+  auto skipped = -reinterpret_cast<uintptr_t>(space) % alignment;
+  start_ = static_cast<char*>(space) + skipped;
+  munmap(space, skipped);
+  munmap(start_ + limit_bytes, alignment - skipped);
+  if (mprotect(start_, limit_bytes, PROT_READ | PROT_WRITE) != 0) {
+    munmap(start_, limit_bytes);
+    throw std::bad_alloc{};
+  }
+}
+
+lua_heap::~lua_heap() {
+  munmap(start_, limit_bytes);
+}
+
+void* lua_heap::grow(void* block, size_t old_bytes, size_t bytes) {
+  auto aligned = [](size_t size) { return (size + 7) / 8 * 8; };
+  auto* old = static_cast<char*>(block);
+  auto is_last = old && old + aligned(old_bytes) == start_ + used_;
+  auto offset = is_last ? used_ - aligned(old_bytes) : used_;
+  if (bytes > limit_bytes - offset)
+    return nullptr;
+  used_ = offset + aligned(bytes);
+  if (old && !is_last)
+    std::copy_n(old, old_bytes, start_ + offset);
+  return start_ + offset;
+}
+
+void lua_heap::reset(std::string_view image) {
+  used_ = image.copy(start_, image.size());
+}
+
+void lua_heap::release() {
+  if (used_ > kept_bytes)
+    madvise(start_ + kept_bytes, used_ - kept_bytes, MADV_DONTNEED);
+  used_ = 0;
+}
+
+} // namespace synod::key_value::scripts

@@ -1,0 +1,36 @@
+// The memory of a script.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace synod::key_value::scripts {
+
+/// Allocates consecutive blocks, and frees them only all at once. Lua's collector never runs, so neither weak tables nor the
+/// count of bytes depend on earlier scripts. The heap starts at a multiple of 4 GiB, because Lua hashes the low 32 bits of an
+/// address. The order of `pairs` is therefore the same in every process.
+class lua_heap {
+public:
+  static constexpr size_t limit_bytes = 128u << 20;
+  static constexpr size_t kept_bytes = 4u << 20; ///< by `release`
+
+  /// Reserves addresses, not memory. Throws `std::bad_alloc`.
+  lua_heap();
+  lua_heap(const lua_heap&) = delete;
+  ~lua_heap();
+
+  /// Returns a larger block with the content of `block`, which may be null. Returns null at the limit.
+  void* grow(void* block, size_t old_bytes, size_t bytes);
+
+  /// Returns all allocated bytes. They contain addresses, so they are valid only for `reset` of this object.
+  std::string_view image() const { return {start_, used_}; }
+  void reset(std::string_view image);
+  /// Returns the pages of a large script to the operating system, and empties the heap.
+  void release();
+
+private:
+  char* start_;
+  size_t used_ = 0;
+};
+
+} // namespace synod::key_value::scripts

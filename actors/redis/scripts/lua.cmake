@@ -1,0 +1,43 @@
+# Combines Debian's static Lua, cjson and bit into one object file of the library. Their code stays as it is, but:
+# - Their calls of the functions below go to synod_metered_NAME (metered_lua.cpp, metered_numbers.cpp).
+# - Their own functions get the prefix synod_, so that a program can link another Lua. lua_names.hpp has a macro for each one.
+set(metered
+  luaD_poscall luaD_precall luaD_throw luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum lua_checkstack lua_tointeger
+  free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
+  acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
+set(used lua_newstate luaopen_base luaopen_bit luaopen_cjson luaopen_math luaopen_string luaopen_table)
+
+find_path(SYNOD_LUA_INCLUDE lua5.1/lua.hpp REQUIRED)
+set(archives "")
+foreach(name lua5.1-cjson lua5.1-bitop lua5.1)
+  find_library(SYNOD_${name}_LIBRARY lib${name}.a REQUIRED)
+  list(APPEND archives ${SYNOD_${name}_LIBRARY})
+endforeach()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archives})
+
+set(object ${CMAKE_CURRENT_BINARY_DIR}/lua.o)
+list(TRANSFORM metered PREPEND --wrap= OUTPUT_VARIABLE redirections)
+list(TRANSFORM used PREPEND --undefined=)
+execute_process(COMMAND ${CMAKE_LINKER} --relocatable ${redirections} ${used} ${archives} -o ${object}.new COMMAND_ERROR_IS_FATAL ANY)
+execute_process(COMMAND ${CMAKE_NM} --extern-only ${object}.new OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
+
+set(renames "")
+foreach(name IN LISTS metered)
+  if(NOT symbols MATCHES " U __wrap_${name}\n")
+    message(FATAL_ERROR "this build of Lua never calls ${name}, so scripts would get other results; use Debian's liblua5.1-0-dev")
+  endif()
+  string(REGEX REPLACE "^__" "" short ${name})
+  list(APPEND renames --redefine-sym=__wrap_${name}=synod_metered_${short})
+endforeach()
+set(macros "")
+string(REGEX MATCHALL " [BDRT] [^\n]+" definitions "${symbols}")
+foreach(definition IN LISTS definitions)
+  string(SUBSTRING "${definition}" 3 -1 name)
+  list(APPEND renames --redefine-sym=${name}=synod_${name})
+  string(APPEND macros "#define ${name} synod_${name}\n")
+endforeach()
+execute_process(COMMAND ${CMAKE_OBJCOPY} ${renames} ${object}.new COMMAND_ERROR_IS_FATAL ANY)
+file(COPY_FILE ${object}.new ${object} ONLY_IF_DIFFERENT)
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/synod/actors/redis/scripts/lua_names.hpp CONTENT "${macros}")
+target_sources(synod PRIVATE ${object})
+target_include_directories(synod SYSTEM PRIVATE ${SYNOD_LUA_INCLUDE})

@@ -1,0 +1,253 @@
+// Charges a script for the work that Lua does. Counting instructions is not enough, because one instruction or library call can
+// take seconds. lua.cmake redirects the calls between Lua's object files to the functions synod_metered_NAME.
+#include "synod/actors/redis/scripts/lua.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cctype>
+#include <cstring>
+
+namespace synod::key_value::scripts {
+
+/// The layouts in Lua 5.1.5, whose private headers Debian does not ship.
+namespace layout {
+
+static_assert(LUA_VERSION_NUM == 501 && sizeof(void*) == 8);
+
+struct value {
+  uint64_t bits; // a number or an address
+  int type;
+};
+struct node {
+  value content;
+  value key;
+  const node* next;
+};
+struct table {
+  void* next_object;
+  uint8_t type, marks, flags, node_bits;
+  table* metatable;
+  value* array;
+  node* nodes;
+  node* last_free;
+  void* next_gray;
+  int array_size;
+
+  size_t node_count() const { return size_t{1} << node_bits; }
+};
+struct string {
+  void* next_object;
+  uint8_t type, marks, reserved;
+  uint32_t hash;
+};
+
+} // namespace layout
+
+extern "C" {
+int luaD_poscall(lua_State* lua, layout::value* first_result);
+int luaD_precall(lua_State* lua, layout::value* function, int results);
+[[noreturn]] void luaD_throw(lua_State* lua, int status);
+const layout::value* luaH_get(layout::table* table, const layout::value* key);
+int luaH_getn(layout::table* table);
+const layout::value* luaH_getnum(layout::table* table, int key);
+int luaH_next(lua_State* lua, layout::table* table, layout::value* key);
+layout::value* luaH_set(lua_State* lua, layout::table* table, const layout::value* key);
+layout::value* luaH_setnum(lua_State* lua, layout::table* table, int key);
+}
+
+namespace {
+
+/// Returns the index of the node at which Lua starts to search for a key.
+size_t first_node_of(const layout::table& table, const layout::value& key) {
+  auto mask = table.node_count() - 1;
+  auto low = static_cast<uint32_t>(key.bits), high = static_cast<uint32_t>(key.bits >> 32);
+  if (key.type == LUA_TSTRING)
+    return std::bit_cast<const layout::string*>(key.bits)->hash & mask;
+  if (key.type == LUA_TNUMBER)
+    return std::bit_cast<double>(key.bits) == 0 ? 0 : (low + high) % (mask | 1);
+  return key.type == LUA_TNIL ? 0 : key.type == LUA_TBOOLEAN ? low & mask : low % (mask | 1);
+}
+
+void charge_lookup(const layout::table& table, const layout::value& key) {
+  constexpr uint8_t small_table_bits = 3;
+  uint64_t collisions = 0;
+  if (table.node_bits > small_table_bits)
+    for (auto* each = table.nodes[first_node_of(table, key)].next; each; each = each->next)
+      ++collisions;
+  auto misses = table.node_bits > 14 ? price::cache_miss : table.array_size > 1 << 16 ? price::cache_miss / 3 : 0;
+  charge(price::lookup + misses + collisions * price::collision);
+}
+
+layout::value number_value(int number) {
+  return {std::bit_cast<uint64_t>(static_cast<double>(number)), LUA_TNUMBER};
+}
+
+/// Returns how many slots `next` has visited when it arrives at this key.
+size_t slots_up_to(layout::table& table, const layout::value& key) {
+  if (key.type == LUA_TNIL)
+    return 0;
+  auto slot = reinterpret_cast<uintptr_t>(luaH_get(&table, &key));
+  auto array_size = static_cast<size_t>(table.array_size);
+  if (auto index = (slot - reinterpret_cast<uintptr_t>(table.array)) / sizeof(layout::value); index < array_size)
+    return index + 1;
+  return array_size + (slot - reinterpret_cast<uintptr_t>(table.nodes)) / sizeof(layout::node) + 1;
+}
+
+void charge_call(lua_State* lua) {
+  charge(price::call + static_cast<uint64_t>(lua_gettop(lua)) * price::stack_slot);
+}
+
+/// The compiler searches all visible variables for each name, and a list of jumps for each condition.
+uint64_t compilation_work(std::string_view source) {
+  constexpr uint64_t max_variables = 200; // of one function
+  uint64_t words = 0, jumps = 0, functions = 1, variables = static_cast<uint64_t>(std::count(source.begin(), source.end(), ','));
+  auto is_letter = [](char each) { return std::isalpha(static_cast<unsigned char>(each)) != 0; };
+  for (auto end = source.begin(); (end = std::find_if(end, source.end(), is_letter)) != source.end(); ++words) {
+    auto start = std::exchange(end, std::find_if_not(end, source.end(), is_letter));
+    std::string_view word{start, end};
+    jumps += word == "and" || word == "or" || word == "elseif" || word == "break";
+    functions += word == "function";
+    variables += word == "local";
+  }
+  return 2 * jumps * jumps + words * std::min(variables, functions * max_variables);
+}
+
+} // namespace
+
+void* reallocate(void*, void* block, size_t old_bytes, size_t bytes) {
+  if (bytes <= old_bytes)
+    return bytes == 0 ? nullptr : block;
+  if (bytes > lua_heap::limit_bytes)
+    stop(stop_reason::memory);
+  auto is_heap_large = running->heap.image().size() > lua_heap::kept_bytes;
+  charge(price::allocation + bytes * price::byte + (is_heap_large ? 2 * price::cache_miss : 0));
+  auto* grown = running->heap.grow(block, old_bytes, bytes);
+  if (!grown)
+    stop(stop_reason::memory);
+  return grown;
+}
+
+void count_instructions(lua_State* lua) {
+  static constexpr int interval = 256;
+  lua_sethook(
+    lua, [](lua_State*, lua_Debug*) { charge(interval * price::instruction); }, LUA_MASKCOUNT, interval);
+}
+
+bool compile(lua_State* lua, std::string_view source, const char* name) {
+  if (source.starts_with(LUA_SIGNATURE[0])) {
+    lua_pushliteral(lua, "bytecode is not allowed");
+    return false;
+  }
+  charge(source.size() * price::source_byte);
+  charge(compilation_work(source));
+  running->source_bytes += source.size();
+  return luaL_loadbuffer(lua, source.data(), source.size(), name) == 0;
+}
+
+extern "C" {
+
+// -- calls --------------------------------------------------------------------
+
+int synod_metered_luaD_precall(lua_State* lua, layout::value* function, int results) {
+  charge_call(lua);
+  return luaD_precall(lua, function, results);
+}
+
+int synod_metered_luaD_poscall(lua_State* lua, layout::value* first_result) {
+  charge_call(lua);
+  return luaD_poscall(lua, first_result);
+}
+
+/// To name a variable in the message, Lua has examined all code of the function.
+void synod_metered_luaD_throw(lua_State* lua, int status) {
+  charge(price::error + running->source_bytes * price::instruction);
+  luaD_throw(lua, status);
+}
+
+/// A library function calls this before it returns many values.
+int synod_metered_lua_checkstack(lua_State* lua, int slots) {
+  charge(static_cast<uint64_t>(std::clamp(slots, 0, LUAI_MAXCSTACK)) * price::instruction * 2);
+  return lua_checkstack(lua, slots);
+}
+
+// -- tables -------------------------------------------------------------------
+
+const layout::value* synod_metered_luaH_get(layout::table* table, const layout::value* key) {
+  charge_lookup(*table, *key);
+  return luaH_get(table, key);
+}
+
+layout::value* synod_metered_luaH_set(lua_State* lua, layout::table* table, const layout::value* key) {
+  charge_lookup(*table, *key);
+  return luaH_set(lua, table, key);
+}
+
+const layout::value* synod_metered_luaH_getnum(layout::table* table, int key) {
+  key > 0 && key <= table->array_size ? charge(price::lookup) : charge_lookup(*table, number_value(key));
+  return luaH_getnum(table, key);
+}
+
+layout::value* synod_metered_luaH_setnum(lua_State* lua, layout::table* table, int key) {
+  key > 0 && key <= table->array_size ? charge(price::lookup) : charge_lookup(*table, number_value(key));
+  return luaH_setnum(lua, table, key);
+}
+
+/// The length takes a binary search. If the table has keys near the largest integer, Lua searches from the start instead.
+int synod_metered_luaH_getn(layout::table* table) {
+  auto length = luaH_getn(table);
+  auto steps = static_cast<uint64_t>(std::bit_width(static_cast<unsigned>(length)));
+  auto last = static_cast<int64_t>(table->array_size) + 1;
+  while (2 * last < INT32_MAX)
+    last *= 2;
+  auto is_linear = synod_metered_luaH_getnum(table, static_cast<int>(last))->type != LUA_TNIL;
+  charge((is_linear ? static_cast<uint64_t>(length) : steps) * price::instruction);
+  return length;
+}
+
+/// Replaces `key` by the next one. Lua passes all empty slots on the way.
+int synod_metered_luaH_next(lua_State* lua, layout::table* table, layout::value* key) {
+  charge_lookup(*table, *key);
+  auto previous = *key;
+  auto has_more = luaH_next(lua, table, key);
+  auto slots = static_cast<size_t>(table->array_size) + table->node_count();
+  auto passed = (has_more ? slots_up_to(*table, *key) : slots) - slots_up_to(*table, previous);
+  charge(2 * price::lookup + std::min(passed, slots) * price::empty_slot);
+  return has_more;
+}
+
+// -- strings ------------------------------------------------------------------
+
+/// Lua compares each new string with all strings of the same size and a similar hash.
+int synod_metered_memcmp(const void* first, const void* second, size_t bytes) {
+  charge(price::lookup + bytes * price::byte);
+  return std::memcmp(first, second, bytes);
+}
+
+int synod_metered_strcoll(const char* first, const char* second) {
+  size_t equal = 0;
+  while (first[equal] != 0 && first[equal] == second[equal])
+    ++equal;
+  charge(price::lookup + equal * price::byte);
+  return static_cast<unsigned char>(first[equal]) - static_cast<unsigned char>(second[equal]);
+}
+
+// -- the buffers of cjson, which start with their size ------------------------
+
+void* synod_metered_realloc(void* block, size_t bytes) {
+  auto* old = block ? static_cast<size_t*>(block) - 1 : nullptr;
+  auto total = std::min(bytes, lua_heap::limit_bytes) + sizeof(size_t);
+  charge(std::min(bytes, lua_heap::limit_bytes) * price::byte); // It fills them byte by byte.
+  auto* grown = static_cast<size_t*>(reallocate(nullptr, old, old ? *old : 0, total));
+  *grown = total;
+  return grown + 1;
+}
+
+void* synod_metered_malloc(size_t bytes) {
+  return synod_metered_realloc(nullptr, bytes);
+}
+
+void synod_metered_free(void*) {}
+
+} // extern "C"
+
+} // namespace synod::key_value::scripts

@@ -1,0 +1,132 @@
+#!/usr/bin/python3
+"""Lua scripts: the same replies as from redis-server, equal states on all replicas, and no election because of long ones."""
+
+import hashlib
+import os
+import random
+import shutil
+import socket
+
+from cluster import Client, Cluster, check, ctl, wait_until
+from differential import REDIS_SERVER, Reader, RedisServer
+
+COMPARED = r"""
+return {1, 2.9, -2.9, 'a', true, false, {ok = 'fine'}, {err = 'MY error'}, {{}, {1, nil, 3}}, KEYS, ARGV, #ARGV, pairs}
+redis.setresp(3) return {true, false, {double = 1.5}, {map = {a = 1}}, {set = {b = true}}, {big_number = '123'}}
+return {{verbatim_string = {format = 'txt', string = 'hi'}}, {ok = 'two\r\nlines'}, {double = 1 / 0}}
+redis.call('zadd', 'z', 0.1, 'a', 1e15, 'b') return {redis.call('zrange', 'z', 0, -1, 'withscores'), redis.call('get', 'none')}
+redis.setresp(3) return {redis.call('zrange', 'z', 0, -1, 'withscores'), redis.call('zscore', 'z', 'a'), redis.call('get', 'none')}
+redis.setresp(3) redis.call('hset', 'h', 'f', 1) redis.call('sadd', 's', 'm') return {redis.call('hgetall', 'h'), redis.call('smembers', 's')}
+redis.setresp(3) redis.call('del', 'x') redis.call('xadd', 'x', '1-1', 'f', 'v') return redis.call('xread', 'streams', 'x', 0)
+redis.call('set', 'n', 2 ^ 53 - 1) redis.call('append', 'n', 1 / 3) redis.call('append', 'n', 1e20) return redis.call('get', 'n')
+return redis.call('incr', 'z')
+return {redis.pcall('incr', 'z'), redis.pcall('nosuch').err, redis.pcall('get').err, redis.pcall().err, redis.pcall('get', {}).err}
+return {redis.pcall('blpop', 'l', 0).err, redis.pcall('multi').err, redis.pcall('eval', 'return', 0).err, redis.pcall('select', 99).err}
+return {redis.pcall('xread', 'block', 0, 'streams', 'x', 0).err, redis.call('ping'), redis.call('echo', 'x'), select(2, pcall(redis.call, 'incr', 'z'))}
+return {redis.error_reply('one'), redis.error_reply('-MY two'), redis.error_reply(''), redis.status_reply('x'), redis.status_reply()}
+return {redis.sha1hex('a'), redis.replicate_commands(), redis.REDIS_VERSION, redis.REDIS_VERSION_NUM, redis.REPL_ALL, redis.LOG_WARNING}
+return missing
+added = 1
+redis.call = nil
+error('text')
+error({err = 'MY table'})
+return 1 +
+return nil + 1
+return {cjson.encode({a = {1, 2.5, 'x/\n', true, cjson.null}}), cjson.decode('[1, {"a": "\\u00e9"}]')[2].a, select(2, pcall(cjson.decode, '{'))}
+return {cmsgpack.pack(0, 127, 128, 256, 65536, 2 ^ 32, -1, -32, -33, -128, -129, -32769, -2 ^ 31 - 1, 0.5, 0.1, 1 / 0, nil, true, pairs)}
+return {cmsgpack.pack({}, {1, {a = 'b'}}, {[2] = 1}, ('x'):rep(31), ('x'):rep(32), ('x'):rep(256), {('x'):rep(16):byte(1, -1)})}
+return cjson.encode({cmsgpack.unpack(cmsgpack.pack(200, -200, 70000, -2 ^ 40, 0.5, 0.1, {a = {1, 2}}, ('x'):rep(300), false))})
+return {{cmsgpack.unpack_one('\1\2\3', 1)}, {cmsgpack.unpack_limit('\1\2\3', 5, 1)}, select(2, pcall(cmsgpack.unpack, '\193'))}
+return {bit.tohex(255, -4), bit.bxor(5, 3), ('%5.2f|%3d|%s|%q|%x|%x|%c|%%|%g'):format(1 / 3, 7.9, 'a', 'b\n', 255, -2, 65, 1e20)}
+return {tostring(2 ^ 10), tostring(10 ^ 15), tostring(2 ^ -1), tostring(-0), tostring(math.log10(1000)), tostring(5.5 % 2), 1e14 .. ''}
+return {('ab'):rep(3), ('ab'):rep(-1), tonumber('0x10'), tonumber(' 12 '), tonumber('z', 36), 'a' < 'B', 'a\0b' < 'a\0c', loadstring('return 2')()}
+""".strip().split("\n") + ["#!lua flags=no-writes\nreturn redis.call('del', 'k')", "#!lua flags=x\n", "#!other\n", "#!lua", "#!lua\nerror('line')"]
+
+PATTERN_FUNCTIONS = """
+local text, pattern, start, form = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
+local function all() local found = {} for a, b in text:gmatch(pattern) do found[#found + 1] = {a, b} end return found end
+return {{pcall(string.find, text, pattern, start)}, {pcall(string.find, text, pattern, start, true)}, {pcall(all)},
+        {pcall(string.match, text, pattern, start)}, {pcall(string.gsub, text, pattern, form)},
+        {pcall(string.gsub, text, pattern, {a = 'A', b = false}, start)}, {pcall(string.gsub, text, pattern, string.upper)}}"""
+PATTERN_PARTS = "a a b . . %a %d %S %W %z %. %% * * + - ? ( ) (.) (a*) () [ab] [^a] [a-c] [%d.] []] [^]] [a-] [ ] ^ $ %b() %baa %f[a] %f[%W] %1 %2 %".split()
+
+# These keys collide only when the table grows, in one step of Lua that nothing can interrupt.
+UNBOUNDED = "local t = {} for high = 0, 31 do for i = 1, 8193 do t[2 ^ 52 + high * 2 ^ 32 + i * (2 ^ 19 - 1) - high] = 1 end end"
+
+
+def replies_equal_those_of_redis(cluster):
+    rng = random.Random(1)
+    sha = hashlib.sha1(b"return 7").hexdigest()
+    commands = [(name, source, 1, "k", "v", "") for source in COMPARED for name in ["EVAL", "EVAL_RO"]]
+    commands += [("SCRIPT", "LOAD", "return 7"), ("SCRIPT", "EXISTS", sha.upper(), "x"), ("EVALSHA", sha.upper(), 0), ("EVALSHA_RO", sha, 0),
+                 ("EVALSHA", sha, 1), ("EVALSHA", sha, -1), ("EVALSHA", sha, "x"), ("SCRIPT", "FLUSH", "x"), ("SCRIPT", "FLUSH"), ("SCRIPT", "KILL"),
+                 ("EVALSHA", sha, 0), ("SCRIPT", "LOAD", "("), ("SCRIPT", "NOPE"), ("SELECT", 3), ("MULTI",),
+                 ("EVAL", "return redis.call('incr', 'in 3')", 0), ("EVAL", "error()", 0), ("EXEC",), ("SELECT", 0), ("EXISTS", "in 3")]
+    for _ in range(3000):
+        text, pattern = ("".join(rng.choices(parts, k=rng.randrange(count))) for parts, count in [("aaab1 .()]\0", 9), (PATTERN_PARTS, 6)])
+        commands.append(("EVAL", PATTERN_FUNCTIONS, 0, text, pattern, rng.randint(-4, 9), rng.choice(["", "x", "%0%1", "%2", "%%%a"])))
+    with RedisServer() as server:
+        for protocol in 2, 3:
+            sockets = [socket.create_connection(("127.0.0.1", port), timeout=60) for port in (server.port, cluster.resp["b"])]
+            readers = [Reader(each) for each in sockets]
+            for command in [("HELLO", protocol), *commands[:None if protocol == 2 else -3000]]:
+                for each in sockets:
+                    each.sendall(Client.encode(command))
+                theirs, ours = (each.reply() for each in readers)
+                check(theirs == ours or command[0] == "HELLO", "RESP%d %r\nRedis: %r\nSynod: %r" % (protocol, command, theirs, ours))
+
+
+def replicas_agree(cluster):
+    """Node c has another history, and its C library uses no FMA instructions."""
+    source = """local t, sum = {}, 0 for i = 1, 2000 do t[{}] = i sum = sum + math.frexp((i / 7919) ^ 1.7) * 2 ^ 53 % 65536 end
+                redis.call('rpush', 'results', sum, select(2, next(t)), tostring(t), math.random(), redis.call('time')[2], gcinfo())"""
+    client = cluster.client("a", timeout=60)
+    sha = client("SCRIPT", "LOAD", source)
+    client("EVALSHA", sha, 0)
+    ctl("--config-file=" + cluster.config, "compare-states")  # Node c then starts from a snapshot.
+    cluster.terminate("c")
+    cluster.environment["c"] = {"GLIBC_TUNABLES": "glibc.cpu.hwcaps=-FMA,-AVX2,-FMA4"}
+    cluster.start("c")
+    cluster.wait_for_service()
+    cluster.client("c").retry("EVALSHA", sha, 0)
+    check(cluster.client("a")("LRANGE", "results", 0, -1) == cluster.client("c")("LRANGE", "results", 0, -1), "the results are equal")
+    deepest = cluster.client("b").pipeline([("MULTI",), ("EVAL", "local t = {} t[1] = t return t", 0), ("EXEC",)])[-1]
+    check("reached lua stack limit" in str(deepest), "the deepest reply reaches the client: %r" % deepest)
+
+
+def long_scripts_cause_no_election(cluster):
+    """Together, the scripts take several times the timeout of an election."""
+    elections = lambda: sum(cluster.logged(name, "starts an election") for name in "abc")
+    before = elections()
+    replies = cluster.client("a", timeout=120).pipeline([("EVAL", "while true do end", 0)] * 12)
+    check(all("work limit" in str(each) for each in replies), "the replies are %r" % replies)
+    return elections() - before
+
+
+def restore_skips_a_script_without_bound():
+    with Cluster(layout={"a": ["acceptor", "leader", "replica", "gateway"]}) as cluster:
+        cluster.wait_for_service()
+        client = cluster.client("a")
+        client("SET", "before", 1)
+        slot = cluster.status()["a"]["roles"]["replica"]["slot_out"]
+        client.send(("EVAL", "redis.call('set', 'script', 1) " + UNBOUNDED, 0))
+        wait_until(lambda: not cluster.status()["a"]["reached"], "the node hangs", limit=60)
+        cluster.kill("a")
+        new = os.path.join(cluster.dir, "new")
+        ctl("--config-file=" + cluster.config, "--node=a", "restore", cluster.data("a"), new, "--fail-slot=%d" % slot)
+        shutil.rmtree(cluster.data("a"))
+        os.rename(new, cluster.data("a"))
+        cluster.start("a")
+        cluster.wait_for_service()
+        check(cluster.client("a")("MGET", "before", "script") == [b"1", None], "only the script has failed")
+
+
+with Cluster(extra='[gateway]\nrequest-timeout = "60s"\n') as nodes:
+    nodes.wait_for_service()
+    if REDIS_SERVER:
+        replies_equal_those_of_redis(nodes)
+    replicas_agree(nodes)
+    # A busy machine can cause an election by itself, but not each time.
+    check(any(long_scripts_cause_no_election(nodes) == 0 for _ in range(3)), "long scripts cause elections")
+restore_skips_a_script_without_bound()
+print("scripts: replies equal those of Redis, replicas agree, and limits hold")

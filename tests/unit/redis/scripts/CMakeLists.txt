@@ -1,0 +1,4 @@
+synod_sources(unit-tests
+  script_limits_test.cpp
+  scripts_test.cpp
+)

@@ -1,0 +1,91 @@
+// No script crashes a replica, or runs without limit. Without its remedy, an input here would crash or take minutes.
+#include "scripts_fixture.hpp"
+
+#include <doctest/doctest.h>
+
+using synod::test::scripts_fixture;
+
+TEST_CASE_FIXTURE(scripts_fixture, "the work limit stops every kind of long work, and cannot be caught") {
+  run({"CONFIG|SET", "synod-script-limit", "60000000"});
+  for (std::string source : {
+         "while true do end",
+         "while true do pcall(function() while true do end end) end",
+         "local f = function() while true do end end xpcall(f, f)",
+         "return ('a'):rep(40):find(('a*'):rep(20) .. 'b')",
+         "return ('('):rep(1e6):find('%b()')",
+         "while true do (''):rep(2 ^ 31 - 1) end",
+         "local a = ('a'):rep(1e7) local b = a .. 'b' while a < b do end",
+         "local t, p = {}, ('x'):rep(1000) for i = 1, 1e5 do t[i] = p .. ('%06d'):format(i) .. 'end' end",
+         "local t = {('x'):rep(1000)} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
+         "local t = {} for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end return cmsgpack.pack(t)",
+         "local t = {} for i = 1, 9 do t = {t, t, t, t, t, t, t, t, t, t, t, t, t, t, t, t} end return t",
+         "cjson.encode_sparse_array(false, 0) return cjson.encode({[2 ^ 30] = 1})",
+         "local t = {} for i = 1, 1e5 do t[i] = i end for i = 1, 1e5 do t[i] = nil end while true do next(t) end",
+         "local t = {} for i = 1, 1e6 do t[2 ^ 52 + i * (2 ^ 32 - 1)] = 1 end",
+         "local t = {} for i = 1, 1e6 do table.insert(t, 1, i) end",
+         "table.insert({}, -2 ^ 31, 1)",
+         "local function f(...) return f(1, ...) end f()",
+         "local s = ('1'):rep(1e6) while true do local n = s + 1 end",
+         "local s = (' '):rep(1e6) while true do tonumber(s, 2) end",
+         "local s = ('a'):rep(1e6) while true do s:find('b', 1, true) end",
+         "local s = ('a'):rep(7000) while true do s:byte(1, -1) end",
+         "while true do math.sin(1e308) math.fmod(1e308, 1e-300) end",
+         "loadstring('local a return a' .. (' or a'):rep(6e4))",
+         "local s = ('a'):rep(1e6) while true do redis.pcall('publish', 'c', s) end",
+         "redis.call('sadd', 's', 1) while true do pcall(redis.call, 'srandmember', 's', -1e10) end",
+       })
+    CHECK_MESSAGE(eval(source).starts_with(work_error), source);
+  CHECK(eval("return 1") == ":1");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "inputs that crash Lua 5.1 or Redis's libraries get an error") {
+  for (auto [source, part] : std::initializer_list<std::pair<const char*, const char*>>{
+         {"return unpack({}, 0, 2 ^ 31 - 1)", "too many results"}, // CVE-2025-46817
+         {"return unpack({}, -2 ^ 31, 2 ^ 31 - 1)", "too many results"},
+         {"return bit.tohex(65535, -2 ^ 31)", "$0000FFFF"}, // CVE-2024-31449
+         {"return ('a'):rep(3e5):find(('a?'):rep(3e5))", "pattern too complex"},
+         {"return cjson.encode(('x'):rep(4e8))", "memory limit"}, // CVE-2022-24834
+         {"return cjson.encode(('x'):rep(25e6))", "limit"},
+         {"cjson.decode_max_depth(1e6) return cjson.decode(('['):rep(1e6))", "too many nested"},
+         {"local t = {} for i = 1, 7000 do t[i] = i end return #cmsgpack.pack(unpack(t))", ":20618"}, // CVE-2018-11218
+         {"return cmsgpack.unpack(('\\145'):rep(1e6))", "Too many nested"},
+         {"return cmsgpack.unpack(('\\1'):rep(1e5))", "stack overflow"},
+         {"return cmsgpack.unpack('\\219\\255\\255\\255\\255')", "Missing bytes"},
+         {"return struct.pack('>I2147483648', 1)", "nonexistent global"},     // CVE-2015-8080, CVE-2018-11219
+         {"return loadstring(string.dump(function() end))()", "a nil value"}, // CVE-2015-4335
+         {"\33Lua", "bytecode is not allowed"},
+         {"return package.loadlib", "nonexistent global"},                                           // CVE-2022-0543
+         {"getmetatable(newproxy(true)).__gc = error", "nonexistent global"},                        // CVE-2024-46981
+         {"for i = 1, 999 do collectgarbage() loadstring('return 1', 'n' .. i) end return 1", ":1"}, // CVE-2025-49844
+         {"return #loadstring('return [' .. ('='):rep(1e6) .. '[')", "a nil value"},                 // CVE-2025-46819
+         {"setfenv(0, {})", "nonexistent global"},                                                   // CVE-2025-46818
+         {"coroutine.wrap(error)()", "nonexistent global"},
+         {"local function f() return 1 + f() end f()", "stack overflow"},
+         {"local function f() return ('a'):gsub('.', f) end f()", "stack overflow"},
+         {"local function f() xpcall(f, f) end f()", ""},
+         {"return loadstring('return ' .. ('('):rep(1e5))()", "a nil value"},
+         {"error()", "-ERR nil"},
+         {"error({})", "-ERR unknown error"},
+         {"local t = {} t[1] = t return t", "-ERR reached lua stack limit"},
+       }) {
+    auto reply = eval(source);
+    CHECK_MESSAGE(reply.find(part) != reply.npos, std::string{source}, " returns ", reply);
+  }
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a stopped script keeps its earlier writes") {
+  CHECK(eval("redis.call('set', 'k', 1) while true do end").starts_with(work_error));
+  CHECK(run({"GET", "k"}) == "$1");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "the scripts of a transaction share one limit, and pay once for their compilation") {
+  run({"CONFIG|SET", "synod-script-limit", "10000000"});
+  auto sha = run({"SCRIPT", "LOAD", "for i = 1, ARGV[1] do end return 1" + std::string(100'000, ' ')}).substr(1);
+  subject.begin_transaction({});
+  for (int i = 0; i < 100; ++i)
+    CHECK(run({"EVALSHA", sha, "0", "1"}) == ":1");
+  CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
+  CHECK(run({"EVALSHA", sha, "0", "800000"}).starts_with(work_error));
+  subject.end_transaction();
+  CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
+}

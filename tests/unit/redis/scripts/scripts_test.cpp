@@ -1,0 +1,115 @@
+// Scripts give equal results everywhere. tests/end_to_end/scripts.py compares their replies with those of Redis.
+#include "scripts_fixture.hpp"
+
+#include <doctest/doctest.h>
+
+using synod::test::scripts_fixture;
+
+TEST_CASE("a script's result and work depend neither on earlier scripts nor on addresses") {
+  const std::string order = " local r = '' for _, v in pairs(t) do r = r .. v .. ',' end return r";
+  scripts_fixture fresh, used;
+  for (auto& source : std::vector<std::string>{
+         "local t = {} for i = 1, 12 do t[{}] = i end" + order,
+         "local t = {[pairs] = 0} for i = 1, 15 do t['k' .. i] = i end t[pairs] = nil" + order,
+         "return tostring({}) .. tostring(pairs) .. tostring(cjson.null)", "return tostring(collectgarbage('count')) .. gcinfo()",
+         "local t = setmetatable({}, {__mode = 'v'}) for i = 1, 9000 do t[i] = {} end return #t", "return cjson.encode(1 / 3)",
+         "return ('x'):len() .. tostring(rawget(_G, 'left'))", "return math.random(1e9)",
+         "local n = 0 for i = 1, 1e9 do n = redis.call('incr', 'n') end"}) {
+    used.eval("cjson.encode_number_precision(3) rawset(_G, 'left', 1) getmetatable('').__index.len = nil math.random()");
+    used.run({"SCRIPT", "LOAD", source}); // Only this replica has the image.
+    for (auto* each : {&fresh, &used})
+      each->at(2000);
+    CHECK_MESSAGE(fresh.eval(source) == used.eval(source), source);
+    CHECK(fresh.subject.budget().left() == used.subject.budget().left());
+  }
+  CHECK(fresh("GET n") == used("GET n"));
+}
+
+// These numbers decide where a script stops. A change needs a new version of the state machine.
+TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every compiler, release of Debian and processor") {
+  CHECK(eval("local t = {} for i = 1, 9 do t[{}] = i end local r = '' for _, v in pairs(t) do r = r .. v end return r")
+        == "$964375821");
+  eval("local t = {} for i = 1, 500 do t['k' .. i] = {i / 7, ('%5d'):format(i):gsub('%s', '0')} end "
+       "local u = cmsgpack.unpack(cmsgpack.pack(cjson.decode(cjson.encode(t)))) local names = {} "
+       "for name in pairs(u) do table.insert(names, name) end table.sort(names) pcall(error) "
+       "return redis.call('rpush', 'l', unpack(names)) + tonumber('1.5') ^ 3");
+  CHECK(subject.script_limit() - subject.budget().left() == 12345);
+  CHECK(eval("return ('%.17g %.17g %.17g %.17g'):format(3 ^ 1.7, math.exp(0.3), math.log(10), math.sin(1e22))") == "$6.4730078399237794 1.3498588075760032 2.3025850929940459 -0.85220084976718879");
+  CHECK(eval("return 0 / 0 .. ' ' .. -(0 / 0) .. (' %d %x %d'):format(2 ^ 63, -1, 0 / 0) .. ('abc'):sub(2 ^ 64)")
+        == "$nan nan -9223372036854775808 ffffffffffffffff -9223372036854775808abc");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a script sees the log time, and random numbers of its position") {
+  at(1'700'000'000'123);
+  CHECK(eval("return redis.call('time')") == "*$1700000000 $123000 ");
+  auto first = eval("return math.random(1e9)");
+  CHECK(eval("return math.random(1e9)") != first);
+  at(1'700'000'000'123);
+  eval("return");
+  CHECK(eval("return math.random(1e9)") == first);
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a script has the rights and the database that the gateway has named") {
+  auto as = [&](const char* rights, const char* source) { return run({"gateway|restrict", "2", rights, "EVAL", source, "0"}); };
+  CHECK(as("w", "return redis.call('set', 'k', 1)") == "+OK");
+  CHECK(as("r", "return redis.call('get', 'k')") == "$1");
+  for (auto [rights, source] : {std::pair{"r", "return redis.call('del', 'k')"},
+                                {"w", "return redis.call('ttl', 'k')"},
+                                {"", "return redis.call('get', 'k')"}})
+    CHECK(as(rights, source).starts_with("-ERR The user executing the script can't run"));
+  CHECK(as("r", "return {redis.acl_check_cmd('get', 'k'), redis.acl_check_cmd('del', 'k')}") == "*:1 nil ");
+  for (std::string name : {"config|set", "gateway|select", "gateway|restrict", "config", "eval", "xgroup|create"})
+    CHECK(eval("return redis.call('" + name + "', 'maxmemory', 1, 2, 3)").starts_with("-ERR"));
+  CHECK(eval("redis.call('select', 2) return redis.call('get', 'k')") == "$1");
+  CHECK(eval("return redis.call('get', 'k')") == "nil");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "in a full store, a script may finish what it has started, up to a margin") {
+  eval("redis.call('set', 'k', 1)");
+  run({"CONFIG|SET", "maxmemory", "1"});
+  CHECK(eval("return redis.call('set', 'k', 2)").starts_with("-OOM"));
+  CHECK(eval("#!lua\nreturn 1").starts_with("-OOM"));
+  CHECK(eval("#!lua flags=allow-oom\nreturn redis.call('set', 'k', 2)") == "+OK");
+  auto grow = [&](int key) {
+    return eval("redis.call('del', 'none') return redis.call('setrange', " + std::to_string(key) + ", 8e6, 1)");
+  };
+  for (int i = 0; i < 9; ++i)
+    CHECK(grow(i) == ":8000001");
+  CHECK(grow(9).starts_with("-OOM"));
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "the cache evicts unused scripts of EVAL, is bounded, and is part of a snapshot") {
+  using synod::key_value::script_cache;
+  using synod::key_value::scripts::sha1_of;
+  auto loaded = run({"SCRIPT", "LOAD", "return 'loaded'"}).substr(1), hot = sha1_of("return 'hot'");
+  eval("return 'hot'");
+  for (size_t i = 0; i < 2 * script_cache::max_evictable; ++i) {
+    eval("return " + std::to_string(i));
+    REQUIRE(run({"EVALSHA", hot, "0"}) == "$hot");
+  }
+  CHECK(run({"SCRIPT", "EXISTS", loaded, sha1_of("return 0"), sha1_of("return 1999")}) == "*:1 :0 :1 ");
+  CHECK(subject.known_scripts().size() == script_cache::max_evictable + 1);
+  CHECK(run({"CONFIG|SET", "synod-script-limit", "100000000"}) == "+OK");
+
+  scripts_fixture other;
+  REQUIRE(other.restore(chunks_of(subject)) == std::nullopt);
+  CHECK(other.run({"EVALSHA", loaded, "0"}) == "$loaded");
+  CHECK(chunks_of(other.subject) == chunks_of(subject));
+  CHECK(other.subject.script_limit() == 100'000'000);
+  CHECK(other.subject.bytes() > 50'000);
+  CHECK(other("SCRIPT FLUSH") == "+OK");
+  CHECK(other.subject.bytes() == 0);
+
+  script_cache cache;
+  const std::string large(1u << 20, ' ');
+  CHECK(cache.add(hot, large, false));
+  for (int i = 0; i < 64; ++i)
+    CHECK(cache.add(sha1_of(std::to_string(i)), large, true) == (i < 63));
+  CHECK_FALSE(cache.find(hot));
+}
+
+TEST_CASE_FIXTURE(synod::test::collections_fixture, "before its version, a script is as unknown as in the previous release") {
+  CHECK(run({"gateway|select", "1", "EVAL", "return 1", "0"}) == "-" + synod::unknown_command_error("EVAL"));
+  CHECK(run({"CONFIG|GET", "*script*"}) == "*");
+  CHECK(chunks_of(subject).front()[7] == 3);
+}
