@@ -4,6 +4,7 @@
 #include "synod/actors/control/changes.hpp"
 #include "synod/actors/control/compare.hpp"
 #include "synod/actors/control/explain.hpp"
+#include "synod/actors/control/import/import.hpp"
 #include "synod/actors/control/ok_to_stop.hpp"
 #include "synod/actors/control/restore.hpp"
 #include "synod/actors/control/secrets.hpp"
@@ -99,14 +100,46 @@ int restore_from(const synod::registry& known, const synod::cluster& config, con
   return synod::ctl::restore_survivors(known, config, options, paths.back(), json);
 }
 
+/// Adds the options for logging in at one server of `import`. Their names start with `prefix`.
+void add_login_options(CLI::App& command, const std::string& prefix, const std::string& server, const std::string& variable,
+                       synod::ctl::import_options::login& into) {
+  command.add_option(prefix + "user", into.user, "The user at " + server);
+  command.add_option(prefix + "password-file", into.password_file,
+                     "File with that user's password in its first line (default: $" + variable + ")");
+  command.add_option(prefix + "tls-authorities", into.authorities,
+                     "PEM file with the authorities that are trusted for " + server + " (default: the system's)");
+  auto* certificate =
+    command.add_option(prefix + "tls-certificate", into.certificate, "PEM file with a client certificate for " + server);
+  certificate->needs(command.add_option(prefix + "tls-key", into.key, "PEM file with its key")->needs(certificate));
+}
+
+CLI::App* add_import_command(CLI::App& app, synod::ctl::import_options& into) {
+  auto* command =
+    app.add_subcommand("import", "Copies the keys of a running Redis with their expiry, and lists what it could not "
+                                 "copy; can be repeated; exits with 1 if something was not copied");
+  command
+    ->add_option("URL", into.source_url,
+                 "The source: redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE], or rediss:// for TLS (default: all databases)")
+    ->required();
+  command->add_flag("--replace", into.replaces, "Overwrites keys that exist in Synod");
+  command->add_option("--target", into.target_url, "HOST:PORT or URL of a gateway, instead of those in the cluster file");
+  command->add_option("--timeout", into.timeout_seconds, "Stops if a server is silent for this many seconds")
+    ->check(CLI::Range(1, 86'400))
+    ->capture_default_str();
+  add_login_options(*command, "--source-", "the source", "SYNOD_SOURCE_PASSWORD", into.source);
+  add_login_options(*command, "--", "Synod", "SYNOD_PASSWORD", into.target);
+  return command;
+}
+
 int run(const synod::registry& known, int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN); // A write beyond the file size limit then returns an error, like on a full disk.
   synod::forbid_core_dumps();
   std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name, by, address;
   bool json = false;
   uint64_t slot = 0;
-  CLI::App app{"Inspects a Synod cluster and its data directories, makes and restores backups, and changes the members.",
-               "synod-ctl"};
+  CLI::App app{
+    "Inspects a Synod cluster and its data directories, makes and restores backups, imports a Redis, and changes the members.",
+    "synod-ctl"};
   auto* config_option =
     app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)")
       ->capture_default_str();
@@ -149,6 +182,8 @@ int run(const synod::registry& known, int argc, char** argv) {
     ->add_option("--fail-slot", survivors.failed_slot,
                  "With surviving data directories: all commands of this slot count as failed")
     ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT"));
+  synod::ctl::import_options import_options;
+  auto* import_command = add_import_command(app, import_options);
   auto* add =
     app.add_subcommand("add-node", "Adds a node that was started with --join; the node catches up before it becomes a member");
   auto* remove = app.add_subcommand("remove-node", "Removes a member, and waits until its host may be destroyed");
@@ -175,8 +210,8 @@ int run(const synod::registry& known, int argc, char** argv) {
   bool own_password = false;
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
-  for (auto* subcommand :
-       {status, explain, compare, verify, backup, restore, add, remove, replace, move, lead, spare, raise, secret, hash})
+  for (auto* subcommand : {status, explain, compare, verify, backup, restore, import_command, add, remove, replace, move, lead,
+                           spare, raise, secret, hash})
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
@@ -191,6 +226,8 @@ int run(const synod::registry& known, int argc, char** argv) {
   if (verify->parsed())
     return std::filesystem::is_regular_file(directory, none) ? synod::ctl::verify_backup(directory, json)
                                                              : show_directory(known, directory, json);
+  if (import_command->parsed() && !import_options.target_url.empty())
+    return synod::ctl::import_redis(import_options, nullptr, node, json);
   if (config_option->empty() && !std::filesystem::exists(config_file, none) && !none)
     return synod::bad_arguments("--config-file is required, because " + config_file + " does not exist");
   auto config = synod::read_cluster(config_file, synod::registry{known}.accept_unknown());
@@ -198,6 +235,8 @@ int run(const synod::registry& known, int argc, char** argv) {
     return synod::bad_arguments(synod::text_of(config.error()));
   if (restore->parsed() && !node.empty() && !config->find(node)) // A running cluster may have members that the file lacks.
     return synod::bad_arguments("unknown node '" + node + "'");
+  if (import_command->parsed())
+    return synod::ctl::import_redis(import_options, &*config, node, json);
   if (backup->parsed())
     return synod::ctl::backup(*config, node, file, json);
   if (restore->parsed() && paths.size() < 2)

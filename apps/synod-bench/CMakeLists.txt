@@ -1,5 +1,4 @@
 find_package(Boost CONFIG REQUIRED)
-synod_import(synod::hiredis hiredis hiredis/hiredis.h)
 
 # The parts that have unit tests are a library.
 add_library(synod_bench STATIC)

@@ -326,11 +326,14 @@ REDIS_SERVER = shutil.which("redis-check-rdb")
 
 
 class RedisServer:
+    def __init__(self, *options):
+        self.options = options
+
     def __enter__(self):
         self.dir = tempfile.mkdtemp(prefix="redis-test-")
         self.port = free_ports(1)[0]
         self.process = subprocess.Popen(["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", 
-                                         "--dir", self.dir], executable=REDIS_SERVER, stdout=subprocess.DEVNULL)
+                                         "--dir", self.dir, *self.options], executable=REDIS_SERVER, stdout=subprocess.DEVNULL)
         deadline = time.monotonic() + PATIENCE
         while True:
             try:

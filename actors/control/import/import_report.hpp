@@ -1,0 +1,46 @@
+// The output of `synod-ctl import`.
+#pragma once
+
+#include "synod/actors/node/process/terminal_progress.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace synod::ctl {
+
+/// Prints progress to standard error, and the result to standard output, as text or as one JSON object.
+/// Bound: everything that was not copied is printed at once, and only counted here.
+class import_report {
+public:
+  uint64_t expected = 0; ///< keys in the source at the start
+  uint64_t copied = 0;
+  uint64_t equal = 0;      ///< keys that Synod had already
+  uint64_t gone = 0;       ///< keys that were deleted or have expired during the import
+  uint64_t not_copied = 0; ///< keys
+
+  explicit import_report(bool json);
+
+  /// Prints why a key was not copied, and counts it.
+  void skip_key(uint32_t database, std::string_view key, const std::string& reason);
+  /// Prints why something other than one key was not copied.
+  void skip(std::optional<uint32_t> database, const std::string& reason);
+  /// Updates a terminal every 100 ms. Otherwise prints a line every 5 s.
+  void show_progress();
+  /// Prints the totals, and the `failure` that has stopped the import unless it is empty. Returns the exit status.
+  int finish(const std::string& failure);
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  void print(std::optional<uint32_t> database, std::optional<std::string> key, const std::string& reason);
+
+  bool json_;
+  bool has_skipped_ = false;
+  terminal_progress terminal_;
+  clock::time_point start_ = clock::now();
+  clock::time_point next_progress_ = start_;
+};
+
+} // namespace synod::ctl

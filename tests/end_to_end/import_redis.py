@@ -1,0 +1,332 @@
+#!/usr/bin/python3
+"""`synod-ctl import` from Debian's redis-server: all types, conflicts, limits, interruptions, logins, and the documented commands."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import signal
+import socket
+import subprocess
+import sys
+import threading
+
+from cluster import BIN, CONFIG, EVERY_ROLE, Client, Cluster, check, free_ports, make_certificate, wait_until, write_private
+from differential import REDIS_SERVER, RedisServer
+from secure_cluster import PASSWORD, SecureCluster, run
+
+CTL = os.path.abspath(os.path.join(BIN, "synod-ctl"))
+PAGE = pathlib.Path(CONFIG, "operations/import.md").read_text()
+PLAIN_EXAMPLE, TLS_EXAMPLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
+BINARY = bytes(range(256))
+SECOND_PAGE = b"LRANGE\r\n$4\r\nlong\r\n$2\r\n16\r\n"  # of the list "long"
+
+
+def start_import(port, *options):
+    return subprocess.Popen([CTL, "--config-file=" + cluster.config, "--json", "import", "redis://127.0.0.1:%s" % port, *options],
+                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+
+def result_of(process, status=0, **expected):
+    """Checks the exit status and fields of the result. Returns the result, with the reasons by key."""
+    output, errors = process.communicate(timeout=120)
+    check(process.returncode == status, "exit status %d: %s %s" % (process.returncode, output, errors))
+    result = json.loads(output)
+    check(all(result[name] == value for name, value in expected.items()), "expected %r, found %s" % (expected, output))
+    return {**result, "reasons": {each.get("key"): each["reason"] for each in result["skipped"]}}
+
+
+def imported(*options, **expected):
+    return result_of(start_import(server.port, *options), **expected)
+
+
+def run_example(script, folder, port):
+    ended = run("bash", "-euc", 'cd "$0"\n' + script.replace("6379", str(port)), folder, PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"])
+    check(ended.returncode == 0, "the documented command fails: %s %s" % (ended.stdout, ended.stderr))
+    return ended
+
+
+def pairs(items):
+    return dict(zip(items[::2], items[1::2]))
+
+
+def stream_content(client, key):
+    """Returns everything about a stream, except for times and the shape of its tree."""
+    stream = pairs(client("XINFO", "STREAM", key, "FULL", "COUNT", 0))
+    groups = [pairs(group) for group in stream[b"groups"]]
+    for group in groups:
+        group[b"pending"] = [(entry, consumer, count) for entry, consumer, _, count in group[b"pending"]]
+        group[b"consumers"] = [consumer[1] for consumer in group[b"consumers"]]
+    return {**stream, b"groups": groups, b"radix-tree-keys": 0, b"radix-tree-nodes": 0}
+
+
+def content(client):
+    """Returns all keys of all databases."""
+    readers = {"string": lambda key: client("GET", key), "list": lambda key: client("LRANGE", key, 0, -1),
+               "hash": lambda key: pairs(client("HGETALL", key)), "set": lambda key: set(client("SMEMBERS", key)),
+               "zset": lambda key: {member: float(score) for member, score in pairs(client("ZRANGE", key, 0, -1, "WITHSCORES")).items()},
+               "stream": lambda key: stream_content(client, key)}
+    keys = {}
+    for database in reversed(range(16)):
+        client("SELECT", database)
+        keys.update({(database, key): readers[client("TYPE", key)](key) for key in client("KEYS", "*")})
+    return keys
+
+
+def check_equal():
+    expected, found = content(source), content(target)
+    different = [key for key in {*expected, *found} if expected.get(key) != found.get(key)]
+    check(not different, "these keys differ: %r" % different[:10])
+
+
+def add_long_list():
+    source("RPUSH", "long", *(b"%01000d" % i for i in range(12000)))
+
+
+@contextlib.contextmanager
+def proxy(before_request):
+    """Yields a port that forwards one connection to the source. `before_request` sees the bytes first, and returns False to disconnect."""
+    def forward(reader, writer, may_pass):
+        with contextlib.suppress(OSError):
+            while (data := reader.recv(1 << 16)) and may_pass(data) is not False:
+                writer.sendall(data)
+        with contextlib.suppress(OSError):
+            writer.shutdown(socket.SHUT_RDWR)
+
+    def serve():
+        with listener.accept()[0] as near, socket.create_connection(("127.0.0.1", server.port)) as far:
+            for each in near, far:
+                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            threading.Thread(target=forward, args=(near, far, before_request), daemon=True).start()
+            forward(far, near, lambda _: True)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, daemon=True).start()
+        yield listener.getsockname()[1]
+
+
+def is_half_copied():
+    return any(target("TYPE", key) == "list" for key in target("KEYS", "__synod_import__:*"))
+
+
+@contextlib.contextmanager
+def paused_import():
+    """Yields an import that has written a part of the list "long", and an event that lets it continue."""
+    paused, resume = threading.Event(), threading.Event()
+
+    def pause(request):
+        if not paused.is_set() and re.search(rb"LRANGE\r\n\$4\r\nlong\r\n\$4\r\n[7-9]", request):
+            paused.set()
+            resume.wait()
+
+    add_long_list()
+    with proxy(pause) as port:
+        process = start_import(port)
+        try:
+            check(paused.wait(60) and is_half_copied(), "the import does not write a large key in parts")
+            check(target("EXISTS", "long") == 0, "a part of a key is visible")
+            yield process, resume
+        finally:
+            process.kill()
+            process.wait()
+            resume.set()
+
+
+def all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat():
+    for size in 1, 1024, 3000:
+        members = [b"%d\0\r\n" % i for i in range(size)]
+        source("RPUSH", "list%d" % size, *members)
+        source("SADD", "set%d" % size, *members)
+        source("HSET", "hash%d" % size, *(x for member in members for x in (member, member * 3)))
+        source("ZADD", "zset%d" % size, *(x for i, member in enumerate(members) for x in (i / 7, member)))
+        source.pipeline([("XADD", "stream%d" % size, "%d-1" % (i + 1), "a", member, "a", "") for i, member in enumerate(members)])
+    source("ZADD", "extremes", "-inf", "a", "inf", "b", "1e-300", "c", "-0", "d")
+    source("MSET", BINARY, BINARY, "", "", "large", BINARY * 8000, *(x for i in range(2500) for x in (i, i)))
+    source("XGROUP", "CREATE", "empty", "group", "$", "MKSTREAM")
+    source("XADD", "trimmed", "MAXLEN", 0, "7-7", "a", "b")
+    for group, consumer, count in ("first", "alice", 2000), (BINARY, "bob", 3):
+        source("XGROUP", "CREATE", "stream3000", group, 0)
+        source("XREADGROUP", "GROUP", group, consumer, "COUNT", count, "STREAMS", "stream3000", ">")
+    source("XGROUP", "CREATECONSUMER", "stream3000", "first", "idle")
+    source("XCLAIM", "stream3000", "first", "carol", 0, "9-1", "IDLE", 5_000_000, "RETRYCOUNT", 7)
+    source("XACK", "stream3000", "first", "4-1")
+    source("XDEL", "stream3000", "2-1", "1500-1", "3000-1")
+    expiring = "", "large", "list1", "hash3000", "stream3000"
+    source.pipeline([("EXPIRE", key, 5000) for key in expiring])
+    for database in reversed(range(16)):
+        source.pipeline([("SELECT", database), ("SET", "database", database)])
+    count = len(content(source))
+    ended = run_example(PLAIN_EXAMPLE, cluster.dir, server.port)
+    check(ended.stdout.startswith("%d keys copied" % count) and "0 of about %d keys" % count in ended.stderr, "the output: %r" % (ended,))
+    check_equal()
+    check(all(4800 < target("TTL", key) <= 5000 for key in expiring) and target("TTL", "list3000") == -1, "the expiry differs")
+    check(5_000_000 <= target("XPENDING", "stream3000", "first", "9-1", "9-1", 1)[0][2] < 5_200_000, "the idle time differs")
+    imported(copied=0, equal=count)
+
+
+def existing_keys_are_overwritten_only_on_request():
+    for client, one, other in (source, "a", "b"), (target, "b", "a"):
+        client.pipeline([("SET", "string", one), ("RPUSH", "order", one, other), ("HSET", "hash", one, other), ("SET", "expiry", 1),
+                         ("ZADD", "score", 1, one, 2, other), ("RPUSH", "tail", *range(3000), one), ("XADD", "owner", "1-1", "f", "v"),
+                         ("XGROUP", "CREATE", "owner", "g", 0), ("XREADGROUP", "GROUP", "g", one, "STREAMS", "owner", ">")])
+    source.pipeline([("SADD", "type", "x"), ("EXPIRE", "expiry", 5000)])
+    target("SET", "type", "x")
+    before = content(target)
+    reasons = imported(status=1, not_copied=8)["reasons"]
+    check(all("--replace" in reason for reason in reasons.values()) and content(target) == before, "conflicts: %r" % reasons)
+    imported("--replace", copied=8)
+    check_equal()
+
+
+def a_key_that_is_created_in_synod_meanwhile_is_not_overwritten():
+    with paused_import() as (process, resume):
+        target("SET", "long", "mine")
+        resume.set()
+        result_of(process, status=1, not_copied=1)
+    check(content(target) == {(0, b"long"): b"mine"}, "the key is overwritten, or a temporary key remains")
+
+
+def everything_that_is_not_copied_is_listed():
+    source("MSET", "small", 1, "__synod_changes__", 1, b"\xff\n", "x" * (17 << 19), "k" * (10 << 20), 1)
+    source("SETRANGE", "huge", 40 << 20, "x")
+    source("RPUSH", "element", *range(2000), "x" * (10 << 20), "last")
+    source("FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('f', function() return 1 end)")
+    source.pipeline([("SELECT", 16), ("MSET", "a", 1, "b", 2), ("SELECT", 0)])
+    result = imported(status=1, copied=1, not_copied=7, error=None)
+    source("FUNCTION", "FLUSH")
+    for key, text in ("\\xff\\x0a", "value-limit"), ("huge", "value-limit"), ("element", "limit"), ("k" * 256 + "...", "limit"):
+        check(text in result["reasons"][key], "the reason for %s: %r" % (key, result))
+    check("0 to 15" in str(result["skipped"]) and "FUNCTION" in str(result["skipped"]), "the list: %r" % result)
+    check(content(target) == {(0, b"small"): b"1"}, "a part of a key remains")
+
+
+def a_url_selects_one_database():
+    source.pipeline([("SELECT", 3), ("SET", "three", 3), ("SELECT", 0), ("SET", "zero", 0)])
+    result_of(start_import("%d/3" % server.port, "--target=127.0.0.1:%d" % cluster.resp["a"]))
+    check(content(target) == {(3, b"three"): b"3"}, "another database is copied")
+
+
+def a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store():
+    with paused_import():
+        pass
+    source("LTRIM", "long", 0, 99)
+    target("CONFIG", "SET", "maxmemory", "1mb")
+    imported(copied=1)
+    check_equal()
+
+
+def an_import_publishes_nothing_after_another_one_has_deleted_its_keys():
+    with paused_import() as (process, resume):
+        result_of(start_import("%d/1" % server.port), copied=0)
+        resume.set()
+        check("another import" in result_of(process, status=1)["error"], "the cause is missing")
+    check(content(target) == {}, "a part of a key is published")
+
+
+def a_large_key_that_changes_is_read_again_or_listed():
+    with paused_import() as (process, resume):
+        source("LMOVE", "long", "long", "LEFT", "RIGHT")
+        resume.set()
+        result_of(process, copied=1)
+    check_equal()
+    target("FLUSHALL")
+    source("LTRIM", "long", 0, 1999)
+    with proxy(lambda request: SECOND_PAGE in request and source("LPOP", "long") or True) as port:
+        check("changed" in result_of(start_import(port), status=1)["reasons"]["long"], "the cause is missing")
+    with proxy(lambda request: SECOND_PAGE in request and source("DEL", "long") or True) as port:
+        result_of(start_import(port), gone=1)
+    check(content(target) == {}, "a part of a key remains")
+
+
+def a_lost_or_frozen_source_stops_the_import():
+    add_long_list()
+    with proxy(lambda request: b"PTTL" not in request) as port:
+        check("connection is lost" in result_of(start_import(port), status=1)["error"], "the cause is missing")
+    check(content(target) == {}, "a part of a key remains")
+    server.process.send_signal(signal.SIGSTOP)
+    check("no reply within 1 s" in imported("--timeout=1", status=1)["error"], "the cause is missing")
+    server.process.send_signal(signal.SIGCONT)
+
+
+def a_full_store_stops_the_import_and_a_full_source_does_not():
+    add_long_list()
+    source("SET", "small", 1)
+    source("CONFIG", "SET", "maxmemory", "1mb")
+    target("CONFIG", "SET", "maxmemory", "2mb")
+    check("CONFIG SET maxmemory" in imported(status=1)["error"], "the advice is missing")
+    check(set(content(target)) <= {(0, b"small")}, "a part of a key remains")
+    target("CONFIG", "SET", "maxmemory", "1gb")
+    imported(not_copied=0)
+    source("CONFIG", "SET", "maxmemory", 0)
+    check_equal()
+
+
+def one_node_of_a_redis_cluster_is_copied_with_a_warning():
+    with RedisServer("--cluster-enabled", "yes", "--cluster-require-full-coverage", "no", "--cluster-port", str(free_ports(1)[0])) as node:
+        client = Client(node.port, 60)
+        client("CLUSTER", "ADDSLOTS", client("CLUSTER", "KEYSLOT", "a"))
+        wait_until(lambda: b"cluster_state:ok" in client("CLUSTER", "INFO"), "the node serves its slot", 60)
+        client.pipeline([("SET", "a", 1), ("XADD", "{a}stream", "*", "f", "v")])
+        ended = run(CTL, "--config-file=" + cluster.config, "import", "redis://127.0.0.1:%d" % node.port)
+        check(ended.returncode == 0 and "2 keys copied" in ended.stdout and "other primaries" in ended.stderr, repr(ended))
+
+
+def passwords_come_from_the_url_or_the_environment_and_are_never_printed():
+    source("ACL", "SETUSER", "some", "on", ">p@ss/w:rd", "~a*", "+@all")
+    source("MSET", "allowed", 1, "hidden", 2)
+    command = CTL, "import", "--target=127.0.0.1:%d" % cluster.resp["a"]
+    at = "@127.0.0.1:%d" % server.port
+    for url, password, status, text in [("redis://some:p%40ss%2Fw:rd" + at, "", 1, 'key="hidden": NOPERM'),
+                                        ("redis://some" + at, "p@ss/w:rd", 1, "1 already equal"),
+                                        ("redis://some:w:rd" + at, "", 1, "WRONGPASS"),
+                                        ("redis://:w:rd@127.0.0.1:%d" % free_ports(1)[0], "", 1, "cannot connect"),
+                                        ("redis://:w:rd" + at + "/x", "", 2, "expected a URL"),
+                                        ("http://:w:rd" + at, "", 2, "expected a URL")]:
+        ended = run(*command, url, SYNOD_SOURCE_PASSWORD=password)
+        output = ended.stdout + ended.stderr
+        check(ended.returncode == status and text in output and "w:rd" not in output, "%s: %s" % (url, output))
+
+
+def both_sides_can_have_tls_and_users_with_the_documented_rights():
+    with SecureCluster() as secure:
+        make_certificate(secure.path("redis"))
+        port = free_ports(1)[0]
+        source("CONFIG", "SET", "tls-cert-file", secure.path("redis.crt"), "tls-key-file", secure.path("redis.key"),
+               "tls-auth-clients", "no", "tls-port", port)
+        source("ACL", "SETUSER", "exporter", "on", ">secret", *re.search(r"\| rights \| `(.*?)`", PAGE)[1].split())
+        write_private(secure.path("redis.password"), "secret\n")
+        write_private(secure.path("synod.password"), PASSWORD["password"])
+        add_long_list()
+        source("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
+        secure.wait_for_service()
+        run_example(TLS_EXAMPLE, secure.dir, port)
+        check(secure.connect()("LRANGE", "long", 0, -1) == source("LRANGE", "long", 0, -1), "the list differs")
+        for url, authority in ("rediss://127.0.0.1:%d", "server.crt"), ("rediss://localhost:%d", "redis.crt"):
+            ended = run(CTL, "--config-file=" + secure.config, "import", url % port, "--source-tls-authorities=" + secure.path(authority))
+            check(ended.returncode == 1 and "TLS has failed" in ended.stderr, "a wrong certificate is accepted: " + ended.stderr)
+
+
+if not REDIS_SERVER:
+    print("import_redis: redis-tools is not installed")
+    sys.exit(77)
+with RedisServer("--databases", "17") as server, Cluster({"a": EVERY_ROLE}) as cluster:
+    cluster.wait_for_service()
+    source, target = Client(server.port, 60), cluster.client("a", 60)
+    for test in (all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat,
+                 existing_keys_are_overwritten_only_on_request,
+                 a_key_that_is_created_in_synod_meanwhile_is_not_overwritten,
+                 everything_that_is_not_copied_is_listed,
+                 a_url_selects_one_database,
+                 a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store,
+                 an_import_publishes_nothing_after_another_one_has_deleted_its_keys,
+                 a_large_key_that_changes_is_read_again_or_listed,
+                 a_lost_or_frozen_source_stops_the_import,
+                 a_full_store_stops_the_import_and_a_full_source_does_not,
+                 one_node_of_a_redis_cluster_is_copied_with_a_warning,
+                 passwords_come_from_the_url_or_the_environment_and_are_never_printed,
+                 both_sides_can_have_tls_and_users_with_the_documented_rights):
+        source("FLUSHALL")
+        target.pipeline([("FLUSHALL",), ("CONFIG", "SET", "maxmemory", "1gb")])
+        test()
+        print("import_redis: " + test.__name__.replace("_", " "), flush=True)
