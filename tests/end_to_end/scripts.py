@@ -3,6 +3,7 @@
 
 import hashlib
 import os
+import pathlib
 import random
 import shutil
 import socket
@@ -94,6 +95,13 @@ def replicas_agree(cluster):
     check("reached lua stack limit" in str(deepest), "the deepest reply reaches the client: %r" % deepest)
 
 
+def a_script_stops_at_the_known_step(cluster):
+    source = pathlib.Path(__file__).with_name("endless.lua").read_text()
+    client = cluster.client("a", timeout=60)
+    client.pipeline([("EVAL", source, 0)])
+    check(" step %s," % client("GET", "steps").decode() in source, "the script stops at step %r" % client("GET", "steps"))
+
+
 def long_scripts_cause_no_election(cluster):
     """Together, the scripts take several times the timeout of an election."""
     elections = lambda: sum(cluster.logged(name, "starts an election") for name in "abc")
@@ -126,6 +134,7 @@ with Cluster(extra='[gateway]\nrequest-timeout = "60s"\n') as nodes:
     if REDIS_SERVER:
         replies_equal_those_of_redis(nodes)
     replicas_agree(nodes)
+    a_script_stops_at_the_known_step(nodes)
     # A busy machine can cause an election by itself, but not each time.
     check(any(long_scripts_cause_no_election(nodes) == 0 for _ in range(3)), "long scripts cause elections")
 restore_skips_a_script_without_bound()
