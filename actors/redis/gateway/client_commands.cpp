@@ -4,8 +4,10 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 
 namespace synod {
 
@@ -80,12 +82,86 @@ void client_info(local_context& caller, arguments, resp::writer out) {
   out.verbatim({}); // Another client has just disconnected this one.
 }
 
+/// The options of CLIENT LIST and CLIENT KILL. A client must match all of them.
+struct client_filter {
+  std::optional<std::set<int64_t>> ids{};
+  std::optional<std::string_view> address{};
+  std::optional<std::string_view> local_address{};
+  std::optional<std::string_view> user{};
+  std::optional<std::string> type{};
+  std::optional<int64_t> min_age_seconds{};
+  bool skips_caller = false;
+
+  bool matches(const client_state& client, const local_context& caller) const {
+    auto age = (caller.services.now() - client.created) / std::chrono::seconds{1};
+    return (!ids || ids->contains(static_cast<int64_t>(client.id))) && (!address || *address == client.remote_address)
+           && (!local_address || *local_address == client.local_address) && (!user || *user == client.user())
+           && (!type || *type == (client.is_subscribed() ? "pubsub" : "normal")) && (!min_age_seconds || age >= *min_age_seconds)
+           && (!skips_caller || client.id != caller.client.id);
+  }
+};
+
+/// Adds an option to `filter`. Returns the error for an unsupported or invalid option, or `nullopt`.
+std::optional<std::string> read_option(client_filter& filter, std::string_view option, std::string_view value,
+                                       const user_table* users) {
+  auto is_one_of = [value](std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(words, [value](auto word) { return equals_ignoring_case(value, word); });
+  };
+  if (equals_ignoring_case(option, "id")) {
+    filter.ids = std::set{redis::parse_integer(value).value_or(0)};
+    if (*filter.ids->begin() <= 0)
+      return "ERR client-id should be greater than 0";
+  } else if (equals_ignoring_case(option, "type")) {
+    if (!is_one_of({"normal", "pubsub", "master", "replica", "slave"}))
+      return "ERR Unknown client type '" + excerpt(value) + "'";
+    filter.type = lower_case(value);
+  } else if (equals_ignoring_case(option, "user")) {
+    if (value != client_state::default_user && !(users && users->find(value)))
+      return "ERR No such user '" + excerpt(value) + "'";
+    filter.user = value;
+  } else if (equals_ignoring_case(option, "maxage") && redis::parse_integer(value) > 0) {
+    filter.min_age_seconds = redis::parse_integer(value);
+  } else if (equals_ignoring_case(option, "addr")) {
+    filter.address = value;
+  } else if (equals_ignoring_case(option, "laddr")) {
+    filter.local_address = value;
+  } else if (equals_ignoring_case(option, "skipme") && is_one_of({"yes", "no"})) {
+    filter.skips_caller = is_one_of({"yes"});
+  } else {
+    return errors::syntax;
+  }
+  return std::nullopt;
+}
+
+/// Reads nothing, TYPE and a type, or ID and ids. Returns the error for anything else, or `nullopt`.
+std::optional<std::string> read_list_options(client_filter& filter, arguments options) {
+  constexpr size_t max_ids = 16u << 10; // Limits how long this command blocks other clients.
+  if (options.empty())
+    return std::nullopt;
+  if (options.size() == 2 && equals_ignoring_case(options[0], "type"))
+    return read_option(filter, options[0], options[1], nullptr);
+  if (options.size() < 2 || !equals_ignoring_case(options[0], "id"))
+    return errors::syntax;
+  if (options.size() - 1 > max_ids)
+    return "ERR CLIENT LIST takes at most " + std::to_string(max_ids) + " ids";
+  filter.ids.emplace();
+  for (auto text : options.subspan(1)) {
+    auto id = redis::parse_integer(text);
+    if (!id)
+      return "ERR Invalid client ID";
+    filter.ids->insert(*id);
+  }
+  return std::nullopt;
+}
+
 void client_list(local_context& caller, arguments args, resp::writer out) {
-  if (args.size() > 2) // Redis's filters are not supported.
-    return out.error(errors::syntax);
+  client_filter filter;
+  if (auto problem = read_list_options(filter, args.subspan(2)))
+    return out.error(*problem);
   std::map<uint64_t, client_view> by_id;
   for (auto& client : caller.services.clients())
-    by_id.emplace(client.state.id, client);
+    if (filter.matches(client.state, caller))
+      by_id.emplace(client.state.id, client);
   std::string text;
   for (auto& [id, item] : by_id) {
     if (out.full() || text.size() > reply_limit_bytes)
@@ -95,46 +171,14 @@ void client_list(local_context& caller, arguments args, resp::writer out) {
   out.verbatim(text);
 }
 
-/// The options of CLIENT KILL. A client must match all of them.
-struct kill_filter {
-  std::optional<int64_t> id{};
-  std::optional<std::string_view> address{};
-  bool skips_caller = true;
-  std::optional<bool> is_subscribed{};
-};
-
-/// Adds an option to `filter`. Returns the error for an unsupported or invalid option, or `nullopt`.
-std::optional<std::string> read_option(kill_filter& filter, std::string_view option, std::string_view value) {
-  if (equals_ignoring_case(option, "id")) {
-    filter.id = redis::parse_integer(value);
-    if (filter.id > 0)
-      return std::nullopt;
-    return "ERR client-id should be greater than 0";
-  }
-  auto yes = equals_ignoring_case(value, "yes");
-  if (equals_ignoring_case(option, "addr"))
-    filter.address = value;
-  else if (equals_ignoring_case(option, "skipme") && (yes || equals_ignoring_case(value, "no")))
-    filter.skips_caller = yes;
-  else if (equals_ignoring_case(option, "type")
-           && (equals_ignoring_case(value, "normal") || equals_ignoring_case(value, "pubsub")))
-    filter.is_subscribed = equals_ignoring_case(value, "pubsub");
-  else
-    return errors::syntax;
-  return std::nullopt;
-}
-
 /// Disconnects the matching clients of this node, and returns their number.
-int64_t kill(local_context& caller, const kill_filter& filter) {
+int64_t kill(local_context& caller, const client_filter& filter) {
   int64_t count = 0;
   for (auto& client : caller.services.clients()) {
-    auto is_caller = client.state.id == caller.client.id;
-    if ((filter.id && static_cast<uint64_t>(*filter.id) != client.state.id)
-        || (filter.address && *filter.address != client.state.remote_address) || (is_caller && filter.skips_caller)
-        || (filter.is_subscribed && *filter.is_subscribed != client.state.is_subscribed()))
+    if (!filter.matches(client.state, caller))
       continue;
     ++count;
-    if (is_caller)
+    if (client.state.id == caller.client.id)
       caller.closes = true; // After the reply.
     else
       caller.services.disconnect_client(client.state.id);
@@ -145,10 +189,10 @@ int64_t kill(local_context& caller, const kill_filter& filter) {
 /// CLIENT KILL ip:port, or CLIENT KILL with pairs of an option and a value.
 void client_kill(local_context& caller, arguments args, resp::writer out) {
   if (args.size() == 3)
-    return kill(caller, {.address = args[2], .skips_caller = false}) > 0 ? out.status("OK") : out.error("ERR No such client");
-  kill_filter filter;
+    return kill(caller, {.address = args[2]}) > 0 ? out.status("OK") : out.error("ERR No such client");
+  client_filter filter{.skips_caller = true};
   for (size_t i = 2; i < args.size(); i += 2) {
-    auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1]) : errors::syntax;
+    auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1], caller.services.users()) : errors::syntax;
     if (problem)
       return out.error(*problem);
   }

@@ -73,6 +73,25 @@ TEST_CASE_FIXTURE(fixture_of_two, "CLIENT KILL disconnects the clients that matc
   CHECK(subject.finished());
 }
 
+TEST_CASE_FIXTURE(fixture_of_two, "CLIENT LIST selects clients by type or by ids") {
+  CHECK(say("CLIENT LIST TYPE Normal") == say("CLIENT LIST ID 9 4 77"));
+  CHECK(say("CLIENT LIST ID 4").find("id=4 ") != std::string::npos);
+  CHECK(say("CLIENT LIST ID 4").find("id=9 ") == std::string::npos);
+  CHECK(say("CLIENT LIST TYPE pubsub") == "$0\r\n\r\n");
+  CHECK(say("CLIENT LIST TYPE replica") == "$0\r\n\r\n");
+  CHECK(say("CLIENT LIST TYPE x") == "-ERR Unknown client type 'x'\r\n");
+  CHECK(say("CLIENT LIST ID 4 x") == "-ERR Invalid client ID\r\n");
+}
+
+TEST_CASE_FIXTURE(fixture_of_two, "CLIENT KILL selects clients by local address, user and age") {
+  CHECK(say("CLIENT KILL LADDR 127.0.0.1:3") == ":0\r\n");
+  CHECK(say("CLIENT KILL LADDR 127.0.0.1:2 USER default") == ":1\r\n");
+  CHECK(say("CLIENT KILL USER bob") == "-ERR No such user 'bob'\r\n");
+  CHECK(say("CLIENT KILL MAXAGE 41") == ":0\r\n");
+  CHECK(say("CLIENT KILL MAXAGE 39") == ":1\r\n");
+  CHECK(say("CLIENT KILL TYPE master") == ":0\r\n");
+}
+
 TEST_CASE_FIXTURE(fixture, "CONFIG GET returns the settings whose names match a pattern") {
   const std::string save = "$4\r\nsave\r\n$0\r\n\r\n", timeout = "$7\r\ntimeout\r\n$1\r\n0\r\n";
   CHECK(say("CONFIG GET timeout") == "*2\r\n" + timeout);
