@@ -11,7 +11,7 @@ target_precompile_headers(orders-node REUSE_FROM synod_messages)
 add_test(NAME end-to-end-soak COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/../soak/run --minutes=1)
 set(end_to_end identity rejoin backup survivors old_copies lost_cache network members embedded_scheduler bench clients threads bad_input faults full_disks leases readme simulator
   links secret_change logins certificates floods service failovers placement clocks differential data_types import_redis scripts unauthenticated snapshots large_replies inspection upgrades
-  different_states alerts load_balancer http_port store_limit records dev_page embedded_counter)
+  different_states alerts load_balancer sentinel http_port store_limit records dev_page embedded_counter)
 foreach(test ${end_to_end})
   add_test(NAME end-to-end-${test} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
 endforeach()

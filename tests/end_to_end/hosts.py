@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -18,6 +19,17 @@ def ip(*args, needed=True):
     done = subprocess.run(["ip", *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if needed and done.returncode != 0:
         raise PermissionError(done.stdout)
+
+
+def enter_own_network():
+    """Restarts the test in a network namespace, so that it can give the bridge an address without a conflict with other tests."""
+    if "SYNOD_OWN_NETWORK" in os.environ:
+        return
+    if subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode != 0:
+        print("skipped: no network namespaces here")
+        sys.exit(77)
+    os.execvpe("unshare", ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv],
+               {**os.environ, "SYNOD_OWN_NETWORK": "1"})
 
 
 class Hosts:

@@ -6,23 +6,14 @@ frozen or cut off from its peers. The test prints their longest pauses; the scen
 With --measure, each fault is repeated on every node, three times."""
 
 import base64
-import os
 import signal
 import ssl
 import statistics
-import subprocess
 import sys
 import time
 
-if "SYNOD_OWN_NETWORK" not in os.environ:  # The bridge gets an address, which must not conflict with that of another test.
-    if subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode != 0:
-        print("skipped: no network namespaces here")
-        sys.exit(77)
-    os.execvpe("unshare", ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv],
-               {**os.environ, "SYNOD_OWN_NETWORK": "1"})
-
 from cluster import Client, Load, ReplyError, check, ctl, make_certificate, wait_until, write_private
-from hosts import HOSTS, TAG, Hosts, ip
+from hosts import HOSTS, TAG, Hosts, enter_own_network, ip
 from monitoring import example, get, program, server
 from secure_cluster import PASSWORD
 
@@ -159,6 +150,7 @@ def metrics_need_a_login(hosts):
     check(found == [0, 200, 401, 401, 403, 200], "statuses with TLS and users: %s" % found)
 
 
+enter_own_network()
 with Hosts(extra="allow-plain-traffic = true\n", ports='resp = "HOST:7201"\nhttp = "HOST:%d"' % HTTP_PORT) as three:
     ip("address", "add", OWN_ADDRESS + "/24", "dev", TAG)
     with open(three.dir + "/haproxy.cfg", "w") as config:

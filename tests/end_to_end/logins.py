@@ -42,6 +42,7 @@ def real_clients(cluster):
 def rights(cluster):
     needs = {("GET", "k"): "read", ("TTL", "k"): "read", ("WATCH", "k"): "read", ("SET", "k", "v"): "write", ("FLUSHALL",): "write",
              ("CLIENT", "LIST"): "admin", ("CLIENT", "KILL", "ID", 9999): "admin", ("CONFIG", "GET", "port"): "admin", ("INFO",): "",
+             ("SENTINEL", "MASTERS"): "", ("ROLE",): "",
              ("CONFIG", "GET", "*"): "admin", ("CONFIG", "SET", "maxmemory", "4gb"): "admin", ("SLOWLOG", "GET"): "admin"}
     for user, has in RIGHTS.items():
         client = cluster.connect(user)

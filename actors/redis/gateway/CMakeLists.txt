@@ -8,11 +8,15 @@ synod_sources(synod
   gateway.cpp
   gateway_commands.cpp
   gateway_notifications.cpp
+  gateway_readiness.cpp
   gateway_replica.cpp
   gateway_role.cpp
   gateway_shutdown.cpp
   gateway_status.cpp
   local_commands.cpp
+  master_choice.cpp
+  replica_latencies.cpp
+  sentinel_commands.cpp
   server_commands.cpp
   transaction.cpp
 )

@@ -289,6 +289,8 @@ bool connection::perform(const gateway_command& command, arguments args) {
     case gateway_command::kind::local:
       if (command.needs == gateway_command::requirement::admin && !pending_.empty())
         return false; // SLOWLOG and CONFIG must see the earlier commands as complete.
+      if (services_.is_starting() && std::string_view{command.spec.name}.starts_with("sentinel|"))
+        return false;
       transaction_.open() ? queue(args, command) : answer_locally(command, args);
       return true;
     case gateway_command::kind::immediate:

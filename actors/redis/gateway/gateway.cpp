@@ -75,6 +75,7 @@ gateway::behavior_type gateway::make_behavior() {
     [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
     [this](tick_atom) { on_tick(); },
     [this](const message<schema::Notifications>& page) { on_notifications(page); },
+    [this](const message<schema::RoleStatus>& status) { on_gateway_status(status); },
     [this](wake_atom) { deliver_messages(); },
   };
 }
@@ -202,6 +203,13 @@ void gateway::mark_dirty(client_entry& entry, uint64_t id) {
     dirty_.push_back(id);
 }
 
+/// The connection is then finished after the reply to its last complete command.
+void gateway::end_input_of(uint64_t id, client_entry& entry) {
+  sockets_->read(id, false);
+  entry.state.end_input();
+  mark_dirty(entry, id);
+}
+
 void gateway::on_turn_end() {
   if (resume_listeners())
     event_time_ = clock().now();
@@ -234,7 +242,7 @@ void gateway::serve(uint64_t id) {
   if (client.state.finished()) // `resume` has reached the end of the input.
     send_output(id, client.state);
   else
-    sockets_->read(id, !shutdown_deadline_ && client.state.wants_input());
+    sockets_->read(id, !shutdown_deadline_ && !client.closes_at && client.state.wants_input());
 }
 
 /// Passes the output to the socket, and closes a finished connection. Returns false in that case, because `state` may be
@@ -248,7 +256,7 @@ bool gateway::send_output(uint64_t id, connection& state) {
     return false; // A failed send closes the connection.
   if (!state.finished() || !state.output().empty() || sockets_->unsent_bytes(id) != 0)
     return true;
-  if (!shutdown_deadline_)
+  if (!shutdown_deadline_ && !clients_.at(id).closes_at)
     sockets_->close(id);
   else if (!std::exchange(clients_.at(id).is_finishing, true))
     sockets_->finish(id);
@@ -374,6 +382,8 @@ void gateway::on_command_replies(const message<schema::CommandReplies>& replies)
 
 void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
+  if (replies->getNumber() == latency_probe_number)
+    return on_latency_probe(*replies);
   if (replies->getReplyCount() > 0)
     note_reply(replies->getNumber() == probe_number);
   if (replies->getNumber() != probe_number)
@@ -430,7 +440,7 @@ void gateway::give_up_waiting(time_point now) {
   }
 }
 
-/// Disconnects clients that are idle, do not read their replies, or do not log in.
+/// Disconnects clients that are idle, do not read their replies, do not log in, or were dismissed.
 void gateway::close_inactive(time_point now) {
   std::vector<uint64_t> silent;
   for (auto& [id, client] : clients_) {
@@ -444,7 +454,7 @@ void gateway::close_inactive(time_point now) {
     auto late = client.state.is_late_to_log_in(now, login_timeout);
     if (idle || late)
       events_.changed("disconnecting a client", idle ? "idle-timeout expired" : "it did not log in in time", {{"client", id}});
-    if (idle || stuck || late)
+    if (idle || stuck || late || (client.closes_at && now >= *client.closes_at))
       silent.push_back(id);
   }
   for (auto id : silent)

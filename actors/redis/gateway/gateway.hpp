@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/gateway/connection.hpp"
+#include "synod/actors/redis/gateway/replica_latencies.hpp"
 #include "synod/actors/redis/waiting/notification_feed.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/client_session.hpp"
@@ -21,8 +22,9 @@
 
 namespace synod {
 
-/// A gateway that also follows the notifications of its replica.
-using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema::Notifications>>, caf::reacts_to<wake_atom>>;
+/// A gateway that also follows the notifications of its replica, and the status of the other gateways.
+using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema::Notifications>>,
+                                                  caf::reacts_to<message<schema::RoleStatus>>, caf::reacts_to<wake_atom>>;
 
 /// Serves Redis clients. Each client has a `connection`, and all connections share one `client_session` with one replica. Socket
 /// events arrive between messages, in the actor's thread. Commands from one turn of the event loop go to the replica together.
@@ -32,7 +34,11 @@ using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema:
 /// After leaving the local replica it avoids that replica for twice `request_timeout`. Repeated failures double this backoff, up
 /// to ten times `request_timeout`.
 /// The gateway also leaves a replica that its node reports as unusable. It leaves the replica of another node that is about to
-/// stop when the commands in flight are answered, so that none has an unknown outcome.
+/// stop when the commands in flight are answered, so that none has an unknown outcome. Without a local replica, it switches
+/// in the same way to a replica that is clearly faster (`replica_latencies`).
+///
+/// Readiness: SENTINEL names a ready node (`master_choice`). If the gateway's own node was ready and then stays unready, the
+/// gateway disconnects its clients once, about `request_timeout` after the fault. It continues to accept connections.
 ///
 /// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers every command that it has read,
 /// and exits. Commands without a reply after `shutdown_timeout` get an error. Clients that have received everything have
@@ -69,6 +75,9 @@ public:
     std::vector<setting> settings;                ///< for CONFIG
     std::shared_ptr<const cluster> config{};      ///< for node names in the log; may be null
     std::chrono::milliseconds slowlog_threshold{10};
+    endpoint address{};                      ///< at which clients reach this gateway
+    bool spans_hosts = false;                ///< the loopback addresses of other nodes may be on other hosts
+    std::vector<std::string> master_names{}; ///< for SENTINEL MASTERS and +switch-master
   };
 
   static constexpr std::chrono::seconds shutdown_timeout{3};
@@ -103,11 +112,12 @@ private:
     bool is_admitted = false;                // counted in admitted_
     bool dirty = false;                      // is in dirty_
     bool ended = false;                      // to be closed at the end of the turn
-    bool is_finishing = false;               // has all its replies, during the shutdown
+    bool is_finishing = false;               // has all its replies, and waits for its end
     uint64_t awaited_status = 0;             // the value of statuses_received_ for which its INFO waits, or 0
     size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
     size_t unread_bytes = 0;                 // counted in unread_bytes_
     std::optional<time_point> waits_since{}; // the first tick that saw a command wait for a full session
+    std::optional<time_point> closes_at{};   // set if the client is dismissed; the latest time for its replies
   };
 
   // socket_events
@@ -146,6 +156,10 @@ private:
   bool status_lacks_majority() const override;
   std::string info(arguments sections) const override;
   const std::vector<setting>& settings() const override { return options_.settings; }
+  const master_choice& masters() const override { return masters_; }
+  const std::vector<std::string>& master_names() const override { return options_.master_names; }
+  bool is_starting() const override;
+  bool stays_unready() const override { return stays_unready_; }
   std::vector<client_view> clients() const override;
   void disconnect_client(uint64_t id) override;
 
@@ -173,7 +187,16 @@ private:
   void report_subscribers();
   bool resume_listeners();
 
+  // gateway_readiness.cpp
+  void on_health(const message<schema::Health>& health);
+  bool is_health_outdated() const;
+  void on_other_gateway(const peer& change);
+  void on_gateway_status(const message<schema::RoleStatus>& status);
+  void announce_master();
+  void dismiss_clients();
+
   void mark_dirty(client_entry& entry, uint64_t id);
+  void end_input_of(uint64_t id, client_entry& entry);
   void count_unread(uint64_t id, client_entry& entry);
   void serve(uint64_t id);
   bool send_output(uint64_t id, connection& state);
@@ -189,7 +212,13 @@ private:
   void check_replica(time_point now, bool timed_out);
   static constexpr uint64_t probe_number = UINT64_MAX; // The session uses no such number for a query.
   void probe_majority(time_point now, bool timed_out);
-  void on_health(const message<schema::Health>& health);
+  /// Returns the time without any reply after which a majority counts as lost. It is longer than an election.
+  std::chrono::milliseconds max_silence() const { return std::max(options_.request_timeout, std::chrono::milliseconds{5000}); }
+  static constexpr uint64_t latency_probe_number = probe_number - 1;
+  void send_probe(const replica_actor& to, uint64_t number);
+  void on_latency_probe(schema::QueryReplies::Reader replies);
+  void review_replica();
+  std::optional<node_id> faster_replica() const;
   bool avoids(node_id replica) const;
   bool has_better_replica() const;
   void on_node_status(const message<schema::NodeStatus>& status);
@@ -223,10 +252,18 @@ private:
   std::optional<time_point> unanswered_since_; // start of the silence in which a command timed out; reset by any reply
   time_point probed_{};                        // when the last probe was sent
   message<schema::Health> health_;             // the node's latest report; null before the first one
-  bool waits_to_leave_ = false;                // the current replica is about to stop, so it gets no further commands
+  bool waits_to_leave_ = false;                // the current replica is stopping or slow, so it gets no further commands
   backoff local_backoff_;                      // until the local replica may be used again
   backoff lagging_backoff_;                    // limits how often the gateway leaves a lagging replica
   client_session session_;
+  std::map<node_id, replica_actor> other_replicas_; // the connected ones of other nodes
+  replica_latencies latencies_;
+
+  std::map<node_id, role_actor> gateways_; // the connected ones of other nodes
+  master_choice masters_{options_.node, options_.address};
+  time_point health_at_{};             // when `health_` arrived
+  std::optional<time_point> ready_at_; // when the node last reported that it is ready
+  bool stays_unready_ = false;
 
   struct confirmation {
     ticket origin;

@@ -21,10 +21,16 @@ bool lists(capnp::List<uint32_t>::Reader nodes, node_id wanted) {
 void gateway::on_peer(const peer& change) {
   if (change.role == "node" && change.node == options_.node)
     node_ = caf::actor_cast<node_actor>(change.handle);
+  if (change.role == "gateway" && change.node != options_.node)
+    on_other_gateway(change);
   if (change.role != "replica")
     return; // The node announces every role.
+  latencies_.forget(change.node);
+  other_replicas_.erase(change.node);
   if (change.node == options_.node)
     local_backoff_ = make_local_backoff();
+  else if (change.handle)
+    other_replicas_[change.node] = caf::actor_cast<replica_actor>(change.handle);
   if (replicas_.renew(change))
     lose_replica("the connection to the replica was lost");
   if (!replicas_.current())
@@ -40,18 +46,24 @@ void gateway::lose_replica(const char* why) {
   session_.lose_replica(*this);
 }
 
-/// Chooses the local replica if it is connected and its backoff has expired, otherwise the next replica by node id.
+/// Chooses the local replica if it is connected and its backoff has expired, otherwise a faster replica than the previous
+/// one, or else the next replica by node id.
 void gateway::choose_replica(time_point now) {
   auto previous = replicas_.node();
+  auto faster = faster_replica();
+  latencies_.forget(previous); // Old samples must not lead back to a replica that has failed since.
   auto prefers_local = local_backoff_.due(now) && replicas_.has_local() && !avoids(options_.node);
   if (!replicas_.choose(prefers_local))
     return events_.delayed("commands", "no replica is connected");
-  while (has_better_replica())
+  while (has_better_replica() || (faster && replicas_.node() != *faster))
     replicas_.choose(false);
   if (replicas_.node() != previous)
     environment_->log().info("gateway now uses the replica of {}",
                              replicas_.is_local() ? "this node" : "node " + name_of_node(replicas_.node()));
-  events_.changed("using a replica", prefers_local ? "the local replica is preferred" : "it is the next connected replica",
+  events_.changed("using a replica",
+                  prefers_local ? "the local replica is preferred"
+                  : faster      ? "it answers faster"
+                                : "it is the next connected replica",
                   {{"replica", node_ref{replicas_.node()}}});
   chosen_ = answered_ = now;
   session_.begin();
@@ -68,11 +80,8 @@ void gateway::check_replica(time_point now, bool timed_out) {
   leave_replica(silent ? "the replica did not answer within request-timeout" : "the local replica is available", now);
 }
 
-/// A majority counts as lost only after a silence that is longer than an election.
 bool gateway::has_majority() const {
-  constexpr std::chrono::milliseconds shortest{5000};
-  return !is_out_of_time_
-         && (!unanswered_since_ || clock().now() - *unanswered_since_ < std::max(options_.request_timeout, shortest));
+  return !is_out_of_time_ && (!unanswered_since_ || clock().now() - *unanswered_since_ < max_silence());
 }
 
 void gateway::note_reply(bool to_probe) {
@@ -99,12 +108,28 @@ void gateway::probe_majority(time_point now, bool timed_out) {
   if ((!unanswered_since_ && !waits) || !replicas_.current() || now - probed_ < interval)
     return;
   probed_ = now;
+  send_probe(replicas_.current(), probe_number);
+}
+
+void gateway::send_probe(const replica_actor& to, uint64_t number) {
   builder<schema::Query> probe;
-  probe->setNumber(probe_number);
+  probe->setNumber(number);
   operation_writer versions;
   versions.versions({""});
   versions.write(probe->initOperations());
-  send(replicas_.current(), probe.finish());
+  send(to, probe.finish());
+}
+
+void gateway::on_latency_probe(schema::QueryReplies::Reader replies) {
+  for (auto& [node, replica] : other_replicas_)
+    if (!replies.getRefused() && caf::actor_cast<caf::strong_actor_ptr>(replica) == current_sender())
+      latencies_.on_answer(node, clock().now());
+}
+
+/// Returns a usable replica that is clearly faster than the one that was chosen last, or `nullopt`.
+std::optional<node_id> gateway::faster_replica() const {
+  auto faster = replicas_.has_local() ? std::nullopt : latencies_.faster_than(replicas_.node());
+  return faster && !avoids(*faster) ? faster : std::nullopt;
 }
 
 bool gateway::avoids(node_id replica) const {
@@ -116,20 +141,24 @@ bool gateway::has_better_replica() const {
   return replicas_.current() && avoids(replicas_.node()) && replicas_.any([this](node_id other) { return !avoids(other); });
 }
 
-/// Without this report, commands would wait for request-timeout at a quarantined or frozen replica.
-void gateway::on_health(const message<schema::Health>& health) {
-  health_ = health;
-  if (has_better_replica() && lists(health->getUnusableReplicas(), replicas_.node()))
+/// Follows each report of the node's health. Without that report, commands would wait for request-timeout at a quarantined or
+/// frozen replica.
+void gateway::review_replica() {
+  for (auto& [node, replica] : other_replicas_)
+    if (!replicas_.has_local() && other_replicas_.size() > 1 && latencies_.start_probe(node, event_time_))
+      send_probe(replica, latency_probe_number);
+  if (has_better_replica() && lists(health_->getUnusableReplicas(), replicas_.node()))
     leave_replica("the replica is quarantined or does not answer", clock().now());
-  waits_to_leave_ = has_better_replica();
+  waits_to_leave_ = has_better_replica() || faster_replica();
   flush();
 }
 
 void gateway::flush() {
   if (waits_to_leave_ && session_.in_flight() > 0)
     return;
-  if (waits_to_leave_)
-    leave_replica("the node of the replica is about to stop", clock().now());
+  if (std::exchange(waits_to_leave_, false) && (has_better_replica() || faster_replica()))
+    leave_replica(has_better_replica() ? "the node of the replica is about to stop" : "another replica answers faster",
+                  clock().now());
   request_notifications();
   report_subscribers();
   replicas_.flush(*this, session_);

@@ -4,7 +4,25 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <iterator>
+#include <sstream>
+
 namespace synod {
+
+namespace {
+
+/// Replaces a wildcard host, to which no client can connect, and the port 0.
+endpoint address_for_clients(const node_description& node, uint16_t bound_port) {
+  auto is_wildcard = node.resp->host == "0.0.0.0" || node.resp->host == "::";
+  return {is_wildcard ? node.address.host : node.resp->host, node.resp->port != 0 ? node.resp->port : bound_port};
+}
+
+std::vector<std::string> split_master_names(const std::string& text) {
+  std::istringstream words{text};
+  return {std::istream_iterator<std::string>{words}, std::istream_iterator<std::string>{}};
+}
+
+} // namespace
 
 gateway::options gateway_options(const role_context& context, uint16_t port) {
   auto& given = context.options;
@@ -35,6 +53,9 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
                  {"timeout", std::to_string(idle_timeout.count() / 1000)}},
     .config = context.self.config,
     .slowlog_threshold = given.duration("slowlog-threshold"),
+    .address = address_for_clients(context.self.self(), port),
+    .spans_hosts = !is_loopback(context.self.self().address.host),
+    .master_names = split_master_names(given.text("master-names")),
   };
 }
 
@@ -84,6 +105,7 @@ role_definition gateway_role() {
       "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
      {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
      {"slowlog-threshold", kind::duration, "10ms", "a command that takes at least this time gets an entry in SLOWLOG"},
+     {"master-names", kind::text, "mymaster", "the master names in the Sentinel settings of clients, separated by spaces"},
      {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
     spawn_gateway<gateway>,
     check_gateway_limits};

@@ -12,11 +12,9 @@ void gateway::on_exit_message(const caf::exit_msg& exit_message) {
     return quit(exit_message.reason);
   events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
   shutdown_deadline_ = clock().now() + shutdown_timeout;
-  for (auto& [id, client] : clients_) {
-    sockets_->read(id, false);
-    client.state.end_input(); // The connection is then finished after the reply to its last complete command.
-    mark_dirty(client, id);
-  }
+  for (auto& [id, client] : clients_)
+    if (!client.is_finishing)
+      end_input_of(id, client);
   on_turn_end();
   exit_if_drained();
 }
@@ -50,6 +48,8 @@ void gateway::on_exit() {
   sockets_->stop();
   clients_.clear();
   replicas_.clear();
+  other_replicas_.clear();
+  gateways_.clear();
   node_ = nullptr;
 }
 

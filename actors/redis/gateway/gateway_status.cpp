@@ -230,6 +230,10 @@ status_entries gateway::entries() const {
   auto denied = [this](denial why) { return denials_[static_cast<size_t>(why)]; };
   status_entries all;
   all.gauge("port", sockets_->port(), "The port for Redis clients")
+    .text("address", to_string(options_.address), "The address for Redis clients")
+    .text("sentinel master", masters_.master() ? to_string(masters_.master()->address) : "-", "The node that SENTINEL names")
+    .gauge("sentinel rank", is_health_outdated() ? 0 : masters_.self().rank,
+           "SENTINEL names the gateway with the lowest rank; 0 if this one is not ready")
     .gauge("clients", clients_.size(), "Connected clients")
     .gauge("clients limit", options_.max_clients, "Limit for clients that have logged in (max-clients)")
     .gauge("blocked clients", waiters_.blocked(), "Clients that wait in a blocking command")

@@ -269,6 +269,8 @@ std::span<const gateway_command> local_commands() {
     {{"config", -2, r}, kind::local, nullptr, config_subcommands},
     {{"slowlog", -2, r}, kind::local, nullptr, slowlog_subcommands},
     {{"latency", -2, r}, kind::local, nullptr, latency_subcommands},
+    {{"sentinel", -2, r}, kind::local, nullptr, sentinel_subcommands},
+    {{"role", 1, r}, kind::local, role_command},
     {{"time", 1, r}, kind::local, time},
     {{"multi", 1, r}, kind::immediate, multi},
     {{"exec", 1, r}, kind::exec},

@@ -22,6 +22,7 @@ std::span<const gateway_command> client_subcommands();
 std::span<const gateway_command> config_subcommands();
 std::span<const gateway_command> slowlog_subcommands();
 std::span<const gateway_command> latency_subcommands();
+std::span<const gateway_command> sentinel_subcommands();
 
 /// Writes the reply to CONFIG GET: the gateway's settings that match a pattern, and the names and values in `of_machine` if that
 /// reply is an array. Writes the error in `of_machine` if nothing else matches.
@@ -29,6 +30,7 @@ void write_settings(gateway_services& services, arguments patterns, schema::Repl
 
 /// INFO without the sections of the state machine.
 void info_command(local_context& caller, arguments args, resp::writer out);
+void role_command(local_context& caller, arguments args, resp::writer out);
 /// HELP of a command with subcommands: replies with their names.
 void subcommand_help(local_context& caller, arguments args, resp::writer out);
 

@@ -4,6 +4,7 @@
 #include "synod/actors/redis/gateway/client_state.hpp"
 #include "synod/actors/redis/gateway/command_statistics.hpp"
 #include "synod/actors/redis/gateway/gateway_commands.hpp"
+#include "synod/actors/redis/gateway/master_choice.hpp"
 #include "synod/actors/redis/gateway/transaction.hpp"
 #include "synod/actors/redis/waiting/subscriptions.hpp"
 #include "synod/actors/redis/waiting/waiters.hpp"
@@ -79,6 +80,14 @@ public:
   /// Returns the gateway's part of these INFO sections, or of all sections if the list is empty.
   virtual std::string info(arguments sections) const = 0;
   virtual const std::vector<setting>& settings() const = 0;
+
+  virtual const master_choice& masters() const = 0;
+  /// Returns the names that SENTINEL MASTERS lists.
+  virtual const std::vector<std::string>& master_names() const = 0;
+  /// Returns whether the node has just started and may turn ready in a moment. SENTINEL then waits, and the connection retries.
+  virtual bool is_starting() const = 0;
+  /// Returns whether the node has been unready for so long that it has disconnected its clients.
+  virtual bool stays_unready() const = 0;
 
   /// Returns the clients of this gateway in any order. The views are valid until a connection changes.
   virtual std::vector<client_view> clients() const = 0;

@@ -9,5 +9,6 @@ synod_sources(synod_simulation
   scripted_cluster.cpp
   scripted_interventions.cpp
   scripted_operator.cpp
+  sentinel_scenarios.cpp
   upgrade_scenarios.cpp
 )

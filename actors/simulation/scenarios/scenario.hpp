@@ -40,6 +40,7 @@ std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
 std::span<const scenario> paper_scenarios();
 std::span<const scenario> restore_scenarios();
+std::span<const scenario> sentinel_scenarios();
 std::span<const scenario> upgrade_scenarios();
 
 /// Runs `options.story` with `options.seed`. A false claim is reported as a violation of "scenario".

@@ -66,6 +66,8 @@ public:
   std::string reply_to(request sent, duration limit = patience);
   /// Waits for the reply like `reply_to`, and then sends another command on the same connection.
   void send_next(request sent, const std::string& command, duration limit = patience);
+  /// Returns all bytes that the gateway has sent so far.
+  const std::string& received(request sent) const { return requests_.at(sent).received; }
   /// Waits until the gateway closes the connection. Returns all bytes that it has sent.
   std::string all_replies_to(request sent, duration limit = patience);
   /// Sends a command, and checks that the reply starts with `expected`.
@@ -85,6 +87,9 @@ public:
   void repair(node a, node b);
   void reset_connection(node a, node b) { world_.net->reset(a, b); }
   void set_latency(duration one_way);
+  void set_latency(node a, node b, duration one_way) {
+    world_.net->between(a, b).latency = world_.net->between(b, a).latency = one_way;
+  }
   /// Limits each link between nodes. 0 means unlimited.
   void set_bandwidth(uint64_t bytes_per_second);
 

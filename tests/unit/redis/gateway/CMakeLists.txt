@@ -4,9 +4,12 @@ synod_sources(unit-tests
   connection_test.cpp
   connection_transaction_test.cpp
   gateway_commands_test.cpp
+  gateway_readiness_test.cpp
   gateway_test.cpp
   gateway_unread_test.cpp
   local_commands_test.cpp
+  master_choice_test.cpp
+  replica_latencies_test.cpp
   server_commands_test.cpp
   transaction_test.cpp
 )

@@ -69,6 +69,10 @@ struct test_services : gateway_services {
   bool status_lacks_majority() const override { return false; }
   std::string info(arguments sections) const override { return sections.empty() ? information : ""; }
   const std::vector<setting>& settings() const override { return known_settings; }
+  const master_choice& masters() const override { return choice; }
+  const std::vector<std::string>& master_names() const override { return names; }
+  bool is_starting() const override { return false; }
+  bool stays_unready() const override { return false; }
   std::vector<client_view> clients() const override {
     std::vector<client_view> all;
     for (auto* connection : connections)
@@ -80,6 +84,8 @@ struct test_services : gateway_services {
   key_value::machine machine{{}, 1};
   gateway_commands table{local_commands(), machine.commands()};
   std::vector<setting> known_settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}};
+  master_choice choice{1, {}};
+  std::vector<std::string> names;
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;
   waiters waiting_clients;

@@ -27,7 +27,10 @@ struct gateway_fixture {
                              .request_timeout = std::chrono::seconds{5},
                              .session_lifetime = std::chrono::hours{1},
                              .machine = std::make_shared<key_value::machine>(key_value::machine::limits{}, 1),
-                             .settings = {{"maxclients", "2"}, {"timeout", "60"}}};
+                             .settings = {{"maxclients", "2"}, {"timeout", "60"}},
+                             .address = {"10.0.0.1", 7},
+                             .spans_hosts = true,
+                             .master_names = {"one", "two"}};
     subject = in.spawn<gateway>(environment_, clients, std::move(options));
     in.run();
   }

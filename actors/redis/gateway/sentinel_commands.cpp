@@ -1,0 +1,112 @@
+// SENTINEL and ROLE, with which client libraries find a ready node.
+#include "synod/actors/redis/gateway/local_commands.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+namespace synod {
+
+namespace {
+
+std::string run_id_of(node_id node) {
+  return fmt::format("{:040x}", node);
+}
+
+/// Writes the fields that masters and sentinels share, as the start of a map with `more_fields` further pairs.
+void write_instance(const master_choice::candidate& instance, std::string_view name, std::string_view flags, size_t more_fields,
+                    resp::writer out) {
+  auto port = std::to_string(instance.address.port), run_id = run_id_of(instance.node);
+  out.map(5 + more_fields);
+  for (auto text : std::initializer_list<std::string_view>{"name", name, "ip", instance.address.host, "port", port, "runid",
+                                                           run_id, "flags", flags})
+    out.bulk(text);
+}
+
+/// Requires a master.
+void write_master(const master_choice& choice, std::string_view name, resp::writer out) {
+  auto others = std::to_string(choice.others().size());
+  write_instance(*choice.master(), name, "master", 4, out);
+  for (auto* text : {"role-reported", "master", "num-slaves", "0", "num-other-sentinels", others.c_str(), "quorum", "1"})
+    out.bulk(text);
+}
+
+void sentinel_master_address(local_context& caller, arguments, resp::writer out) {
+  auto* master = caller.services.masters().master();
+  if (!master)
+    return out.no_array();
+  out.array(2);
+  out.bulk(master->address.host);
+  out.bulk(std::to_string(master->address.port));
+}
+
+void sentinel_master(local_context& caller, arguments args, resp::writer out) {
+  if (!caller.services.masters().master())
+    return out.error("ERR No such master with that name");
+  write_master(caller.services.masters(), args[2], out);
+}
+
+void sentinel_masters(local_context& caller, arguments, resp::writer out) {
+  if (!caller.services.masters().master())
+    return out.array(0);
+  out.array(caller.services.master_names().size());
+  for (auto& name : caller.services.master_names())
+    write_master(caller.services.masters(), name, out);
+}
+
+/// Clients would refuse any node as a replica, because every ready node reports itself as a master.
+void sentinel_replicas(local_context&, arguments, resp::writer out) {
+  out.array(0);
+}
+
+void sentinel_sentinels(local_context& caller, arguments, resp::writer out) {
+  auto others = caller.services.masters().others();
+  out.array(others.size());
+  for (auto& other : others)
+    write_instance(other, run_id_of(other.node), "sentinel", 0, out);
+}
+
+void sentinel_id(local_context& caller, arguments, resp::writer out) {
+  out.bulk(run_id_of(caller.services.masters().self().node));
+}
+
+void sentinel_check_quorum(local_context& caller, arguments, resp::writer out) {
+  if (!caller.services.masters().master())
+    return out.error("NOQUORUM this node is not ready");
+  out.status(fmt::format("OK {} usable Sentinels", caller.services.masters().others().size() + 1));
+}
+
+} // namespace
+
+std::span<const gateway_command> sentinel_subcommands() {
+  constexpr auto l = gateway_command::kind::local;
+  constexpr auto r = command_spec::read;
+  static constexpr gateway_command table[] = {
+    {{"sentinel|ckquorum", 3, r}, l, sentinel_check_quorum},
+    {{"sentinel|get-master-addr-by-name", 3, r}, l, sentinel_master_address},
+    {{"sentinel|help", 2, r}, l, subcommand_help},
+    {{"sentinel|master", 3, r}, l, sentinel_master},
+    {{"sentinel|masters", 2, r}, l, sentinel_masters},
+    {{"sentinel|myid", 2, r}, l, sentinel_id},
+    {{"sentinel|replicas", 3, r}, l, sentinel_replicas},
+    {{"sentinel|sentinels", 3, r}, l, sentinel_sentinels},
+    {{"sentinel|slaves", 3, r}, l, sentinel_replicas},
+  };
+  return table;
+}
+
+/// A node that stays unready replies like a replica without a master, so that clients ask a sentinel again.
+void role_command(local_context& caller, arguments, resp::writer out) {
+  if (!caller.services.stays_unready()) {
+    out.array(3);
+    out.bulk("master");
+    out.integer(0); // replication offset
+    return out.array(0);
+  }
+  out.array(5);
+  out.bulk("slave");
+  out.bulk("?"); // host and port of the master
+  out.integer(0);
+  out.bulk("connect");
+  out.integer(-1);
+}
+
+} // namespace synod

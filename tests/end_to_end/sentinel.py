@@ -1,0 +1,148 @@
+#!/usr/bin/python3
+"""Client libraries fail over through Sentinel when their node is killed, frozen or cut off. Needs root, like hosts.py.
+
+The test prints the seconds without service; the scenarios have the exact limits of the nodes. It runs redis-py. With
+--all-libraries it also runs Debian's ruby-redis, and ioredis, which must be in NODE_PATH. With --measure, each fault is repeated
+five times."""
+
+import json
+import os
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+
+import redis
+
+from cluster import Load, check, openssl, wait_until, write_private
+from hosts import HOSTS, TAG, Hosts, enter_own_network, ip
+from secure_cluster import PASSWORD
+
+PORT, PATIENCE = 7201, 60
+LIBRARIES = {"redis-py": (sys.executable, "redis_py.py")}
+if "--all-libraries" in sys.argv:
+    LIBRARIES.update({"ioredis": ("node", "ioredis.js"), "redis-rb": ("ruby", "redis_rb.rb")})
+
+
+class Application:
+    """A process that increments a key with one library. Its results must rise, or an acknowledged write was lost."""
+
+    def __init__(self, library, settings):
+        interpreter, script = LIBRARIES[library]
+        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sentinel_clients", script)
+        self.process = subprocess.Popen([interpreter, path, json.dumps(settings)], stdout=subprocess.PIPE, text=True)
+        self.library, self.results, self.longest_pause, self.load = library, 0, 0, Load()
+        self.load.run(self.read_results)
+
+    def read_results(self):
+        last_value, last_time = 0, time.monotonic()
+        for line in self.process.stdout:
+            check(int(line) > last_value, "%s gets %d after %d" % (self.library, int(line), last_value))
+            self.longest_pause = max(self.longest_pause, time.monotonic() - last_time)
+            last_value, last_time = int(line), time.monotonic()
+            self.results += 1
+
+    def wait_for_service(self):
+        """Returns the longest pause since the previous call."""
+        wanted = self.results + 10  # The first results may have been in flight.
+        wait_until(lambda: self.results >= wanted or self.load.problems, self.library + " gets results", PATIENCE)
+        pause, self.longest_pause = self.longest_pause, 0
+        return pause
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
+        self.load.stop()
+
+
+def connect(name, settings):
+    return redis.Redis(HOSTS[name], PORT, socket_timeout=PATIENCE, decode_responses=True, username=settings.get("user"),
+                       password=settings.get("password"), ssl="certificate" in settings, ssl_ca_certs=settings.get("certificate"))
+
+
+def agreed_master(settings):
+    """Waits until all nodes know each other and name the same master. Returns its name."""
+    named = set()
+
+    def all_agree():
+        states = [connect(name, settings).sentinel_masters().get("mymaster", {}) for name in HOSTS]
+        named.clear()
+        named.update(state.get("ip") for state in states)
+        return len(named) == 1 and all(state.get("num-other-sentinels") == 2 for state in states)
+
+    wait_until(all_agree, "all nodes name the same master", PATIENCE)
+    return next(name for name, address in HOSTS.items() if address in named)
+
+
+def subscribe(name, settings):
+    """Returns a connection that is subscribed to +switch-master. Unlike the library's subscribers, it never reconnects."""
+    connection = connect(name, settings).connection_pool.make_connection()
+    connection.send_command("SUBSCRIBE", "+switch-master")
+    check(connection.read_response() == ["subscribe", "+switch-master", 1], "SUBSCRIBE")
+    return connection
+
+
+def expect_unready(name, subscriber, settings):
+    try:
+        check(False, "the subscriber of a node that is cut off gets %s" % subscriber.read_response())
+    except redis.ConnectionError:
+        pass
+    client = connect(name, settings)
+    check(client.ping() and client.info("replication")["synod_ready"] == "no", "an unready node answers PING and INFO")
+    check(client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters(), "an unready node names a master")
+
+
+def faults(hosts, title, settings):
+    def kill(name):
+        hosts.processes[name].kill()
+        hosts.processes[name].wait()
+
+    def each_link(change):
+        return lambda name: [change(name, other) for other in HOSTS if other != name]
+
+    def send(number):
+        return lambda name: hosts.processes[name].send_signal(number)
+
+    ip("address", "add", "10.77.0.9/24", "dev", TAG)
+    agreed_master(settings)
+    applications = [Application(library, {**settings, "sentinels": [(address, PORT) for address in HOSTS.values()]}) for library in LIBRARIES]
+    try:
+        for fault, begin, end in [("killed", kill, hosts.start), ("frozen", send(signal.SIGSTOP), send(signal.SIGCONT)),
+                                  ("cut off", each_link(hosts.cut), each_link(hosts.heal))]:
+            pauses = {application: [] for application in applications}
+            for _ in range(5 if "--measure" in sys.argv else 1):
+                victim = agreed_master(settings)
+                subscribers = {name: subscribe(name, settings) for name in HOSTS}
+                for application in applications:
+                    application.wait_for_service()
+                begin(victim)
+                for name in HOSTS.keys() - {victim}:
+                    announced = subscribers[name].read_response()[2].split()
+                    check(announced[:3] == ["mymaster", HOSTS[victim], str(PORT)], "+switch-master says %s" % announced)
+                for application in applications:
+                    pauses[application].append(application.wait_for_service())
+                if fault == "cut off":
+                    expect_unready(victim, subscribers[victim], settings)
+                end(victim)
+                wait_until(lambda: connect(victim, settings).sentinel_masters(), "node %s is ready again" % victim, PATIENCE)
+            for application, seconds in pauses.items():
+                print("%s, %s, node %s: longest pause %.2f s, median of %d trials %.2f s" % (
+                    application.library, title, fault, max(seconds), len(seconds), statistics.median(seconds)), flush=True)
+    finally:
+        for application in applications:
+            application.stop()
+
+
+enter_own_network()
+with Hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:%d"' % PORT) as three:  # SENTINEL must not name a wildcard.
+    faults(three, "plain", {})
+
+with tempfile.TemporaryDirectory() as folder:
+    write_private(folder + "/users", "app read,write %s\n" % PASSWORD["hash"])
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=nodes", "-keyout", folder + "/key",
+            "-addext", "subjectAltName=" + ",".join("IP:" + address for address in HOSTS.values()), "-out", folder + "/certificate")
+    with Hosts(extra='users-file = "{0}/users"\n[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(folder),
+               ports='resp = "HOST:%d"' % PORT) as three:
+        faults(three, "users and TLS", {"user": "app", "password": PASSWORD["password"], "certificate": folder + "/certificate"})
