@@ -52,6 +52,8 @@ public:
   /// Notes that the client has closed its sending side. The connection answers all complete commands before it is `finished`,
   /// but a blocking command makes no further attempt, and ends the connection.
   void end_input() { input_ended_ = true; }
+  /// Like `end_input`, but the node has ended the input. A blocking command then gets an error.
+  void dismiss() { input_ended_ = is_dismissed_ = true; }
   /// Continues with buffered commands. Returns false if there are none, or if they still have to wait.
   bool resume();
   /// Drops the command that `waits_for_session`, if any, and replies with `error`.
@@ -251,6 +253,7 @@ private:
   bool closing_ = false;
   bool all_parsed_ = true; // the remaining input is at most an incomplete command
   bool input_ended_ = false;
+  bool is_dismissed_ = false;
   bool processing_ = false;
 };
 

@@ -23,7 +23,9 @@ bool connection::begin_wait(const gateway_command& command, arguments args) try 
 /// Takes the next step. No attempt is in flight, so ending the wait here can lose no element.
 bool connection::block(const gateway_command& command, arguments args) {
   auto is_first = wait_->now == blocking_wait::phase::before_first_attempt;
-  if (input_ended_) { // Like Redis, send no reply: ioredis disconnects in this way, and would report an error.
+  if (input_ended_) {
+    if (is_dismissed_) // ioredis disconnects by ending its input, and would report an error.
+      reply_error("TRYAGAIN the connection is closing: the command was not performed");
     closing_ = true;
     return true;
   }

@@ -206,7 +206,7 @@ void gateway::mark_dirty(client_entry& entry, uint64_t id) {
 /// The connection is then finished after the reply to its last complete command.
 void gateway::end_input_of(uint64_t id, client_entry& entry) {
   sockets_->read(id, false);
-  entry.state.end_input();
+  entry.state.dismiss();
   mark_dirty(entry, id);
 }
 
