@@ -40,6 +40,10 @@ return cjson.encode({cmsgpack.unpack(cmsgpack.pack(200, -200, 70000, -2 ^ 40, 0.
 return {{cmsgpack.unpack_one('\1\2\3', 1)}, {cmsgpack.unpack_limit('\1\2\3', 5, 1)}, select(2, pcall(cmsgpack.unpack, '\193'))}
 return {bit.tohex(255, -4), bit.bxor(5, 3), ('%5.2f|%3d|%s|%q|%x|%x|%c|%%|%g'):format(1 / 3, 7.9, 'a', 'b\n', 255, -2, 65, 1e20)}
 return {tostring(2 ^ 10), tostring(10 ^ 15), tostring(2 ^ -1), tostring(-0), tostring(math.log10(1000)), tostring(5.5 % 2), 1e14 .. ''}
+return {('%.4x|%#x|%20X|%o'):format(-1, -2, -3, -4), tostring(10 ^ 22), {xpcall(error, type)}, {xpcall(function() return 1, 2 end, 3)}}
+return {struct.pack('>bBhHi3I0lLTi12fd', -1, 255, -2, 3, -4, 5, -6, 2 ^ 63, 8, -9, 0.1, 0.1), struct.pack('!4bxi c2c0s<!d', 1, 2, 'abc', 'de', 'f', 3)}
+return cjson.encode({{struct.unpack('dLc0', struct.pack('dLc0', 1.5, 2, 'ab'))}, {struct.unpack('>!2bhI3xsi3f', ('\255\1\0'):rep(9), 2)}, struct.size('!bdc3H')})
+local all = {} for _, f in ipairs({'?', 'i33', '!3', 'c0', 's', 'c9', 'Bc0'}) do all[#all + 1] = {{pcall(struct.unpack, f, 'ab')}, {pcall(struct.size, f)}} end return all
 return {('ab'):rep(3), ('ab'):rep(-1), tonumber('0x10'), tonumber(' 12 '), tonumber('z', 36), 'a' < 'B', 'a\0b' < 'a\0c', loadstring('return 2')()}
 """.strip().split("\n") + ["#!lua flags=no-writes\nreturn redis.call('del', 'k')", "#!lua flags=x\n", "#!other\n", "#!lua", "#!lua\nerror('line')"]
 

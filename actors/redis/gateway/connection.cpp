@@ -103,12 +103,12 @@ bool connection::parse_command() {
       return true;
     case outcome::too_large:
       report_refused("the command exceeds command-limit");
-      reply_error(parser_.error());
+      reply_error_after_changes(parser_.error());
       transaction_.fail();
       return true;
     case outcome::broken:
       report_refused("protocol error, so the connection closes");
-      reply_error("ERR " + parser_.error());
+      reply_error_after_changes("ERR " + parser_.error());
       closing_ = true;
       return true;
   }
@@ -321,7 +321,8 @@ bool connection::perform_replicated(const gateway_command& command, arguments ar
 
 bool connection::submit(arguments args, const gateway_command& command) {
   auto as_read = command.spec.access == command_spec::read && logged_in_flight_ == 0;
-  auto is_logged_read = !as_read && command.spec.access != command_spec::write;
+  // The script of a user without the right to write is a read too.
+  auto is_logged_read = !as_read && (command.spec.access != command_spec::write || !may_write());
   auto read_bytes = is_logged_read ? counted_bytes(args) : 0;
   if (read_bytes > logged_read_limit_bytes && command.spec.access == command_spec::read)
     return false; // The read bypasses the log when the earlier commands are answered.

@@ -102,8 +102,8 @@ public:
   bool closing() const { return closing_; }
   /// Returns whether the last reply is in `output`. The caller closes the socket after sending it.
   bool finished() const {
-    auto all_read = input_ended_ && all_parsed_ && !have_command_ && changes_.empty() && !blocked();
-    return (closing_ || all_read) && pending_.empty();
+    auto all_read = input_ended_ && all_parsed_ && !have_command_ && !blocked();
+    return (closing_ || all_read) && pending_.empty() && changes_.empty();
   }
   const std::string& remote() const { return client_.remote_address; }
   client_view view() const {
@@ -186,6 +186,7 @@ private:
   bool waits_for_waiters();
 
   void on_barrier(pending_reply& awaited, schema::Reply::Reader reply);
+  void reply_error_after_changes(std::string text);
   void confirm_subscriptions(arguments args, std::optional<position> from);
 
   std::optional<std::string> denial_of(const gateway_command& command) const;

@@ -64,6 +64,12 @@ void connection::on_barrier(pending_reply& awaited, schema::Reply::Reader reply)
   apply_subscription_changes();
 }
 
+/// The error waits like that of a SUBSCRIBE whose barrier has failed.
+void connection::reply_error_after_changes(std::string text) {
+  changes_.push_back({0, {"subscribe"}, 0, services_.now(), std::nullopt, std::move(text)});
+  apply_subscription_changes();
+}
+
 void connection::apply_subscription_changes() {
   for (; !changes_.empty() && changes_.front().drain_deadline; changes_.pop_front()) {
     auto& change = changes_.front();

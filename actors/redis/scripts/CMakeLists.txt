@@ -10,4 +10,5 @@ synod_sources(synod
   redis_table.cpp
   sandbox.cpp
   script_cache.cpp
+  structs.cpp
 )

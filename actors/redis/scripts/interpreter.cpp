@@ -103,9 +103,9 @@ void interpreter::prepare(const script& what, work_budget& budget) {
     image_bytes_ = 0;
   }
   auto found = images_.find(what.sha);
-  if (found == images_.end()) {
-    found = images_.emplace(what.sha, compile_image(what.code, budget)).first;
-    image_bytes_ += found->second.bytes.size();
+  if (found == images_.end() || found->second.code != what.code) {
+    found = images_.insert_or_assign(std::string{what.sha}, compile_image(what.code, budget)).first;
+    image_bytes_ += found->second.code.size() + found->second.bytes.size();
   } else if (found->second.paid_in != budget.renewals() && !budget.try_deduct(found->second.work)) {
     refuse(error_for(stop_reason::work));
   }
@@ -124,7 +124,7 @@ interpreter::image interpreter::compile_image(std::string_view code, work_budget
       run.text = "ERR Error compiling script (new function): " + excerpt(text_at(lua_, -1), max_error_bytes);
   });
   auto is_compiled = run.stopped == stop_reason::none && run.text.empty();
-  image compiled{std::string{is_compiled ? heap_.image() : ""}, left - budget.left()};
+  image compiled{std::string{code}, std::string{is_compiled ? heap_.image() : ""}, left - budget.left()};
   heap_.release();
   if (!is_compiled)
     refuse(run.text.empty() ? error_for(run.stopped) : run.text);
@@ -137,7 +137,7 @@ void interpreter::run(const script_call& call, machine& target, reply result) {
   run.source_bytes = call.what.code.size();
   run.random = target.random_below(SIZE_MAX);
   until_stopped(run, [&] {
-    charge(prepared_->bytes.size() / copied_bytes_per_unit);
+    charge((prepared_->code.size() + prepared_->bytes.size()) / copied_bytes_per_unit);
     heap_.reset(prepared_->bytes);
     set_global_list(lua_, "KEYS", call.keys);
     set_global_list(lua_, "ARGV", call.values);

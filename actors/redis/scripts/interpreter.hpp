@@ -51,6 +51,7 @@ public:
 
 private:
   struct image {
+    std::string code; // Two scripts can have the same SHA-1.
     std::string bytes;
     uint64_t work = 0;    // of the compilation
     uint64_t paid_in = 0; // `work_budget::renewals`

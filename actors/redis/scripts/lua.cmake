@@ -2,8 +2,8 @@
 # - Their calls of the functions below go to synod_metered_NAME (metered_lua.cpp, metered_numbers.cpp).
 # - Their own functions get the prefix synod_, so that a program can link another Lua. lua_names.hpp has a macro for each one.
 set(metered
-  luaD_poscall luaD_precall luaD_throw luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum lua_checkstack lua_tointeger
-  free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
+  luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum luaS_newlstr
+  lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
   acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 set(used lua_newstate luaopen_base luaopen_bit luaopen_cjson luaopen_math luaopen_string luaopen_table)
 

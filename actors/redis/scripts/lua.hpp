@@ -73,6 +73,11 @@ inline void charge(uint64_t units) {
     stop(stop_reason::work);
 }
 
+/// To name a variable in the message of an error, Lua has examined all code of the function.
+inline void charge_error() {
+  charge(price::error + running->source_bytes * price::instruction);
+}
+
 /// Converts as x86-64 does. In C, the result is undefined for a number outside the range.
 inline int64_t to_integer(double number) {
   return number >= -0x1p63 && number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
@@ -111,6 +116,7 @@ lua_State* make_sandbox();
 void add_patterns(lua_State* lua);
 void add_message_pack(lua_State* lua);
 void add_redis_functions(lua_State* lua);
+void add_structs(lua_State* lua);
 
 // conversions.cpp
 

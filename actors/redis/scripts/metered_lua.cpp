@@ -36,9 +36,19 @@ struct table {
   size_t node_count() const { return size_t{1} << node_bits; }
 };
 struct string {
-  void* next_object;
+  const string* next_in_bucket;
   uint8_t type, marks, reserved;
   uint32_t hash;
+};
+struct string_table {
+  const string* const* buckets;
+  uint32_t strings, bucket_count;
+};
+struct state {
+  void* next_object;
+  uint8_t type, marks, status;
+  value *top, *base;
+  const string_table* strings; // the first member of the global state
 };
 
 } // namespace layout
@@ -53,6 +63,8 @@ const layout::value* luaH_getnum(layout::table* table, int key);
 int luaH_next(lua_State* lua, layout::table* table, layout::value* key);
 layout::value* luaH_set(lua_State* lua, layout::table* table, const layout::value* key);
 layout::value* luaH_setnum(lua_State* lua, layout::table* table, int key);
+void* luaF_findupval(lua_State* lua, layout::value* variable);
+const layout::string* luaS_newlstr(lua_State* lua, const char* bytes, size_t size);
 }
 
 namespace {
@@ -93,6 +105,16 @@ size_t slots_up_to(layout::table& table, const layout::value& key) {
   return array_size + (slot - reinterpret_cast<uintptr_t>(table.nodes)) / sizeof(layout::node) + 1;
 }
 
+/// Calls `set`. If it has made space for a key, Lua has counted all keys of the table.
+template <class Set>
+layout::value* charge_growth(const layout::table& table, Set set) {
+  auto before = table;
+  auto* slot = set();
+  if (table.nodes != before.nodes || table.array_size != before.array_size)
+    charge((static_cast<size_t>(before.array_size) + before.node_count()) * price::empty_slot);
+  return slot;
+}
+
 void charge_call(lua_State* lua) {
   charge(price::call + static_cast<uint64_t>(lua_gettop(lua)) * price::stack_slot);
 }
@@ -130,7 +152,11 @@ void* reallocate(void*, void* block, size_t old_bytes, size_t bytes) {
 void count_instructions(lua_State* lua) {
   static constexpr int interval = 256;
   lua_sethook(
-    lua, [](lua_State*, lua_Debug*) { charge(interval * price::instruction); }, LUA_MASKCOUNT, interval);
+    lua,
+    [](lua_State* state, lua_Debug*) { // One instruction can clear all variables of a function.
+      charge(interval * (price::instruction + static_cast<uint64_t>(lua_gettop(state)) / 8));
+    },
+    LUA_MASKCOUNT, interval);
 }
 
 bool compile(lua_State* lua, std::string_view source, const char* name) {
@@ -158,10 +184,15 @@ int synod_metered_luaD_poscall(lua_State* lua, layout::value* first_result) {
   return luaD_poscall(lua, first_result);
 }
 
-/// To name a variable in the message, Lua has examined all code of the function.
 void synod_metered_luaD_throw(lua_State* lua, int status) {
-  charge(price::error + running->source_bytes * price::instruction);
+  charge_error();
   luaD_throw(lua, status);
+}
+
+/// For each variable of a new closure, Lua searches the variables that other closures use.
+void* synod_metered_luaF_findupval(lua_State* lua, layout::value* variable) {
+  charge(price::lookup + static_cast<uint64_t>(lua_gettop(lua)));
+  return luaF_findupval(lua, variable);
 }
 
 /// A library function calls this before it returns many values.
@@ -179,7 +210,7 @@ const layout::value* synod_metered_luaH_get(layout::table* table, const layout::
 
 layout::value* synod_metered_luaH_set(lua_State* lua, layout::table* table, const layout::value* key) {
   charge_lookup(*table, *key);
-  return luaH_set(lua, table, key);
+  return charge_growth(*table, [=] { return luaH_set(lua, table, key); });
 }
 
 const layout::value* synod_metered_luaH_getnum(layout::table* table, int key) {
@@ -189,7 +220,7 @@ const layout::value* synod_metered_luaH_getnum(layout::table* table, int key) {
 
 layout::value* synod_metered_luaH_setnum(lua_State* lua, layout::table* table, int key) {
   key > 0 && key <= table->array_size ? charge(price::lookup) : charge_lookup(*table, number_value(key));
-  return luaH_setnum(lua, table, key);
+  return charge_growth(*table, [=] { return luaH_setnum(lua, table, key); });
 }
 
 /// The length takes a binary search. If the table has keys near the largest integer, Lua searches from the start instead.
@@ -217,7 +248,17 @@ int synod_metered_luaH_next(lua_State* lua, layout::table* table, layout::value*
 
 // -- strings ------------------------------------------------------------------
 
-/// Lua compares each new string with all strings of the same size and a similar hash.
+/// Lua passes all strings with a similar hash, and compares those of the same size with `memcmp`.
+const layout::string* synod_metered_luaS_newlstr(lua_State* lua, const char* bytes, size_t size) {
+  auto* text = luaS_newlstr(lua, bytes, size);
+  auto& all = *reinterpret_cast<const layout::state*>(lua)->strings;
+  uint64_t collisions = 0;
+  for (auto* each = all.buckets[text->hash & (all.bucket_count - 1)]; each; each = each->next_in_bucket)
+    ++collisions;
+  charge(collisions * price::collision);
+  return text;
+}
+
 int synod_metered_memcmp(const void* first, const void* second, size_t bytes) {
   charge(price::lookup + bytes * price::byte);
   return std::memcmp(first, second, bytes);

@@ -105,6 +105,13 @@ double synod_metered_fmod(double dividend, double divisor) {
 double synod_metered_pow(double base, double exponent) {
   if (base == 2 && std::abs(exponent) < 1000 && exponent == std::trunc(exponent))
     return std::ldexp(1, static_cast<int>(exponent));
+  if (base == 10 && exponent >= 0 && exponent <= 22 && exponent == std::trunc(exponent)) { // These powers are exact.
+    double power = 1;
+    for (; exponent > 0; --exponent)
+      power *= 10;
+    charge(price::call);
+    return power;
+  }
   return exponent == 2 ? base * base : rounded_correctly(base, exponent, mpfr_pow);
 }
 

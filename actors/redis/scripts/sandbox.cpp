@@ -76,6 +76,22 @@ void check_tonumber(lua_State* lua) {
     charge(lua_objlen(lua, 1) * price::instruction);
 }
 
+/// An error in the handler calls the handler again, without a call that is metered.
+void check_xpcall(lua_State* lua) {
+  luaL_checkany(lua, 2);
+  lua_settop(lua, 2);
+  lua_pushcclosure(
+    lua,
+    [](lua_State* state) {
+      charge_error();
+      lua_pushvalue(state, lua_upvalueindex(1));
+      lua_insert(state, 1);
+      lua_call(state, lua_gettop(state) - 1, 1);
+      return 1;
+    },
+    1);
+}
+
 /// The number of results would overflow (CVE-2025-46817).
 void check_unpack(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
@@ -109,12 +125,17 @@ void check_format(lua_State* lua) {
     if (conversion == 'c' || conversion == 'd' || conversion == 'i') {
       replace_argument(lua, argument, conversion == 'c' ? to_integer(number) & 0xff : static_cast<double>(to_integer(number)));
     } else if (!(number >= 0 && number < 0x1p64)) {
-      char form[] = {'%', 'l', conversion, 0}, text[32];
-      charge(price::float_text);
+      constexpr size_t max_form_bytes = 6; // such as "%#016x"; longer forms lose their width, which could be huge
+      char form[max_form_bytes + 2] = {}, text[128];
+      auto size = changed.copy(form, end - start > max_form_bytes ? 1 : end - start - 1, start);
+      form[size] = 'l';
+      form[size + 1] = conversion;
+      charge(8 * price::float_text + changed.size() * price::byte);
       std::snprintf(text, sizeof text, form, to_integer(number));
       lua_pushstring(lua, text);
       lua_replace(lua, argument);
-      changed[end - 1] = 's';
+      changed.replace(start, end - start, "%s");
+      end = start + 2;
     }
   }
   push_text(lua, changed);
@@ -151,8 +172,11 @@ int protected_call(lua_State* lua) {
 }
 
 int load_source(lua_State* lua) {
+  constexpr size_t max_name_bytes = 256; // Lua scans the name for each error.
   auto source = text_argument(lua, 1);
-  if (compile(lua, source, luaL_optstring(lua, 2, source.data())))
+  auto* name = luaL_optstring(lua, 2, source.data());
+  lua_pushlstring(lua, name, strnlen(name, max_name_bytes));
+  if (compile(lua, source, lua_tostring(lua, -1)))
     return 1;
   lua_pushnil(lua);
   lua_insert(lua, -2);
@@ -225,6 +249,7 @@ void add_base_library(lua_State* lua) {
   guard<check_setmetatable>(lua, "setmetatable");
   guard<check_tonumber>(lua, "tonumber");
   guard<check_unpack>(lua, "unpack");
+  guard<check_xpcall>(lua, "xpcall");
   lua_pop(lua, 1);
 }
 
@@ -261,6 +286,10 @@ void add_redis_libraries(lua_State* lua) {
   lua_newtable(lua);
   add_message_pack(lua);
   pop_library(lua, "cmsgpack");
+
+  lua_newtable(lua);
+  add_structs(lua);
+  pop_library(lua, "struct");
 
   lua_newtable(lua);
   add_redis_functions(lua);

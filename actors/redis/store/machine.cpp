@@ -127,7 +127,8 @@ const command& machine::resolve(arguments& args) const {
       caller_ = {args[2] == "r", args[2] == "w"};
     args = args.subspan(name == for_gateways::restrict ? 3 : 2);
     auto inner = all_commands().look_up(args);
-    if (inner.command && inner.command->spec.since > version_in_use()) // A replica with an earlier release does not know it.
+    // An earlier release does not know the command. A prefix comes before its own version only in a read of a new cluster.
+    if (inner.command && inner.command->spec.since > version_in_use() && has_collections())
       refuse(unknown_command_error(args[0]));
     found = &checked(inner);
   }

@@ -149,7 +149,9 @@ public:
 class forgets_scripts : public execution {
 public:
   forgets_scripts(replicated_state initial, const role_context&) : execution{std::move(initial)} {
-    store_of(*state().machine).known_scripts().clear();
+    auto& inner = dynamic_cast<simulation::observed_machine&>(*state().machine).inner();
+    if (auto* store = dynamic_cast<key_value::machine*>(&inner)) // Runs with two releases wrap the store.
+      store->known_scripts().clear();
   }
 };
 

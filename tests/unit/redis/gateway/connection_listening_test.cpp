@@ -163,6 +163,14 @@ TEST_CASE_FIXTURE(fixture, "the read of a SUBSCRIBE does not wait for earlier ch
   CHECK(subject.waiting_bytes() == 0);
 }
 
+TEST_CASE_FIXTURE(fixture, "a protocol error follows the confirmation of an earlier SUBSCRIBE") {
+  CHECK(say("SUBSCRIBE a\r\n*x").empty());
+  give(0, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
+  subject.confirm(services_.confirmations.at(0).number);
+  CHECK(out().starts_with("*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n-ERR Protocol error"));
+  CHECK(subject.finished());
+}
+
 TEST_CASE_FIXTURE(fixture, "CLIENT REPLY silences the replies of one command, or of all") {
   CHECK(say("CLIENT REPLY SKIP\r\nSET a 1\r\nPING").empty());
   answer(0, "OK");

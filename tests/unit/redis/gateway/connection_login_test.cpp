@@ -110,6 +110,10 @@ TEST_CASE_FIXTURE(fixture, "a script needs its own right, and is decided togethe
   CHECK(say("EXEC").starts_with("-EXECABORT Transaction discarded because of: NOPERM"));
   say("SELECT 3\r\nEVAL x 0");
   CHECK(services_.all.back().what == "decide gateway|restrict 3 r EVAL x 0");
+  answer(services_.all.size() - 1, "OK");
+  const std::string large(connection::logged_read_limit_bytes, 'x');
+  CHECK(say("*3\r\n$4\r\nEVAL\r\n$" + std::to_string(large.size()) + "\r\n" + large + "\r\n$1\r\n0").find("-ERR this read takes")
+        != large.npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a login ends when its password is deleted") {

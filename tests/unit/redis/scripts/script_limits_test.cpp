@@ -24,6 +24,10 @@ TEST_CASE_FIXTURE(scripts_fixture, "the work limit stops every kind of long work
          "local t = {} for i = 1, 1e6 do t[2 ^ 52 + i * (2 ^ 32 - 1)] = 1 end",
          "local t = {} for i = 1, 1e6 do table.insert(t, 1, i) end",
          "table.insert({}, -2 ^ 31, 1)",
+         "local t = {a = 1} for i = 1, 2 ^ 17 do t[i] = 1 end for i = 1, 1e9 do t[-i] = 1 t[-i] = nil end",
+         "local f = loadstring('local a, c if a then ' .. ('c = -c '):rep(1e4) .. ' end c()') for i = 1, 1e3 do xpcall(f, f) end",
+         "local f = loadstring('error([[x]])', ('n'):rep(1e7)) while true do pcall(f) end",
+         "local s = ('a'):rep(1e6) while true do pcall(struct.unpack, 's', s) end",
          "local function f(...) return f(1, ...) end f()",
          "local s = ('1'):rep(1e6) while true do local n = s + 1 end",
          "local s = (' '):rep(1e6) while true do tonumber(s, 2) end",
@@ -51,7 +55,9 @@ TEST_CASE_FIXTURE(scripts_fixture, "inputs that crash Lua 5.1 or Redis's librari
          {"return cmsgpack.unpack(('\\145'):rep(1e6))", "Too many nested"},
          {"return cmsgpack.unpack(('\\1'):rep(1e5))", "stack overflow"},
          {"return cmsgpack.unpack('\\219\\255\\255\\255\\255')", "Missing bytes"},
-         {"return struct.pack('>I2147483648', 1)", "nonexistent global"},     // CVE-2015-8080, CVE-2018-11219
+         {"return struct.pack('>I2147483648', 1)", "size overflow"}, // CVE-2015-8080
+         {"return struct.unpack('bc0', '\\255')", "too short"},      // CVE-2018-11219
+         {"return struct.unpack('b', 'a', -1)", "too short"},
          {"return loadstring(string.dump(function() end))()", "a nil value"}, // CVE-2015-4335
          {"\33Lua", "bytecode is not allowed"},
          {"return package.loadlib", "nonexistent global"},                                           // CVE-2022-0543
