@@ -109,15 +109,16 @@ void master_stops(scripted_cluster& cluster) {
 }
 
 void master_survives_elections(scripted_cluster& cluster) {
-  auto [master, other, third] = await_master(cluster);
-  auto subscriber = subscribe(cluster, third);
-  for (auto leader : {master, other})
-    cluster.ctl("move-leader " + cluster.host(leader).name());
-  cluster.cut_power(other);
-  for (int i = 0; i < 100; ++i) {
-    expect_named(cluster, {master, third}, master);
-    cluster.expect(third, "ROLE", reply_of(cluster, master, "ROLE"));
-    cluster.wait(60ms);
+  auto master = await_master(cluster)[0];
+  auto subscriber = subscribe(cluster, (master + 1) % 3);
+  for (int i = 0; i < 4; ++i) {
+    auto [leader, follower, other] = cluster.nodes();
+    cluster.freeze(leader); // Long enough for an election, and too short to turn unready.
+    for (auto end = cluster.now() + 1500ms; cluster.now() < end; cluster.wait(50ms))
+      expect_named(cluster, {follower, other}, master);
+    cluster.host(leader).pause(false);
+    cluster.wait(3s);
+    expect_named(cluster, {a, b, c}, master);
   }
   cluster.check(cluster.elections() > 0 && !mentions(cluster.received(subscriber), "mymaster"), "elections publish nothing");
 }
