@@ -157,7 +157,7 @@ def check_page(page):
         check("```sh" not in text or (page, title) in covered, "no test runs the commands of '%s' in %s" % (title, page))
         for path, anchor in re.findall(r"\]\(([\w./-]*)#?([\w-]*)\)", re.sub(r"```.*?```", "", text, flags=re.S)):
             target = (ROOT / page).parent / path if path else ROOT / page
-            check(target.exists() and (not anchor or anchor in [x.lower().replace(" ", "-") for x in sections(target)]),
+            check(target.exists() and (not anchor or anchor in [x.lower().replace("/", "").replace(" ", "-") for x in sections(target)]),
                   "%s has a broken link: %s#%s" % (page, path, anchor))
 
 
