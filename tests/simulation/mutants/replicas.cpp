@@ -149,8 +149,8 @@ public:
 class forgets_scripts : public execution {
 public:
   forgets_scripts(replicated_state initial, const role_context&) : execution{std::move(initial)} {
-    auto& inner = dynamic_cast<simulation::observed_machine&>(*state().machine).inner();
-    if (auto* store = dynamic_cast<key_value::machine*>(&inner)) // Runs with two releases wrap the store.
+    auto* observed = dynamic_cast<simulation::observed_machine*>(state().machine.get());
+    if (auto* store = observed ? dynamic_cast<key_value::machine*>(&observed->inner()) : nullptr) // Some runs wrap the store.
       store->known_scripts().clear();
   }
 };
