@@ -207,6 +207,12 @@ def a_url_selects_one_database():
     check(content(target) == {(3, b"three"): b"3"}, "another database is copied")
 
 
+def a_cluster_is_not_imported_into_itself():
+    target("SET", "k", 1)
+    result_of(start_import(cluster.resp["a"], "--replace"), 1, copied=0)
+    check(target("KEYS", "*") == [b"k"], "no temporary key remains")
+
+
 def a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store():
     with paused_import():
         pass
@@ -318,6 +324,7 @@ with RedisServer("--databases", "17") as server, Cluster({"a": EVERY_ROLE}) as c
                  a_key_that_is_created_in_synod_meanwhile_is_not_overwritten,
                  everything_that_is_not_copied_is_listed,
                  a_url_selects_one_database,
+                 a_cluster_is_not_imported_into_itself,
                  a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store,
                  an_import_publishes_nothing_after_another_one_has_deleted_its_keys,
                  a_large_key_that_changes_is_read_again_or_listed,

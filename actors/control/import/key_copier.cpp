@@ -42,6 +42,7 @@ key_copier::key_copier(redis_client& source, redis_client& target, import_report
     target_{target},
     report_{report},
     replaces_{replaces},
+    is_source_synod_{source.require({"INFO", "replication"}).text.find("synod_ready:") != std::string::npos},
     marker_{unique_marker()},
     copying_reader_{source, true, [this](auto& key, auto& command) { write(key, command); }},
     source_reader_{source, true, [this](auto&, auto&) { report_.show_progress(); }},
@@ -138,6 +139,9 @@ void key_copier::create(std::vector<scanned_key>& keys) {
   if (keys.empty())
     return;
   target_.require({"SET", marker_, ""});
+  if (is_source_synod_
+      && source_.require({"EXISTS", marker_}).number() > 0) // A copy would overwrite the writes since its reading.
+    throw import_failure{"the source is the cluster itself"};
   for (size_t i = 0; i < keys.size(); ++i)
     keys[i].temporary_name = marker_ + std::to_string(i);
   auto large = copying_reader_.read_small(keys);

@@ -39,6 +39,7 @@ private:
   redis_client& target_;
   import_report& report_;
   bool replaces_;
+  bool is_source_synod_;
   std::string marker_;
   key_reader copying_reader_;
   key_reader source_reader_; // writes nothing

@@ -73,11 +73,14 @@ void gateway::announce_master() {
   auto& [from, to] = *change;
   events_.changed("naming another master", "it has been ready for the longest time", {{"address", to_string(to)}});
   auto work_left = static_cast<int64_t>(8 * state_machine::work_per_turn); // Patterns come last, and may miss the message.
-  for (auto& name : options_.master_names) {
-    auto text = fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port);
-    key_value::published_message message{key_value::channel_kind::plain, "+switch-master", text};
+  auto announce = [&](std::string_view channel, const std::string& text) {
+    key_value::published_message message{key_value::channel_kind::plain, channel, text};
     subscriptions::cursor first;
     subscriptions_.deliver(message, {.slot = UINT64_MAX}, first, work_left, [&](auto& client) { push_to(client, message); });
+  };
+  for (auto& name : options_.master_names) {
+    announce("+sdown", fmt::format("master {} {} {}", name, from.host, from.port)); // node-redis reacts only to this event.
+    announce("+switch-master", fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port));
   }
 }
 
