@@ -15,10 +15,11 @@ foreach(name lua5.1-cjson lua5.1-bitop lua5.1)
 endforeach()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archives})
 
+find_program(SYNOD_GNU_LINKER ld.bfd REQUIRED) # LLD would also redirect the calls within an object file.
 set(object ${CMAKE_CURRENT_BINARY_DIR}/lua.o)
 list(TRANSFORM metered PREPEND --wrap= OUTPUT_VARIABLE redirections)
 list(TRANSFORM used PREPEND --undefined=)
-execute_process(COMMAND ${CMAKE_LINKER} --relocatable ${redirections} ${used} ${archives} -o ${object}.new COMMAND_ERROR_IS_FATAL ANY)
+execute_process(COMMAND ${SYNOD_GNU_LINKER} --relocatable ${redirections} ${used} ${archives} -o ${object}.new COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND ${CMAKE_NM} --extern-only ${object}.new OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
 
 set(renames "")
