@@ -356,10 +356,10 @@ struct an_hour_ahead {
   }
 };
 
-/// Drops acknowledgements after slot 100, so that flow control eventually blocks the replica.
+/// Drops acknowledgements, so that flow control blocks the replica after a few large replies.
 struct drops_acks {
-  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    return part<message<schema::Received>>(content) && self.slot_out() > 100 ? std::nullopt : std::optional{content};
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    return part<message<schema::Received>>(content) ? std::nullopt : std::optional{content};
   }
 };
 
@@ -481,7 +481,7 @@ std::vector<mutant> wrong_replicas() {
      "delay,duplicate,reorder"},
     {"learns-from-minority", "a replica learns a value with one vote too few", needs_fewer<0, 1>},
     {"believes-one-clock", "a replica trusts a clock that is an hour ahead", filtered<an_hour_ahead>},
-    {"ignores-acks", "a replica ignores acknowledgements", filtered<drops_acks>},
+    {"ignores-acks", "a replica ignores acknowledgements", filtered<drops_acks>, nullptr, nullptr, "clients-read-nothing"},
     {"drops-forwards", "a replica drops requests that other replicas forward", filtered<drops_forwards>},
     {"local-expiry", "keys expire by the replica's own clock", execution_variant<expires_by_the_local_clock>},
   };
