@@ -39,7 +39,7 @@ if(SYNOD_APPS)
   install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   # The pages keep their folders, so that the links between them work.
   foreach(page README.md actors/README.md actors/http/README.md actors/http/page.png actors/records/README.md actors/redis/README.md actors/redis/scripts/README.md
-      apps/compare/README.md apps/compare/compare.svg
+      actors/redis/applications.md apps/compare/README.md apps/compare/compare.svg
       apps/examples/README.md apps/examples/roles.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
       config/gateway-only.conf config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
     cmake_path(GET page PARENT_PATH folder)

@@ -17,7 +17,7 @@ OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
 PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/http/README.md",
-         "actors/records/README.md", "apps/compare/README.md", "tests/README.md",
+         "actors/records/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
          *(str(page.relative_to(ROOT)) for page in ROOT.glob("config/operations/*.md"))]
 
 # The sections whose commands are tested. blocks() adds those that run here; other tests run the ones listed below.
