@@ -135,12 +135,14 @@ private:
                                                     client->describe_pending()));
   }
 
-  /// Progress extends the limit, because a new replica may have to catch up first.
+  /// Progress extends the limit, because a new replica may have to catch up first. It does so only a few times, because
+  /// gateways with subscribers write forever.
   void wait_for_operator() {
+    int extensions_left = 10;
     for (auto performed = slots_performed();
          !run_until(time.now() + liveness_limit, [this] { return !nemesis_->waiting_command(); });)
-      if (auto before = std::exchange(performed, slots_performed()); before == performed)
-        checks->fail("liveness", fmt::format("synod-ctl has made no progress for {} s after the faults have ended: {}",
+      if (auto before = std::exchange(performed, slots_performed()); before == performed || extensions_left-- == 0)
+        checks->fail("liveness", fmt::format("synod-ctl has waited at least {} s after the faults have ended: {}",
                                              liveness_limit.count(), *nemesis_->waiting_command()));
   }
 
