@@ -1,5 +1,6 @@
 #include "synod/messages/message.hpp"
 
+#include "synod/messages/node.capnp.h"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/paxos.capnp.h"
 #include "synod/messages/recent_blocks.hpp"
@@ -27,6 +28,12 @@ std::unique_ptr<uint64_t[]> zeroed(size_t words) {
 void visit(capnp::DynamicStruct::Reader value);
 
 void visit(capnp::DynamicList::Reader list) {
+  // A hello lists hundreds of commands. With reflection, they took a third of a short simulated run.
+  if (list.getSchema() == capnp::Schema::from<capnp::List<schema::Hello::Command>>()) {
+    for (auto command : list.as<capnp::List<schema::Hello::Command>>())
+      command.getDescription();
+    return;
+  }
   switch (list.getSchema().whichElementType()) {
     case capnp::schema::Type::STRUCT:
       for (auto element : list)

@@ -25,6 +25,12 @@ void release::write(schema::Hello::Builder hello) const {
 }
 
 std::optional<std::string> release::conflict_with(schema::Hello::Reader hello) const {
+  auto is_same = [](auto& own, auto other) {
+    return own.first == other.getDescription().cStr() && own.second == other.getSince();
+  };
+  if (auto listed = hello.getCommands();
+      listed.size() == commands_.size() && std::equal(commands_.begin(), commands_.end(), listed.begin(), is_same))
+    return std::nullopt; // the usual case, which needs no second set
   command_set of_peer;
   for (auto command : hello.getCommands())
     of_peer.emplace(command.getDescription().cStr(), command.getSince());
