@@ -90,7 +90,8 @@ def listeners_survive_a_failover(cluster):
     check(cluster.client(lost).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections")
 
 
-with Cluster() as nodes:
+# On a busy machine, the expensive commands make the nodes unready. With the default timeout, they would disconnect their clients.
+with Cluster(extra='[gateway]\nrequest-timeout = "60s"\n') as nodes:
     nodes.wait_for_service()
     all_commands_are_documented_and_compared(nodes)
     elements_go_to_waiters_that_are_there(nodes)

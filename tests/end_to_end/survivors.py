@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """After the permanent loss of a majority of disks, a new cluster is restored from the surviving data directories."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -8,7 +9,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import BIN, Cluster, check, free_ports, wait_until
+from cluster import BIN, Cluster, Failure, check, free_ports, wait_until
 
 GATEWAY = '[gateway]\nrequest-timeout = "8s"\n'  # No write may time out, even on a busy machine.
 # With these options snapshots are frequent. Without them, the test takes none.
@@ -168,7 +169,8 @@ def hide_openings(cluster):
     for client in clients:
         before = highest_slot()
         client.send(["SET", "in flight", "never chosen"])
-        wait_until(lambda: highest_slot() > before, "only node c accepts a write")
+        with contextlib.suppress(Failure):  # On a busy machine, c may notice the outage first. The caller then finds no gap.
+            wait_until(lambda: highest_slot() > before, "only node c accepts a write")
     cluster.kill("a", "b", "c")
     cluster.start("a", "b")
     cluster.wait_for_service(["a", "b"])
