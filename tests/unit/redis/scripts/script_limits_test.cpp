@@ -75,7 +75,8 @@ TEST_CASE_FIXTURE(scripts_fixture, "inputs that crash Lua 5.1 or Redis's librari
          {"local t = {} t[1] = t return t", "-ERR reached lua stack limit"},
        }) {
     auto reply = eval(source);
-    CHECK_MESSAGE(reply.find(part) != reply.npos, std::string{source}, " returns ", reply);
+    auto outcome = source + (" returns " + reply);
+    CHECK_MESSAGE(reply.find(part) != reply.npos, outcome);
   }
 }
 
