@@ -70,8 +70,9 @@ TEST_CASE_FIXTURE(fixture, "a user without the right to write cannot put much in
   auto with_large_key = [](const std::string& name) {
     return "*2\r\n$" + std::to_string(name.size()) + "\r\n" + name + "\r\n$300000\r\n" + std::string(300'000, 'k') + "\r\n";
   };
-  set_user("read");
+  set_user("read,script");
   send("AUTH app right\r\n");
+  CHECK(send("*3" + with_large_key("EVAL").substr(2) + "$1\r\n0\r\n").starts_with("-ERR this read takes"));
   CHECK(send(with_large_key("TTL")).starts_with("-ERR this read takes 300067 bytes in the log"));
   CHECK(send("MULTI\r\n" + with_large_key("GET") + "EXEC\r\n").starts_with("+OK\r\n+QUEUED\r\n-ERR this read takes"));
   CHECK(services_.all.empty());
@@ -110,10 +111,6 @@ TEST_CASE_FIXTURE(fixture, "a script needs its own right, and is decided togethe
   CHECK(say("EXEC").starts_with("-EXECABORT Transaction discarded because of: NOPERM"));
   say("SELECT 3\r\nEVAL x 0");
   CHECK(services_.all.back().what == "decide gateway|restrict 3 r EVAL x 0");
-  answer(services_.all.size() - 1, "OK");
-  const std::string large(connection::logged_read_limit_bytes, 'x');
-  CHECK(say("*3\r\n$4\r\nEVAL\r\n$" + std::to_string(large.size()) + "\r\n" + large + "\r\n$1\r\n0").find("-ERR this read takes")
-        != large.npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a login ends when its password is deleted") {
