@@ -17,7 +17,7 @@ void resp_caller::call(uint32_t node, const std::vector<command>& commands, std:
     context_.tracer.record(context_.time.now(), "{} sends to node {}: {}", name_, node_, fmt::join(each, " "));
     out_ += encode_command(each);
   }
-  if (peer_start_)
+  if (is_connected_)
     context_.connections->write(connection_, std::exchange(out_, {}));
   if (auto number = ++calls_; limit)
     context_.time.after(*limit, [this, number] {
@@ -31,20 +31,20 @@ void resp_caller::close() {
     return;
   context_.tracer.record(context_.time.now(), "{} is disconnected", name_);
   context_.connections->close(std::exchange(connection_, 0));
-  peer_start_.reset();
+  is_connected_ = false;
   in_.clear();
   if (is_calling())
     std::exchange(then_, nullptr)(std::nullopt);
 }
 
 bool resp_caller::has_live_peer() const {
-  return peer_start_ == context_.hosts[node_]->starts() && context_.hosts[node_]->alive();
+  return is_connected_ && context_.connections->has_server(connection_);
 }
 
 void resp_caller::on_connected(uint64_t connection) {
   if (connection != connection_)
     return;
-  peer_start_ = context_.hosts[node_]->starts();
+  is_connected_ = true;
   context_.connections->write(connection_, std::exchange(out_, {}));
 }
 

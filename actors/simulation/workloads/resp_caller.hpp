@@ -42,7 +42,7 @@ private:
   unsigned database_;
   uint32_t node_ = 0;
   uint64_t connection_ = 0;
-  std::optional<uint64_t> peer_start_; // set once connected
+  bool is_connected_ = false;
   std::string in_;
   std::string out_;
   size_t missing_replies_ = 0;

@@ -153,6 +153,11 @@ void tcp::accept(uint64_t number) {
   });
 }
 
+bool tcp::has_server(uint64_t number) const {
+  auto found = connections_.find(number);
+  return found != connections_.end() && found->second.server;
+}
+
 void tcp::write(uint64_t number, std::string bytes) {
   auto found = connections_.find(number);
   if (found == connections_.end())

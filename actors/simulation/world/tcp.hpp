@@ -41,6 +41,8 @@ public:
   void end_writing(uint64_t connection);
   /// Sets the time that the client needs to read each chunk of bytes.
   void slow_down(uint64_t connection, duration read_delay);
+  /// Returns whether a running process has accepted the connection, and has not closed it.
+  bool has_server(uint64_t connection) const;
 
 private:
   class listener;
