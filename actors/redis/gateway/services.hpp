@@ -86,7 +86,7 @@ public:
   virtual const std::vector<std::string>& master_names() const = 0;
   /// Returns whether the node has just started and may turn ready in a moment. SENTINEL then waits, and the connection retries.
   virtual bool is_starting() const = 0;
-  /// Returns whether the node has been unready for so long that it has disconnected its clients.
+  /// Returns whether the node stays unready, and has therefore disconnected its clients.
   virtual bool stays_unready() const = 0;
 
   /// Returns the clients of this gateway in any order. The views are valid until a connection changes.

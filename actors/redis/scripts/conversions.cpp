@@ -130,7 +130,7 @@ bool write_verbatim(lua_State* lua, reply result) {
 }
 
 void write_table(lua_State* lua, reply result, int depth) {
-  charge(price::command); // It looks for seven fields.
+  charge(price::command); // for the lookups of the fields below
   if (push_field(lua, "err", LUA_TSTRING))
     return result.error(top_as_line(lua));
   if (push_field(lua, "ok", LUA_TSTRING))

@@ -39,7 +39,7 @@ constexpr uint64_t argument_byte = 4;
 
 enum class stop_reason { none, work, memory };
 
-/// One use of Lua, from the reset of the heap to the result.
+/// The state of a compilation or a script, from the reset of the heap to the result.
 struct script_run {
   lua_heap& heap;
   work_budget& budget;

@@ -153,7 +153,7 @@ void count_instructions(lua_State* lua) {
   static constexpr int interval = 256;
   lua_sethook(
     lua,
-    [](lua_State* state, lua_Debug*) { // One instruction can clear all variables of a function.
+    [](lua_State* state, lua_Debug*) { // A single instruction can clear all variables of a function.
       charge(interval * (price::instruction + static_cast<uint64_t>(lua_gettop(state)) / 8));
     },
     LUA_MASKCOUNT, interval);
@@ -277,7 +277,7 @@ int synod_metered_strcoll(const char* first, const char* second) {
 void* synod_metered_realloc(void* block, size_t bytes) {
   auto* old = block ? static_cast<size_t*>(block) - 1 : nullptr;
   auto total = std::min(bytes, lua_heap::limit_bytes) + sizeof(size_t);
-  charge(std::min(bytes, lua_heap::limit_bytes) * price::byte); // It fills them byte by byte.
+  charge(std::min(bytes, lua_heap::limit_bytes) * price::byte); // cjson fills its buffers byte by byte.
   auto* grown = static_cast<size_t*>(reallocate(nullptr, old, old ? *old : 0, total));
   *grown = total;
   return grown + 1;

@@ -21,7 +21,10 @@ std::optional<std::string_view> script_cache::find(std::string_view sha) const {
 
 bool script_cache::add(std::string_view sha, std::string_view source, bool is_pinned) {
   if (auto number = number_of(sha)) {
-    is_pinned&& number != 0 ? put(sha, source, true) : note_use(sha);
+    if (is_pinned && number != 0)
+      put(sha, source, true);
+    else
+      note_use(sha);
     return true;
   }
   auto is_too_large = [&] { return items_.bytes() + source.size() > limit_bytes; };
