@@ -18,7 +18,8 @@ struct key_value_fixture {
   std::string run(const std::vector<std::string>& command) {
     std::vector<std::string_view> args{command.begin(), command.end()};
     builder<schema::Reply> built;
-    if (auto error = command_table<>{subject.commands()}.look_up(args).error) // As a replica does.
+    static const command_table<> commands{subject.commands()};
+    if (auto error = commands.look_up(args).error) // As a replica does.
       return "-" + *error;
     subject.apply(args, reply{*built});
     auto message = built.finish();
