@@ -68,7 +68,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   auto done = *std::exchange(batch_, std::nullopt);
   last_batch_work_ = done.work;
   if (done.was_interrupted) // Ends the turn, or reads would never find a moment between two batches.
-    batch_work_ = state_machine::work_per_turn;
+    batch_work_ = std::max(batch_work_, state_machine::work_per_turn);
   return std::move(done.outcomes);
 }
 

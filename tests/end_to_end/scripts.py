@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Lua scripts: the same replies as from redis-server, equal states on all replicas, and no election because of long ones."""
+"""Lua scripts: the same replies as from redis-server, equal states on all replicas, and the way out of one without a bound.
+
+The scenario pipeline-of-long-scripts checks in virtual time that long scripts cause no election.
+"""
 
 import hashlib
 import os
@@ -106,15 +109,6 @@ def a_script_stops_at_the_known_step(cluster):
     check(" step %s," % client("GET", "steps").decode() in source, "the script stops at step %r" % client("GET", "steps"))
 
 
-def long_scripts_cause_no_election(cluster):
-    """Together, the scripts take several times the timeout of an election."""
-    elections = lambda: sum(cluster.logged(name, "starts an election") for name in "abc")
-    before = elections()
-    replies = cluster.client("a", timeout=120).pipeline([("EVAL", "while true do end", 0)] * 12)
-    check(all("work limit" in str(each) for each in replies), "the replies are %r" % replies)
-    return elections() - before
-
-
 def restore_skips_a_script_without_bound():
     with Cluster(layout={"a": ["acceptor", "leader", "replica", "gateway"]}) as cluster:
         cluster.wait_for_service()
@@ -139,7 +133,5 @@ with Cluster(extra='[gateway]\nrequest-timeout = "60s"\n') as nodes:
         replies_equal_those_of_redis(nodes)
     replicas_agree(nodes)
     a_script_stops_at_the_known_step(nodes)
-    # A busy machine can cause an election by itself, but not each time.
-    check(any(long_scripts_cause_no_election(nodes) == 0 for _ in range(3)), "long scripts cause elections")
 restore_skips_a_script_without_bound()
 print("scripts: replies equal those of Redis, replicas agree, and limits hold")

@@ -52,10 +52,21 @@ public:
       view.next_slot = view.equal_before = 0;
   }
 
+  uint64_t extra_work(arguments command) override {
+    if (checks_.time_of_command) {
+      auto length = checks_.time_of_command(command);
+      checks_.timeline_.occupy_current(length);
+      return static_cast<uint64_t>(std::chrono::nanoseconds{length}.count());
+    }
+    auto is_expensive = checks_.has_expensive_machines && machine_id_ % 3 == 0 && ++commands_ % (2 + machine_id_ % 29) == 0;
+    return is_expensive ? state_machine::work_per_turn : 0;
+  }
+
 private:
   invariants& checks_;
   uint32_t node_;
   uint64_t machine_id_;
+  uint64_t commands_ = 0;
 };
 
 invariants::invariants(timeline& time, trace& tracer, int64_t true_time_ms, const cluster& all, reference expected)
@@ -157,8 +168,6 @@ void invariants::lost_disk(uint32_t node) {
 std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_ptr<state_machine> machine) {
   auto observed =
     std::make_unique<observed_machine>(std::move(machine), std::make_shared<machine_observer>(*this, node, ++machine_count_));
-  if (has_expensive_machines && machine_count_ % 3 == 0)
-    observed->make_expensive(2 + machine_count_ % 29);
   auto& view = replicas_[node];
   if (view.role) {
     view.restored_id = machine_count_;

@@ -41,6 +41,8 @@ public:
     virtual void on_apply(arguments command) = 0;
     /// Called before the state machine restores a snapshot.
     virtual void on_restore() = 0;
+    /// Returns work that a command or query should count in addition to its own.
+    virtual uint64_t extra_work(arguments /*command*/) { return 0; }
   };
 
   observed_machine(std::unique_ptr<state_machine> inner, std::shared_ptr<observer> by)
@@ -58,7 +60,7 @@ public:
   }
   void apply(arguments command, reply result) override {
     observer_->on_apply(command);
-    add_work();
+    added_work_ += observer_->extra_work(command);
     inner_->apply(command, result);
   }
   std::optional<std::string> begin_transaction(const synod::operation& all) override { return inner_->begin_transaction(all); }
@@ -70,7 +72,7 @@ public:
   void emit_to(notification_sink* sink) override { inner_->emit_to(sink); }
   void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
   void query(arguments command, reply result) const override {
-    add_work();
+    added_work_ += observer_->extra_work(command);
     inner_->query(command, result);
   }
   uint64_t version(std::string_view key) const override { return inner_->version(key); }
@@ -87,14 +89,8 @@ public:
   }
 
   state_machine& inner() { return *inner_; }
-  /// Lets every command with this distance cost a whole turn, so that the replica yields within batches and queries.
-  void make_expensive(uint64_t every) { expensive_every_ = every; }
 
 private:
-  void add_work() const { added_work_ += expensive_every_ != 0 && ++commands_ % expensive_every_ == 0 ? work_per_turn : 0; }
-
-  uint64_t expensive_every_ = 0;
-  mutable uint64_t commands_ = 0;
   mutable uint64_t added_work_ = 0;
   std::unique_ptr<state_machine> inner_;
   std::shared_ptr<observer> observer_;

@@ -231,6 +231,25 @@ void write_after_large_value(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
+// The slowest known scripts take 350 ms at the default synod-script-limit.
+void pipeline_of_long_scripts(scripted_cluster& cluster) {
+  auto [leader, follower, other] = cluster.nodes();
+  cluster.slow_down_command("EVAL", 350ms);
+  // Reads wait for the scripts, so the node turns unready and disconnects the client, which then sends the rest again.
+  for (int done = 0; done < 100; done = std::stoi(cluster.reply_to(cluster.send(other, "GET n")))) {
+    std::string pipeline = "PING";
+    for (int i = done; i < 100; ++i)
+      pipeline += "\r\nEVAL \"redis.call('incr', 'n')\" 0";
+    cluster.send(follower, pipeline);
+    for (std::string state; state != "ok";) {
+      cluster.wait(3s);
+      state = cluster.readiness(follower);
+      cluster.check(!state.starts_with("no majority"), "the node knows that a majority answers");
+    }
+  }
+  cluster.check(cluster.elections() == 0, "there is no election");
+}
+
 void clients_read_nothing(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
   cluster.expect(leader, "SETRANGE large 1048575 x", "1048576");
@@ -298,6 +317,9 @@ constexpr scenario all_limit_scenarios[] = {
     .options = "disk-reserve = \"512KiB\"\n[replica]\nwindow = 4\nbatch-limit = \"32KiB\"\nsnapshot-after = \"64KiB\""}},
   {"clock-jumps", "expiry and PTTL stay correct within 20 ms while the leader's clock jumps", clock_jumps},
   {"write-after-large-value", "at 100 MB/s, a value of 8 MiB delays the next write by at most 100 ms", write_after_large_value},
+  {"pipeline-of-long-scripts",
+   "100 scripts of 350 ms each in one pipeline cause no election, and no false report of a lost majority",
+   pipeline_of_long_scripts},
   {"clients-read-nothing", "40 clients that do not read their large replies delay another client's reads by at most 35 ms",
    clients_read_nothing},
   {"unread-replies-fill-budget",

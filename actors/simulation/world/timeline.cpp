@@ -100,9 +100,15 @@ bool timeline::step(duration end) {
   return true;
 }
 
+void timeline::occupy_current(duration length) {
+  current_->free_at = std::max(current_->free_at, now_) + length;
+  coordinator_.clock().current_time += length;
+}
+
 void timeline::run(job job) {
   ++steps_;
   auto& on = *job.on;
+  auto start = coordinator_.clock().current_time;
   as(on, [&] {
     if (job.actor) {
       coordinator_.jobs.push_front(job.actor);
@@ -111,6 +117,7 @@ void timeline::run(job job) {
       job.call();
     }
   });
+  coordinator_.clock().current_time = start; // The other strands run at the same time.
   if (on.cost > duration{0})
     on.free_at = std::max(on.free_at, now_ + on.cost);
   if (on_step_)

@@ -72,6 +72,9 @@ public:
   /// Queues `call` as a job of the strand.
   void push(strand& on, std::function<void()> call) { schedule_job({&on, nullptr, std::move(call)}); }
 
+  /// Makes the running job take `length` longer. For the rest of the job, the actors' clock is that much later.
+  void occupy_current(duration length);
+
   /// Runs the actors of these strands until they are idle, even if the strands are held or busy. Discards queued calls.
   void settle(const std::vector<strand*>& on);
   /// Resumes a held strand.

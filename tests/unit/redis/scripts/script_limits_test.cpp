@@ -85,6 +85,12 @@ TEST_CASE_FIXTURE(scripts_fixture, "a stopped script keeps its earlier writes") 
   CHECK(run({"GET", "k"}) == "$1");
 }
 
+TEST_CASE_FIXTURE(scripts_fixture, "a script counts as work, so that the replica yields after a long one") {
+  auto before = subject.work();
+  CHECK(eval("while true do end").starts_with(work_error));
+  CHECK(subject.work() - before > subject.script_limit() / 10 * 9);
+}
+
 TEST_CASE_FIXTURE(scripts_fixture, "the scripts of a transaction share one limit, and pay once for their compilation") {
   run({"CONFIG|SET", "synod-script-limit", "10000000"});
   auto sha = run({"SCRIPT", "LOAD", "for i = 1, ARGV[1] do end return 1" + std::string(100'000, ' ')}).substr(1);
