@@ -110,6 +110,13 @@ uint64_t execution::take_work() {
   return counted_work_ - before;
 }
 
+uint64_t execution::take_excess_work() {
+  auto before = batch_work_ + read_work_;
+  batch_work_ = std::min(batch_work_, state_machine::work_per_turn);
+  read_work_ = std::min(read_work_, state_machine::work_per_turn);
+  return before - batch_work_ - read_work_;
+}
+
 void execution::count_batch_work() {
   auto work = take_work();
   batch_work_ += work;

@@ -93,8 +93,8 @@ public:
   void begin_turn() { batch_work_ = read_work_ = 0; }
   bool can_perform() const { return batch_work_ < state_machine::work_per_turn; }
   bool can_read() const { return read_work_ < state_machine::work_per_turn && !is_in_batch(); }
-  /// Returns the work of batches and reads since `begin_turn`.
-  uint64_t turn_work() const { return batch_work_ + read_work_; }
+  /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
+  uint64_t take_excess_work();
   /// Returns the work of the batch that was completed last.
   uint64_t last_batch_work() const { return last_batch_work_; }
 

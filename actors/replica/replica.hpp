@@ -181,7 +181,7 @@ private:
 
   // -- long work
 
-  void yield();
+  void yield(std::chrono::nanoseconds pause = std::chrono::microseconds{1});
   bool waits_for_turn() const { return !execution_->can_perform() && decisions_.has(slot_out()); }
   void resume_work();
   void step_in_background();

@@ -3,29 +3,22 @@
 
 namespace synod {
 
-namespace {
-
-constexpr uint64_t long_turn_work = 8 * state_machine::work_per_turn;
-constexpr uint64_t max_counted_work = 1'000'000'000; // A user's state machine may count too much.
-
-} // namespace
-
 /// Continues after the other actors and the sockets have had their turn. A plain message could be handled before those.
-///
-/// After a very long command, the others get a sixteenth of its time. Each message of their exchanges would otherwise wait for a
-/// further long command, and the node would conclude that no majority answers.
-void replica::yield() {
-  using std::chrono::nanoseconds;
+void replica::yield(std::chrono::nanoseconds pause) {
   if (resumes_at_)
     return;
-  auto work = std::min(execution_->turn_work(), max_counted_work);
-  auto pause = work >= long_turn_work ? nanoseconds{work / 16} : nanoseconds{1000};
   resumes_at_ = clock().now() + pause;
   delayed_send(this, pause, wake_atom_v);
 }
 
+/// After a very long command, the other actors first get a sixteenth of its time. Each message of their exchanges would
+/// otherwise wait for a further long command, and the node would conclude that no majority answers.
 void replica::resume_work() {
+  constexpr uint64_t long_work = 8 * state_machine::work_per_turn;
+  constexpr uint64_t max_work = 1'000'000'000; // A user's state machine may count too much.
   resumes_at_.reset();
+  if (auto work = execution_->take_excess_work(); work >= long_work)
+    return yield(std::chrono::nanoseconds{std::min(work, max_work) / 16});
   execution_->begin_turn();
   serve_reads();
   serve_all_held();

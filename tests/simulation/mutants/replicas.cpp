@@ -155,6 +155,17 @@ public:
   }
 };
 
+class never_yields : public execution {
+public:
+  never_yields(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
+
+  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
+    auto outcomes = execution::perform(decided, to);
+    begin_turn();
+    return outcomes;
+  }
+};
+
 /// Checks commands against the newest version of its release instead of the version in use.
 class performs_later_commands : public execution {
 public:
@@ -470,6 +481,8 @@ std::vector<mutant> wrong_replicas() {
     {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot",
      execution_variant<forgets_the_store_limit>, nullptr, nullptr, "store-limit-is-replicated"},
     {"forgets-scripts", "a replica loses the script cache when it starts from a snapshot", execution_variant<forgets_scripts>},
+    {"never-yields", "a replica lets no other role run between long commands", execution_variant<never_yields>, nullptr, nullptr,
+     "pipeline-of-long-scripts"},
     {"compares-across-formats", "a replica compares digests of different snapshot formats", filtered<ignores_formats>},
     {"configuration-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
     {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},
