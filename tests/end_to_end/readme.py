@@ -144,7 +144,7 @@ def secured_cluster(_):
 
 def simulation(folder):
     output = run(folder, *blocks("tests/README.md", "The simulator", "Scenarios"))
-    check("50 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output)
+    check("20 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output)
     view = blocks("actors/http/README.md", "A simulated cluster")[0].strip()
     output = run(folder, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES)
     check("<title>Synod" in output, "the simulator's page: %s" % output)

@@ -30,15 +30,15 @@ def passing_runs():
 def traces(directory):
     paths = [os.path.join(directory, name) for name in ("one", "two", "three")]
     for path, seed in zip(paths, (21, 21, 22)):
-        code, out, err = run("--seed=%d" % seed, "--trace=" + path)
+        code, out, err = run("--seed=%d" % seed, "--virtual-seconds=10", "--trace=" + path)
         check(code == 0 and not out and "no invariant is broken" in err, "a traced run: %d %s %s" % (code, out, err))
     check(filecmp.cmp(paths[0], paths[1], shallow=False), "the same seed gives different traces")
     check(not filecmp.cmp(paths[0], paths[2], shallow=False), "two seeds give the same trace")
-    code, out, _ = run("--seed=21", "--trace=-")
+    code, out, _ = run("--seed=21", "--virtual-seconds=10", "--trace=-")
     check(code == 0 and out == open(paths[0]).read(), "a trace on standard output")
     code, _, err = run("--trace=" + os.path.join(directory, "none", "trace"))
     check(code == 2 and "No such file" in err, "a trace that cannot be written: %d %s" % (code, err))
-    code, _, err = run("--trace=/dev/full")
+    code, _, err = run("--virtual-seconds=2", "--trace=/dev/full")
     check(code == 1 and "No space left" in err, "a trace on a full disk: %d %s" % (code, err))
 
 

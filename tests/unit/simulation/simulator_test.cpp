@@ -37,6 +37,9 @@ registry with_acceptor(decltype(role_definition::spawn) spawn) {
   return known;
 }
 
+// These tests simulate minutes to compare or search runs. The sanitizers skip them, and run a short simulation instead.
+const doctest::test_suite long_runs{"long runs"};
+
 run_options seed(uint64_t number) {
   run_options options;
   options.seed = number;
@@ -68,7 +71,7 @@ TEST_CASE("faults are chosen by name") {
   }
 }
 
-TEST_CASE("the same seed gives the same trace, and different seeds give different traces") {
+TEST_CASE("the same seed gives the same trace, and different seeds give different traces" * long_runs) {
   auto trace_of = [](uint64_t number, int seconds) {
     auto options = seed(number);
     options.virtual_time = std::chrono::seconds{seconds};
@@ -82,7 +85,7 @@ TEST_CASE("the same seed gives the same trace, and different seeds give differen
   CHECK(trace_of(1, 2) != trace_of(2, 2));
 }
 
-TEST_CASE("tracing does not change a run") {
+TEST_CASE("tracing does not change a run" * long_runs) {
   auto known = built_in();
   auto silent = run(seed(7), known);
   auto loud = run(seed(7), known, {true, nullptr});
@@ -163,7 +166,7 @@ TEST_CASE("without faults, all outcomes are known and nodes restart only for the
   CHECK(x.numbers.starts == 2 * draw(options, built_in()).config->nodes.size());
 }
 
-TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes leased reads stale") {
+TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes leased reads stale" * long_runs) {
   workload one_writer; // Only client 0 writes, so the others never block on a write at an isolated leader.
   one_writer.machine = "key-value";
   one_writer.next = [](random_stream&, uint32_t client) -> std::vector<std::string> {
