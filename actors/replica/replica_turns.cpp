@@ -11,8 +11,8 @@ void replica::yield(std::chrono::nanoseconds pause) {
   delayed_send(this, pause, wake_atom_v);
 }
 
-/// After a very long command, the other actors first get a sixteenth of its time. Each message of their exchanges would
-/// otherwise wait for a further long command, and the node would conclude that no majority answers.
+/// After a very long command, the other actors first get a sixteenth of its counted work. Each message of their exchanges
+/// would otherwise wait for a further long command, and the node would conclude that no majority answers.
 void replica::resume_work() {
   constexpr uint64_t long_work = 8 * state_machine::work_per_turn;
   constexpr uint64_t max_work = 1'000'000'000; // A user's state machine may count too much.

@@ -242,8 +242,8 @@ public:
   virtual void end_transaction() {}
 
   /// Returns the total work of this object's commands and queries. A unit is about a nanosecond. The replica lets other actors
-  /// run after `work_per_turn` units, even within a batch. It also takes snapshots by work, which limits the time of a replay.
-  /// The result need not be equal on all replicas.
+  /// run after `work_per_turn` units, even within a batch, and pauses for up to 62 ms after a very long command. It also takes
+  /// snapshots by work, which limits the time of a replay. The result need not be equal on all replicas.
   virtual uint64_t work() const { return 0; }
   static constexpr uint64_t work_per_turn = 4'000'000;
 

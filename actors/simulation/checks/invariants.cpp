@@ -53,10 +53,9 @@ public:
   }
 
   uint64_t extra_work(arguments command) override {
-    if (checks_.time_of_command) {
-      auto length = checks_.time_of_command(command);
-      checks_.timeline_.occupy_current(length);
-      return static_cast<uint64_t>(std::chrono::nanoseconds{length}.count());
+    if (auto& slow = checks_.slow; slow && slow->name == command[0]) {
+      checks_.timeline_.occupy_current(slow->length);
+      return slow->work;
     }
     auto is_expensive = checks_.has_expensive_machines && machine_id_ % 3 == 0 && ++commands_ % (2 + machine_id_ % 29) == 0;
     return is_expensive ? state_machine::work_per_turn : 0;

@@ -61,8 +61,13 @@ public:
   std::unique_ptr<state_machine> observe(uint32_t node, std::unique_ptr<state_machine> machine);
   /// Makes some commands of every third state machine cost a whole turn, so that replicas yield often.
   bool has_expensive_machines = true;
-  /// If set, a command occupies its replica's process for the returned time, which also counts as work.
-  std::function<duration(arguments command)> time_of_command;
+  /// A command that occupies its replica's process for `length`, and counts `work`. Messages to other nodes do not wait for it.
+  struct slow_command {
+    std::string name;
+    duration length;
+    uint64_t work;
+  };
+  std::optional<slow_command> slow;
 
   /// Checks at the end of a run that all replicas have the state of the reference.
   void check_end();

@@ -231,23 +231,37 @@ void write_after_large_value(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
-// The slowest known scripts take 350 ms at the default synod-script-limit.
-void pipeline_of_long_scripts(scripted_cluster& cluster) {
+// Reads wait for the commands, so the node turns unready and disconnects the client, which then sends the rest again.
+void pipeline_of(scripted_cluster& cluster, const std::string& increment) {
+  constexpr int commands = 100;
   auto [leader, follower, other] = cluster.nodes();
-  cluster.slow_down_command("EVAL", 350ms);
-  // Reads wait for the scripts, so the node turns unready and disconnects the client, which then sends the rest again.
-  for (int done = 0; done < 100; done = std::stoi(cluster.reply_to(cluster.send(other, "GET n")))) {
+  auto deadline = cluster.now() + 60s;
+  for (int done = 0; done < commands; done = std::atoi(cluster.reply_to(cluster.send(other, "GET n")).c_str())) {
     std::string pipeline = "PING";
-    for (int i = done; i < 100; ++i)
-      pipeline += "\r\nEVAL \"redis.call('incr', 'n')\" 0";
+    for (int i = done; i < commands; ++i)
+      pipeline += "\r\n" + increment;
     cluster.send(follower, pipeline);
     for (std::string state; state != "ok";) {
       cluster.wait(3s);
       state = cluster.readiness(follower);
       cluster.check(!state.starts_with("no majority"), "the node knows that a majority answers");
+      cluster.check(cluster.now() < deadline, "all commands are performed within a minute");
     }
   }
+  cluster.expect(other, "GET n", "100");
   cluster.check(cluster.elections() == 0, "there is no election");
+}
+
+// The slowest known scripts take 350 ms at the default synod-script-limit.
+void pipeline_of_long_scripts(scripted_cluster& cluster) {
+  cluster.slow_down({"EVAL", 350ms, 150'000'000});
+  pipeline_of(cluster, "EVAL \"redis.call('incr', 'n')\" 0");
+}
+
+// These commands are too short for the replica's pause after long work.
+void pipeline_of_expensive_commands(scripted_cluster& cluster) {
+  cluster.slow_down({"INCR", 70ms, 30'000'000});
+  pipeline_of(cluster, "INCR n");
 }
 
 void clients_read_nothing(scripted_cluster& cluster) {
@@ -317,6 +331,8 @@ constexpr scenario all_limit_scenarios[] = {
     .options = "disk-reserve = \"512KiB\"\n[replica]\nwindow = 4\nbatch-limit = \"32KiB\"\nsnapshot-after = \"64KiB\""}},
   {"clock-jumps", "expiry and PTTL stay correct within 20 ms while the leader's clock jumps", clock_jumps},
   {"write-after-large-value", "at 100 MB/s, a value of 8 MiB delays the next write by at most 100 ms", write_after_large_value},
+  {"pipeline-of-expensive-commands", "100 commands of 70 ms each in one pipeline cause no election",
+   pipeline_of_expensive_commands},
   {"pipeline-of-long-scripts",
    "100 scripts of 350 ms each in one pipeline cause no election, and no false report of a lost majority",
    pipeline_of_long_scripts},

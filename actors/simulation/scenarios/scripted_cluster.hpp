@@ -92,10 +92,8 @@ public:
   }
   /// Limits each link between nodes. 0 means unlimited.
   void set_bandwidth(uint64_t bytes_per_second);
-  /// Makes each command with this name take `length` on every replica.
-  void slow_down_command(std::string name, duration length) {
-    world_.checks->time_of_command = [name, length](arguments command) { return command[0] == name ? length : duration{0}; };
-  }
+  /// Makes a command take virtual time on every replica.
+  void slow_down(invariants::slow_command command) { world_.checks->slow = std::move(command); }
 
   // -- operating (scripted_operator.cpp) -----------------------------------------
 

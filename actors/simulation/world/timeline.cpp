@@ -105,11 +105,9 @@ void timeline::occupy_current(duration length) {
   coordinator_.clock().current_time += length;
 }
 
-void timeline::run(job job) {
-  ++steps_;
-  auto& on = *job.on;
+void timeline::run_on_strand(job& job) {
   auto start = coordinator_.clock().current_time;
-  as(on, [&] {
+  as(*job.on, [&] {
     if (job.actor) {
       coordinator_.jobs.push_front(job.actor);
       coordinator_.try_run_once();
@@ -117,7 +115,13 @@ void timeline::run(job job) {
       job.call();
     }
   });
-  coordinator_.clock().current_time = start; // The other strands run at the same time.
+  coordinator_.clock().current_time = start; // Undoes `occupy_current`, because the other strands run at the same time.
+}
+
+void timeline::run(job job) {
+  ++steps_;
+  auto& on = *job.on;
+  run_on_strand(job);
   if (on.cost > duration{0})
     on.free_at = std::max(on.free_at, now_ + on.cost);
   if (on_step_)
@@ -156,10 +160,7 @@ void timeline::settle(const std::vector<strand*>& on) {
   };
   for (auto next = take(); next.on; next = take())
     if (next.actor)
-      as(*next.on, [&] {
-        coordinator_.jobs.push_front(next.actor);
-        coordinator_.try_run_once();
-      });
+      run_on_strand(next);
 }
 
 void timeline::drain(const std::vector<strand*>& dead) {

@@ -111,6 +111,7 @@ private:
   void schedule_job(job job);
   void park(job job);
   void wake(strand& on);
+  void run_on_strand(job& job);
   void run(job job);
   void pass_time(duration to);
 

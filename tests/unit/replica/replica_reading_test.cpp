@@ -1,6 +1,8 @@
 // Reads, catching up, and followers.
 #include "replica/replica_fixture.hpp"
 
+#include "synod/actors/simulation/checks/reference.hpp"
+
 namespace synod::replica_reading_test {
 
 using namespace synod::test;
@@ -154,6 +156,37 @@ TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many u
   pass(std::chrono::milliseconds{1}); // The replica yields after large replies.
   take();
   CHECK(replies == 4);
+}
+
+TEST_CASE_FIXTURE(replica_fixture, "a replica pauses after a very long command, also if a read has already made it yield") {
+  using namespace std::chrono_literals;
+  struct prices : simulation::observed_machine::observer {
+    void on_begin_batch(int64_t, uint64_t) override {}
+    void on_apply(arguments) override {}
+    void on_restore() override {}
+    uint64_t extra_work(arguments command) override {
+      return state_machine::work_per_turn + (command[0] == "INCR" ? 160'000'000 : 0);
+    }
+  };
+  limits.fresh_state = [plain = limits.fresh_state] {
+    auto state = plain();
+    state.machine = std::make_unique<simulation::observed_machine>(std::move(state.machine), std::make_shared<prices>());
+    return state;
+  };
+  start();
+  leads(first_ballot);
+  open();
+  client.send(subject, query_of(1, {{"GET", "n"}, {"GET", "n"}}));
+  run();
+  send_highest(0, 1);
+  send_highest(1, 1);
+  decide(2, {request_of(session, 1, {{"INCR", "n"}})});
+  decide(3, {request_of(session, 2, {{"INCR", "n"}})});
+  pass(1ms);
+  pass(8ms);
+  CHECK(number("slot_out") == 3);
+  pass(3ms);
+  CHECK(number("slot_out") == 4);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a replica reports slot_out to the local leader when it changes") {
