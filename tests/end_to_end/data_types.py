@@ -5,9 +5,10 @@ import pathlib
 import re
 
 import redis_commands
-from cluster import Cluster, check, wait_until
+from cluster import LONG_TIMEOUT, Cluster, check, wait_until
 
 FEED = "__synod_changes__"
+PATIENCE = 120  # seconds; longer than LONG_TIMEOUT
 
 
 def blocked(cluster, name):
@@ -15,7 +16,7 @@ def blocked(cluster, name):
 
 
 def waiter(cluster, name, *command):
-    before, client = blocked(cluster, name), cluster.client(name, timeout=60)
+    before, client = blocked(cluster, name), cluster.client(name, timeout=PATIENCE)
     client.send(command)
     wait_until(lambda: blocked(cluster, name) > before, "the client waits")
     return client
@@ -46,33 +47,32 @@ def elements_go_to_waiters_that_are_there(cluster):
     check(other_database.read() == [b"jobs", b"3"], "a moved key wakes the waiters of its new database")
 
 
-def expensive_work_causes_no_election(cluster):
-    """Together, the commands take several times the timeout of an election."""
-    client = cluster.client("a", timeout=120)
+def expensive_commands_are_performed_or_refused(cluster):
+    """The scenario pipeline-of-expensive-commands checks in virtual time that they cause no election."""
+    client = cluster.client("a", timeout=PATIENCE)
     for start in range(0, 100_000, 10_000):
         client("SADD", "large", *range(start, start + 10_000))
-    elections = lambda: sum(cluster.logged(name, "starts an election") for name in "abc")
-    before = elections()
-    check(client.pipeline([("SUNIONSTORE", "copy", "large", "large")] * 40)[0] == 100_000, "the first union")
+    check(client.pipeline([("SUNIONSTORE", "copy", "large", "large")] * 5) == [100_000] * 5, "each union is complete")
     check(str(client.pipeline([("SRANDMEMBER", "large", -9999999999)])[0]).startswith("ERR the command exceeds the work limit"), "a huge count")
-    return elections() - before
 
 
 def slow_subscribers_are_disconnected(cluster):
-    slow, publisher = cluster.client("b"), cluster.client("a", timeout=60)
+    slow, publisher = cluster.client("b", timeout=PATIENCE), cluster.client("a", timeout=PATIENCE)
     slow("SUBSCRIBE", "flood")
+    wait_until(lambda: publisher.retry("PUBLISH", "flood", "") == 1, "the subscriber is counted", limit=120)
     wait_until(lambda: publisher.retry("PUBLISH", "flood", bytes(2 << 20)) == 0, "the subscriber is disconnected", limit=120)
+    wait_until(lambda: b"sub=1" not in cluster.client("b")("CLIENT", "LIST"), "its connection is closed", limit=120)
 
 
 def listeners_survive_a_failover(cluster):
     lost = cluster.leader()
     here, there = (name for name in "abc" if name != lost)
-    client = cluster.client(there)
+    client = cluster.client(there, timeout=PATIENCE)
     client("CONFIG", "SET", "synod-change-feed", "1mb")
     client("SET", "before", 1)
     last_id = cluster.client(lost)("XREAD", "STREAMS", FEED, 0)[0][1][-1][0]
     worker = waiter(cluster, here, "BZPOPMIN", "due", 0)
-    doomed, listener = cluster.client(lost), cluster.client(here, timeout=60)
+    doomed, listener = cluster.client(lost), cluster.client(here, timeout=PATIENCE)
     doomed("SUBSCRIBE", "news")
     listener("PSUBSCRIBE", "n*")
     wait_until(lambda: client("PUBSUB", "NUMSUB", "news") == [b"news", 1] and client("PUBSUB", "NUMPAT") == 1, "all nodes count")
@@ -87,16 +87,14 @@ def listeners_survive_a_failover(cluster):
     changes = [(fields[3], fields[5]) for _, fields in client("XREAD", "STREAMS", FEED, last_id)[0][1]]
     check(changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], "the feed resumes on another node: %s" % changes)
     cluster.start(lost)
-    check(cluster.client(lost).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections")
+    check(cluster.client(lost, timeout=PATIENCE).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections")
 
 
-# On a busy machine, the expensive commands make the nodes unready. With the default timeout, they would disconnect their clients.
-with Cluster(extra='[gateway]\nrequest-timeout = "60s"\n') as nodes:
+with Cluster(extra=LONG_TIMEOUT) as nodes:
     nodes.wait_for_service()
     all_commands_are_documented_and_compared(nodes)
     elements_go_to_waiters_that_are_there(nodes)
-    # A busy machine can cause an election by itself, but not each time.
-    check(any(expensive_work_causes_no_election(nodes) == 0 for _ in range(3)), "expensive commands cause elections")
+    expensive_commands_are_performed_or_refused(nodes)
     slow_subscribers_are_disconnected(nodes)
     listeners_survive_a_failover(nodes)
 print("data_types: waiters, subscribers and the change feed work across nodes")

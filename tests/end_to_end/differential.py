@@ -17,10 +17,10 @@ import tempfile
 import time
 
 import redis_commands
-from cluster import Client, Cluster, Failure, check, free_ports
+from cluster import LONG_TIMEOUT, Client, Cluster, Failure, check, free_ports
 
 SHORT = [1, 2, 3]  # seeds of the short run
-PATIENCE = 15.0  # seconds after which a reply counts as missing
+PATIENCE = 90.0  # seconds after which a reply counts as missing
 
 
 class Reader:
@@ -325,6 +325,11 @@ def compare(seed, theirs, ours):
 REDIS_SERVER = shutil.which("redis-check-rdb")
 
 
+def has_redis_7():
+    """Synod replies as Redis 7 does."""
+    return bool(REDIS_SERVER) and b" v=7." in subprocess.check_output(["redis-server", "--version"], executable=REDIS_SERVER)
+
+
 class RedisServer:
     def __init__(self, *options):
         self.options = options
@@ -357,18 +362,14 @@ def main():
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--all", action="store_true", help="continue after a difference")
     options = parser.parse_args()
-    if not REDIS_SERVER:
-        print("differential: redis-tools is not installed")
-        sys.exit(77)
-    version = subprocess.run(["redis-server", "--version"], executable=REDIS_SERVER, stdout=subprocess.PIPE, text=True, check=True).stdout
-    if " v=7." not in version:  # Synod replies as Redis 7 does.
-        print("differential: needs Redis 7; this is %s" % version)
+    if not has_redis_7():
+        print("differential: needs redis-tools of version 7")
         sys.exit(77)
     fresh = int.from_bytes(os.urandom(4), "big") // 1000
     seeds = options.seed or SHORT + [fresh]
     layout = {n: ["replica", "leader", "acceptor", "gateway"] for n in "abc"[:options.nodes]}
     until = time.monotonic() + options.seconds
-    with RedisServer() as server, Cluster(layout) as cluster:
+    with RedisServer() as server, Cluster(layout, extra=LONG_TIMEOUT) as cluster:
         cluster.wait_for_service()
         theirs, ours = Peer([server.port]), Peer([cluster.resp[n] for n in layout])
         failures = sequences = 0

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 
-from cluster import BIN, CONFIG, EVERY_ROLE, Client, Cluster, check, free_ports, make_certificate, wait_until, write_private
+from cluster import BIN, CONFIG, EVERY_ROLE, LONG_TIMEOUT, Client, Cluster, check, free_ports, make_certificate, wait_until, write_private
 from differential import REDIS_SERVER, RedisServer
 from secure_cluster import PASSWORD, SecureCluster, run
 
@@ -209,7 +209,8 @@ def a_url_selects_one_database():
 
 def a_cluster_is_not_imported_into_itself():
     target("SET", "k", 1)
-    result_of(start_import(cluster.resp["a"], "--replace"), 1, copied=0)
+    result = result_of(start_import(cluster.resp["a"], "--replace"), 1, copied=0)
+    check("the cluster itself" in result["error"], "the error is " + result["error"])
     check(target("KEYS", "*") == [b"k"], "no temporary key remains")
 
 
@@ -316,7 +317,7 @@ def both_sides_can_have_tls_and_users_with_the_documented_rights():
 if not REDIS_SERVER:
     print("import_redis: redis-tools is not installed")
     sys.exit(77)
-with RedisServer("--databases", "17") as server, Cluster({"a": EVERY_ROLE}) as cluster:
+with RedisServer("--databases", "17") as server, Cluster({"a": EVERY_ROLE}, extra=LONG_TIMEOUT) as cluster:
     cluster.wait_for_service()
     source, target = Client(server.port, 60), cluster.client("a", 60)
     for test in (all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat,

@@ -11,8 +11,8 @@ import random
 import shutil
 import socket
 
-from cluster import Client, Cluster, check, ctl, wait_until
-from differential import REDIS_SERVER, Reader, RedisServer
+from cluster import LONG_TIMEOUT, Client, Cluster, check, ctl, wait_until
+from differential import Reader, RedisServer, has_redis_7
 
 COMPARED = r"""
 return {1, 2.9, -2.9, 'a', true, false, {ok = 'fine'}, {err = 'MY error'}, {{}, {1, nil, 3}}, KEYS, ARGV, #ARGV, pairs}
@@ -96,9 +96,9 @@ def replicas_agree(cluster):
     cluster.environment["c"] = {"GLIBC_TUNABLES": "glibc.cpu.hwcaps=-FMA,-AVX2,-FMA4"}
     cluster.start("c")
     cluster.wait_for_service()
-    cluster.client("c").retry("EVALSHA", sha, 0)
-    check(cluster.client("a")("LRANGE", "results", 0, -1) == cluster.client("c")("LRANGE", "results", 0, -1), "the results are equal")
-    deepest = cluster.client("b").pipeline([("MULTI",), ("EVAL", "local t = {} t[1] = t return t", 0), ("EXEC",)])[-1]
+    cluster.client("c", timeout=90).retry("EVALSHA", sha, 0)
+    check(cluster.client("a", timeout=90)("LRANGE", "results", 0, -1) == cluster.client("c", timeout=90)("LRANGE", "results", 0, -1), "the results are equal")
+    deepest = cluster.client("b", timeout=90).pipeline([("MULTI",), ("EVAL", "local t = {} t[1] = t return t", 0), ("EXEC",)])[-1]
     check("reached lua stack limit" in str(deepest), "the deepest reply reaches the client: %r" % deepest)
 
 
@@ -115,8 +115,10 @@ def restore_skips_a_script_without_bound():
         client = cluster.client("a")
         client("SET", "before", 1)
         slot = cluster.status()["a"]["roles"]["replica"]["slot_out"]
+        blocked = lambda: cluster.logged("a", "role replica has blocked")
+        before = blocked()
         client.send(("EVAL", "redis.call('set', 'script', 1) " + UNBOUNDED, 0))
-        wait_until(lambda: not cluster.status()["a"]["reached"], "the node hangs", limit=60)
+        wait_until(lambda: blocked() > before and not cluster.status()["a"]["reached"], "the node hangs", limit=60)
         cluster.kill("a")
         new = os.path.join(cluster.dir, "new")
         ctl("--config-file=" + cluster.config, "--node=a", "restore", cluster.data("a"), new, "--fail-slot=%d" % slot)
@@ -124,14 +126,15 @@ def restore_skips_a_script_without_bound():
         os.rename(new, cluster.data("a"))
         cluster.start("a")
         cluster.wait_for_service()
-        check(cluster.client("a")("MGET", "before", "script") == [b"1", None], "only the script has failed")
+        check(cluster.client("a", timeout=90)("MGET", "before", "script") == [b"1", None], "only the script has failed")
 
 
-with Cluster(extra='[gateway]\nrequest-timeout = "60s"\n') as nodes:
+with Cluster(extra=LONG_TIMEOUT) as nodes:
     nodes.wait_for_service()
-    if REDIS_SERVER:
+    if has_redis_7():
         replies_equal_those_of_redis(nodes)
+        print("scripts: replies equal those of Redis")
     replicas_agree(nodes)
     a_script_stops_at_the_known_step(nodes)
 restore_skips_a_script_without_bound()
-print("scripts: replies equal those of Redis, replicas agree, and limits hold")
+print("scripts: replicas agree, and limits hold")

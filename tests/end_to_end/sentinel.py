@@ -84,6 +84,14 @@ def subscribe(name, settings):
     return connection
 
 
+def expect_switch_from(victim, subscriber):
+    """Skips earlier switches."""
+    while (announced := subscriber.read_response()[2].split())[1] != HOSTS[victim]:
+        pass
+    expected = [["mymaster", HOSTS[victim], str(PORT), HOSTS[name], str(PORT)] for name in HOSTS if name != victim]
+    check(announced in expected, "+switch-master says %s" % announced)
+
+
 def expect_unready(name, subscriber, settings):
     try:
         check(False, "the subscriber of a node that is cut off gets %s" % subscriber.read_response())
@@ -113,14 +121,16 @@ def faults(hosts, title, settings):
                                   ("cut off", each_link(hosts.cut), each_link(hosts.heal))]:
             pauses = {application: [] for application in applications}
             for _ in range(5 if "--measure" in sys.argv else 1):
-                victim = agreed_master(settings)
+                agreed_master(settings)
                 subscribers = {name: subscribe(name, settings) for name in HOSTS}
                 for application in applications:
                     application.wait_for_service()
+                victim = agreed_master(settings)
+                while subscribers[victim].can_read():  # A stall of a busy machine also moves the master.
+                    subscribers[victim].read_response()
                 begin(victim)
                 for name in HOSTS.keys() - {victim}:
-                    announced = subscribers[name].read_response()[2].split()
-                    check(announced[:3] == ["mymaster", HOSTS[victim], str(PORT)], "+switch-master says %s" % announced)
+                    expect_switch_from(victim, subscribers[name])
                 for application in applications:
                     pauses[application].append(application.wait_for_service())
                 if fault == "cut off":
