@@ -76,7 +76,7 @@ with Hosts() as hosts:
     hosts.increment(others[0], 2, 15)
     hosts.increment(others[1], 3, 15)
     out, _ = hosts.command(victim, "GET", "n")
-    check("TIMEOUT" in out, "an isolated host must not answer reads: %s" % out)
+    check("TIMEOUT no majority" in out or "TRYAGAIN no majority" in out, "an isolated host must not answer reads: %s" % out)
     out, _ = hosts.command(victim, "SET", "n", "100")
     check("may or may not" in out or "was not performed" in out, "an isolated host must not acknowledge writes: %s" % out)
     # Wait until both sides have closed the connections, because recovery is harder then.

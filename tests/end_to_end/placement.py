@@ -142,24 +142,29 @@ def no_collisions():
 def no_majority():
     with Cluster(extra="[gateway]\nrequest-timeout = \"700ms\"\n") as cluster:
         cluster.wait_for_service()
-        c = cluster.client("a")
+        c = cluster.client("a", timeout=60)
         c.retry("SET", "k", "v")
+        wait_until(lambda: b"synod_ready:yes" in c("INFO", "replication"), "the node is ready")
         cluster.kill("b")
         cluster.kill("c")
         try:
-            c("SET", "k", "w")
+            cluster.client("a")("SET", "k", "w")
             check(False, "acknowledged without a majority")
         except ReplyError as problem:
             check(str(problem).startswith(("UNKNOWN", "TRYAGAIN")), str(problem))
         try:
-            c("GET", "k")
+            cluster.client("a")("GET", "k")
             check(False, "read without a majority")
         except ReplyError as problem:
-            check("TIMEOUT" in str(problem), str(problem))
-        check(c("PING") == "PONG", "PING must work without a majority")
+            check(str(problem).startswith(("TIMEOUT no majority", "TRYAGAIN no majority")), str(problem))
+        try:
+            check(False, "an idle client gets %r" % c.read())
+        except ConnectionError:
+            pass  # A node that stays unready disconnects its clients once.
+        check(cluster.client("a")("PING") == "PONG", "PING must work without a majority")
         cluster.start("b")
         cluster.wait_for_service("a")
-        check(c.retry("GET", "k") in (b"v", b"w"), "expected the old value or the unacknowledged one")
+        check(cluster.client("a").retry("GET", "k") in (b"v", b"w"), "expected the old value or the unacknowledged one")
     print("placement: no majority, no acknowledgement")
 
 
