@@ -19,12 +19,12 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <condition_variable>
@@ -47,8 +47,6 @@ constexpr int removal_tries = 5;
 // Set before the second thread starts.
 std::string error_prefix;        // "node NAME: "
 std::string temporary_directory; // synod-dev's temporary data directory, or empty
-
-std::atomic<bool> is_start_abandoned{false};
 
 std::string describe_options(const registry& known) {
   std::string text = "Options of the cluster file, with their defaults:\n"
@@ -90,17 +88,12 @@ void remove_temporary_directory() try {
 
 /// Exits with status 0 while nodes are still starting.
 [[noreturn]] void abandon_start() {
-  is_start_abandoned = true;
   // exec stops all other threads first. Otherwise they would report the deleted files as errors, or create them again.
-  if (!temporary_directory.empty())
+  if (!temporary_directory.empty()) {
+    ::unshare(CLONE_FS); // While exec prepares, Linux refuses new threads that would share this thread's working directory.
     ::execl("/bin/rm", "rm", "-rf", "--", temporary_directory.c_str(), static_cast<char*>(nullptr));
+  }
   exit_now(exit_status::clean);
-}
-
-/// Never returns after `abandon_start`. While that calls exec, creating a thread fails, which is no error to report.
-void wait_if_abandoned() {
-  while (is_start_abandoned)
-    ::pause();
 }
 
 /// Exits after all roles have stopped or failed to start. Skips CAF's shutdown, which waits until every detached actor is freed;
@@ -113,7 +106,6 @@ void wait_if_abandoned() {
 /// Makes an uncaught exception in any thread print its reason and exit the process.
 void report_uncaught_exceptions() {
   std::set_terminate([] {
-    wait_if_abandoned();
     auto thrown = std::current_exception();
     exit_now(failure(error_prefix + (thrown ? text_of(thrown) : "a thread was still running at exit")));
   });
@@ -291,7 +283,6 @@ int report_removed(const std::string& name, const fs::path& directory) {
 
 /// Exits after a failed start. Skips the shutdown, which would only delay the report.
 [[noreturn]] void exit_after(const std::exception_ptr& thrown) {
-  wait_if_abandoned();
   try {
     std::rethrow_exception(thrown);
   } catch (const start_error& why) {
