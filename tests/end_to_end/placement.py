@@ -144,7 +144,7 @@ def no_majority():
         cluster.wait_for_service()
         c = cluster.client("a", timeout=60)
         c.retry("SET", "k", "v")
-        wait_until(lambda: b"synod_ready:yes" in c("INFO", "replication"), "the node is ready")
+        wait_until(lambda: c("SENTINEL", "MASTERS"), "the gateway knows that its node is ready")
         cluster.kill("b")
         cluster.kill("c")
         try:
