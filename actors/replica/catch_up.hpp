@@ -61,6 +61,8 @@ public:
 
   /// Call periodically. Starts a new attempt if slots are missing, slot_out has not advanced and the backoff has expired.
   plan on_tick(slot_number slot_out, slot_number target, const node_set& connected, time_point now);
+  /// Call before `on_tick` if the replica is performing a long batch. It then lacks time and not slots, so it is not stranded.
+  void note_busy() { failed_attempts_ = stranded_ = 0; }
   /// Call when an acceptor connects or disconnects. Resets its ack offset. After a start, asks as soon as a quorum is connected.
   plan on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected);
   /// Records an acceptor's reply. Returns the pvalues that are now known to be chosen, in slot order.

@@ -106,6 +106,8 @@ void replica::on_tick() {
     if (!followers_.has(idle))
       demonitor(idle->address());
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
+  if (execution_->is_in_batch())
+    catch_up_.note_busy();
   ask(catch_up_.on_tick(slot_out(), target(), connected_acceptors_, now));
   take_snapshot();
   fetch_snapshot();

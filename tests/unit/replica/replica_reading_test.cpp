@@ -158,8 +158,8 @@ TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many u
   CHECK(replies == 4);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a replica pauses after a very long command, also if a read has already made it yield") {
-  using namespace std::chrono_literals;
+/// Each command uses up a turn, and INCR is very long.
+struct slow_fixture : replica_fixture {
   struct prices : simulation::observed_machine::observer {
     void on_begin_batch(int64_t, uint64_t) override {}
     void on_apply(arguments) override {}
@@ -168,11 +168,30 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica pauses after a very long command, 
       return state_machine::work_per_turn + (command[0] == "INCR" ? 160'000'000 : 0);
     }
   };
-  limits.fresh_state = [plain = limits.fresh_state] {
-    auto state = plain();
-    state.machine = std::make_unique<simulation::observed_machine>(std::move(state.machine), std::make_shared<prices>());
-    return state;
-  };
+
+  slow_fixture() {
+    limits.fresh_state = [plain = limits.fresh_state] {
+      auto state = plain();
+      state.machine = std::make_unique<simulation::observed_machine>(std::move(state.machine), std::make_shared<prices>());
+      return state;
+    };
+  }
+};
+
+TEST_CASE_FIXTURE(slow_fixture, "a replica in a long batch asks for no snapshot") {
+  using namespace std::chrono_literals;
+  start();
+  leads(first_ballot);
+  open();
+  decide(2, {request_of(session, 1, std::vector<std::vector<std::string>>(2000, {"INCR", "n"}))});
+  for (int i = 0; i < 1500; ++i)
+    pass(10ms);
+  CHECK(number("slot_out") == 2);
+  CHECK_FALSE(other->has<message<schema::AskSnapshot>>());
+}
+
+TEST_CASE_FIXTURE(slow_fixture, "a replica pauses after a very long command, also if a read has already made it yield") {
+  using namespace std::chrono_literals;
   start();
   leads(first_ballot);
   open();
