@@ -3,6 +3,7 @@
 #include "synod/actors/role/internal/record_window.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 namespace synod {
@@ -31,6 +32,23 @@ header_class classify_header(std::span<const std::byte> bytes, record_number mis
   return header.sequence > missing ? header_class::later : header_class::nothing;
 }
 
+/// Returns whether the bytes at `offset` are a torn or damaged version of the record `missing`.
+caf::expected<bool> has_remains(record_window& records, size_t offset, record_number missing) {
+  auto bytes = records.from(offset, record_header_bytes);
+  if (!bytes)
+    return bytes.error();
+  if (bytes->size() < record_header_bytes)
+    return false;
+  record_header header;
+  std::memcpy(&header, bytes->data(), sizeof header);
+  if (!resembles_record(header, missing))
+    return false;
+  auto found = records.record(offset);
+  if (!found)
+    return found.error();
+  return !*found; // A valid record is a leftover in a reused segment.
+}
+
 caf::error write_bytes(disk::file& to, size_t offset, std::span<const std::byte> bytes) {
   return to.write(offset, {&bytes, 1});
 }
@@ -44,6 +62,11 @@ caf::error write_zeros(disk::file& to, size_t from, size_t end) {
 }
 
 } // namespace
+
+bool resembles_record(const record_header& header, record_number expected) {
+  auto is_log_kind = header.kind >= record_kind::segment_start && header.kind <= record_kind::truncation;
+  return header.sequence == expected || (is_log_kind && std::has_single_bit(header.sequence ^ expected));
+}
 
 caf::expected<log_end> log_recovery::run(const visitor& visit) {
   auto failure = files_.make_directory(segments_.directory());
@@ -215,7 +238,10 @@ caf::error log_recovery::scan_tail(size_t index, size_t begin) {
     return file.error();
   record_window bytes{**file, segments_.token()}, records{**file, segments_.token()};
   auto missing = sequence_ + 1;
-  auto unfinished = false;
+  auto is_torn = has_remains(records, begin, missing);
+  if (!is_torn)
+    return is_torn.error();
+  auto unfinished = *is_torn;
   for (auto offset = begin; offset + sizeof(uint64_t) <= bytes.file_bytes();) {
     auto part = bytes.from(offset, sizeof(uint64_t));
     if (!part)
@@ -231,7 +257,6 @@ caf::error log_recovery::scan_tail(size_t index, size_t begin) {
       if (!header)
         return header.error();
       auto candidate = classify_header(*header, missing);
-      unfinished |= candidate == header_class::unfinished && offset == begin + in_header; // The missing record itself is torn.
       if (scanned_bytes_ > max_scanned_bytes || candidate == header_class::nothing || content_bytes(*header) > record_limit_bytes)
         continue;
       scanned_bytes_ += content_bytes(*header);
@@ -274,7 +299,7 @@ caf::error log_recovery::remove_unused() {
 
 /// Makes the replayed end of the log durable. Rewrites records that may be unsynced, because the kernel does not retry a failed
 /// writeback on a later sync. Zeroes the rest of the segment, so that new records are never followed by remains of a torn write.
-/// A cleanly closed log has no such remains.
+/// A cleanly closed log has such remains only if the first write of the next process was torn.
 caf::error log_recovery::repair(disk::file& last) {
   if (!not_synced_.empty()) {
     auto begin = not_synced_.front().second;
@@ -286,7 +311,7 @@ caf::error log_recovery::repair(disk::file& last) {
     if (auto failure = last.sync())
       return failure;
   }
-  if (closed_)
+  if (closed_ && result_.cut.empty())
     return caf::none;
   if (auto failure = write_zeros(last, end_.offset, last.size()))
     return failure;

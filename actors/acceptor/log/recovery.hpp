@@ -23,6 +23,10 @@ struct log_end {
   std::string cut; ///< describes the torn write that was removed; empty if there was none
 };
 
+/// Returns whether an invalid record with this header is probably the torn or damaged record `expected`, and not unused space.
+/// A torn write may keep only the first half of a header, because a sector can end anywhere in it.
+bool resembles_record(const record_header& header, record_number expected);
+
 /// Replays a log, finds its end and repairs it. Use each object once. All functions block.
 ///
 /// Recovery repairs the effects of a crash:

@@ -6,7 +6,6 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 #include <set>
 
@@ -136,9 +135,7 @@ private:
     if (found && is_log_kind && header.sequence > sequence_)
       return found;
     scanned_bytes_ += is_plausible ? header.words * sizeof(uint64_t) : 0;
-    auto is_expected =
-      header.sequence == sequence_ + 1 || (is_log_kind && std::has_single_bit(header.sequence ^ (sequence_ + 1)));
-    if (is_boundary && !found && is_expected && !invalid_)
+    if (is_boundary && !found && !invalid_ && resembles_record(header, sequence_ + 1))
       invalid_ = place(number, offset);
     return std::nullopt;
   }

@@ -93,6 +93,27 @@ TEST_CASE_FIXTURE(fixture, "a torn tail is cut and reported, and new records ove
   CHECK(replayed() == std::vector<int64_t>{1, 2, 3, 4, 50, 51, 52});
 }
 
+TEST_CASE_FIXTURE(fixture, "a write that is torn within a record header is reported") {
+  write(1, 4);
+  for (auto kept : {offsetof(record_header, durable), offsetof(record_header, words)}) {
+    write(5, 5);
+    overwrite(offset_of(5) + kept, std::string(record_bytes(numbered(5)) - kept, '\0'));
+    CHECK(replayed() == numbers(1, 4));
+    CHECK(cut.find("cut ") != std::string::npos);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a flipped bit in the header of the last record is reported") {
+  write(1, 4);
+  for (size_t byte = 0; byte < record_header_bytes; ++byte) {
+    write(5, 5);
+    auto offset = offset_of(5) + byte;
+    overwrite(offset, {static_cast<char>(bytes()[offset] ^ 4)});
+    CHECK(replayed() == numbers(1, 4));
+    CHECK(cut.find("cut ") != std::string::npos);
+  }
+}
+
 TEST_CASE_FIXTURE(fixture, "a torn tail is zeroed, so that it cannot be mistaken for later records") {
   write(1, 3);
   auto end = offset_of(3);
@@ -115,6 +136,21 @@ TEST_CASE_FIXTURE(fixture, "a torn tail is also zeroed in a log that was once cl
   overwrite(end + 2 * disk::block_bytes, "remains");
   overwrite(end + 40, "torn");
   CHECK(replayed() == numbers(1, 4));
+  CHECK(bytes().find_first_not_of('\0', end) == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(fixture, "the remains of the first write after a clean shutdown are zeroed") {
+  write(1, 2, true);
+  size_t end = 0;
+  {
+    opened_log opened{files, options()};
+    end = opened.log->append(record_kind::pvalue, numbered(3)).where.offset;
+    for (int64_t i = 4; i <= 200; ++i)
+      opened.log->append(record_kind::pvalue, numbered(i));
+    REQUIRE(!opened.log->settle());
+  }
+  overwrite(end, std::string(record_bytes(numbered(3)), '\0'));
+  CHECK(replayed() == numbers(1, 2));
   CHECK(bytes().find_first_not_of('\0', end) == std::string::npos);
 }
 
