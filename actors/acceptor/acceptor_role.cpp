@@ -1,6 +1,7 @@
 #include "synod/actors/acceptor/acceptor_role.hpp"
 
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -81,7 +82,7 @@ caf::expected<acceptor::memory> acceptor_memory(const role_context& context) {
 
 namespace {
 
-constexpr size_t max_unwritten_bytes = 1u << 20; // while a log is restored
+constexpr auto& max_unwritten_bytes = shrinkable<"restore: unwritten bytes of the log", 1u << 20, 1024>();
 
 void verify_log(const stored_context& stored) {
   log_segments segments{{stored.data_directory / "acceptor", stored.cluster, stored.node, log_segments::smallest_bytes, 0, true}};

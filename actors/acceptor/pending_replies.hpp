@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/acceptor/accepted.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <caf/actor_control_block.hpp>
 
@@ -24,7 +25,7 @@ namespace synod {
 class pending_replies {
 public:
   static constexpr size_t max_chunks = 64;
-  static constexpr size_t max_reads = 4;
+  static constexpr auto& max_reads = shrinkable<"acceptor: disk reads in flight", 4, 1>();
 
   using requester = caf::strong_actor_ptr;
 

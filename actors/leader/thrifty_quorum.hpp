@@ -1,6 +1,7 @@
 // The thrifty quorum: the acceptors that get each p2a without delay.
 #pragma once
 
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <caf/actor_clock.hpp>
@@ -27,7 +28,8 @@ public:
   using duration = std::chrono::microseconds;
 
   static constexpr std::chrono::milliseconds max_delay{20};
-  static constexpr size_t max_deferred_bytes = 256u << 10; // the leader sends early at this size
+  /// The leader sends early at this size.
+  static constexpr auto& max_deferred_bytes = shrinkable<"leader: deferred bytes", 256u << 10, 256>();
   static constexpr std::chrono::milliseconds max_wait{100};
   static constexpr std::chrono::milliseconds min_measurement{1000};
   static constexpr std::chrono::milliseconds max_measurement{60'000};

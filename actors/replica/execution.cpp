@@ -1,6 +1,7 @@
 #include "synod/actors/replica/execution.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -14,7 +15,7 @@ namespace synod {
 namespace {
 
 // Reading ahead stops at this number of arguments. An operation with that many arguments frees its buffer after use.
-constexpr size_t max_read_ahead_arguments = 4096;
+constexpr auto& max_read_ahead_arguments = shrinkable<"replica: arguments that are read ahead", 4096, 2>();
 
 constexpr const char* restore_hint =
   " (if this stops every replica, use synod-ctl restore --fail-slot to create a cluster in which the command has failed)";
@@ -68,7 +69,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   auto done = *std::exchange(batch_, std::nullopt);
   last_batch_work_ = done.work;
   if (done.was_interrupted) // Ends the turn, or reads would never find a moment between two batches.
-    batch_work_ = std::max(batch_work_, state_machine::work_per_turn);
+    batch_work_ = std::max(batch_work_, work_per_turn);
   return std::move(done.outcomes);
 }
 
@@ -112,8 +113,8 @@ uint64_t execution::take_work() {
 
 uint64_t execution::take_excess_work() {
   auto before = batch_work_ + read_work_;
-  batch_work_ = std::min(batch_work_, state_machine::work_per_turn);
-  read_work_ = std::min(read_work_, state_machine::work_per_turn);
+  batch_work_ = std::min(batch_work_, work_per_turn);
+  read_work_ = std::min(read_work_, work_per_turn);
   return before - batch_work_ - read_work_;
 }
 

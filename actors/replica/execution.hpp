@@ -6,6 +6,7 @@
 #include "synod/actors/replica/sessions.hpp"
 #include "synod/actors/replica/singletons/singleton_table.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
@@ -91,8 +92,8 @@ public:
   bool is_in_batch() const { return batch_.has_value(); }
   /// Allows `state_machine::work_per_turn` for batches, and the same for reads.
   void begin_turn() { batch_work_ = read_work_ = 0; }
-  bool can_perform() const { return batch_work_ < state_machine::work_per_turn; }
-  bool can_read() const { return read_work_ < state_machine::work_per_turn && !is_in_batch(); }
+  bool can_perform() const { return batch_work_ < work_per_turn; }
+  bool can_read() const { return read_work_ < work_per_turn && !is_in_batch(); }
   /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
   uint64_t take_excess_work();
   /// Returns the work of the batch that was completed last.
@@ -128,6 +129,8 @@ protected:
   virtual bool passes_fence(arguments command) const;
 
 private:
+  static constexpr auto& work_per_turn = shrinkable<"replica: work per turn", state_machine::work_per_turn, 500>();
+
   struct unfinished_batch {
     unsigned request = 0;       // index of the next request
     bool is_in_request = false; // some commands of that request are performed

@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/held_reads.hpp"
 #include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"
 
@@ -88,7 +89,7 @@ public:
 private:
   static constexpr std::chrono::milliseconds min_first_pause{5}, max_first_pause{100}; // until a round is retried
   static constexpr std::chrono::milliseconds last_pause{1000};
-  static constexpr size_t max_rounds = 128; // in flight
+  static constexpr auto& max_rounds = shrinkable<"replica: read rounds in flight", 128, 2>();
 
   /// A round in flight.
   struct asked_round {

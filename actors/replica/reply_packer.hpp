@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/message.hpp"
 
@@ -63,7 +64,7 @@ template <class Format>
 class reply_packer {
 public:
   static constexpr unsigned max_replies = 1024;
-  static constexpr size_t full_bytes = 1u << 20;
+  static constexpr auto& full_bytes = shrinkable<"replica: bytes of a message with replies", 1u << 20, 64>();
 
   /// Prepares for `count` replies, starting with the operation at index `first` of the request or query. `recent`, if given,
   /// carries the size of replies from one packer to the next.

@@ -1,6 +1,7 @@
 // Client sessions, which make each command take effect exactly once and in order.
 #pragma once
 
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/client.capnp.h"
 #include "synod/messages/message.hpp"
 
@@ -23,7 +24,8 @@ namespace synod {
 class session_table {
 public:
   static constexpr size_t limit = 65536;
-  static constexpr size_t results_limit_bytes = 1u << 20;
+  static constexpr auto& results_limit_bytes =
+    shrinkable<"replica: kept result bytes of a session", 1u << 20, 2048, affects::results>();
   static constexpr size_t result_limit_bytes = 256u << 10;
   static constexpr size_t result_overhead_bytes = 512; ///< counted for each kept result in addition to its size
   static constexpr size_t all_results_limit_bytes = 256u << 20;

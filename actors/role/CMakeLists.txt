@@ -35,6 +35,7 @@ synod_headers(synod
   registry.hpp
   remote_actors.hpp
   replica_selector.hpp
+  simulator_hooks.hpp
   sockets.hpp
   state_machine.hpp
   step_observer.hpp

@@ -1,6 +1,8 @@
 // The file system interface for roles.
 #pragma once
 
+#include "synod/actors/role/simulator_hooks.hpp"
+
 #include <caf/actor.hpp>
 #include <caf/error.hpp>
 #include <caf/expected.hpp>
@@ -139,8 +141,8 @@ private:
   caf::error create();
   caf::error write_buffer();
 
-  static constexpr size_t buffer_bytes = 256u << 10;
-  static constexpr size_t sync_bytes = 1u << 20;
+  static constexpr auto& buffer_bytes = shrinkable<"files: bytes of the write buffer", 256u << 10, 512>();
+  static constexpr auto& sync_bytes = shrinkable<"files: bytes between syncs", 1u << 20, 2048>();
 
   disk& files_;
   std::filesystem::path path_;

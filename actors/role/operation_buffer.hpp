@@ -1,6 +1,7 @@
 // Operations that wait to be sent to a replica in one message.
 #pragma once
 
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/operations.hpp"
 
@@ -18,7 +19,7 @@ namespace synod {
 class operation_buffer {
 public:
   static constexpr size_t full_bytes = 512u << 10;
-  static constexpr size_t full_count = 4096;
+  static constexpr auto& full_count = shrinkable<"client: operations of a message", 4096, 1>();
   using extent = operation_writer::extent;
 
   /// Adds the operations that `pack` writes to an `operation_writer`: one submission.

@@ -13,6 +13,7 @@ synod_sources(synod_simulation
   run.cpp
   shrink.cpp
   simulator.cpp
+  small_limits.cpp
 )
 synod_headers(synod_simulation
   random.hpp

@@ -294,6 +294,11 @@ plan draw(const run_options& options, const registry& known) {
   if (options.user_workload)
     plan.groups = 1; // Any command may touch any key.
   make_limits_small(random_stream{options.seed, "limits"}, plan, config->role_options);
+  plan.small_limits = draw_small_limits(options.seed, !options.user_workload);
+  for (auto [limit, value] : plan.small_limits)
+    plan.cluster_file += fmt::format("\n# small limit: {} = {}", limit->name, value);
+  // Many commands are performed during a slow snapshot, as during that of a large state.
+  plan.bulk_job_time = milliseconds{random_stream{options.seed, "bulk jobs"}.of<int>({2, 2, 10, 20})};
   if (random_stream spare{options.seed, "spared"}; spare.below(3) == 0)
     plan.spared = draw_spared(spare, *config);
   if (plan.has(fault::members))

@@ -4,6 +4,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/simulation/random.hpp"
 #include "synod/actors/simulation/scenarios/intervention.hpp"
+#include "synod/actors/simulation/small_limits.hpp"
 #include "synod/actors/simulation/workloads/orders.hpp"
 
 #include <algorithm>
@@ -110,6 +111,8 @@ struct plan {
   std::optional<orders_release> first_release;
   unsigned clients = 0;
   bool has_data_types = false;
+  limit_values small_limits;
+  duration bulk_job_time = std::chrono::milliseconds{2}; ///< mean duration of a disk job for a snapshot
   duration latency{0};
   duration jitter{0};
   uint64_t bytes_per_second = 0; ///< per direction between two nodes; 0: unlimited

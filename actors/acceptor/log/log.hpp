@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/acceptor/log/recovery.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <deque>
 #include <memory>
@@ -24,7 +25,7 @@ namespace synod {
 /// `max_free` are kept for reuse.
 class write_ahead_log {
 public:
-  static constexpr uint64_t max_free = 8; ///< segments
+  static constexpr auto& max_free = shrinkable<"log: free segments", 8, 1>();
 
   /// The number and position assigned to a record.
   struct appended_record {

@@ -1,6 +1,7 @@
 #include "synod/actors/node/restore/surviving_slots.hpp"
 
 #include "synod/actors/acceptor/log/salvage.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -11,7 +12,7 @@ namespace synod {
 
 namespace {
 
-constexpr size_t max_read_slots = 256; // at a time
+constexpr auto& max_read_slots = shrinkable<"restore: slots that are read at a time", 256, 2>();
 constexpr size_t max_read_bytes = 4u << 20;
 
 } // namespace

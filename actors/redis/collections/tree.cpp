@@ -85,7 +85,7 @@ tree::search_result tree::find(std::string_view key) const {
       rank += std::exchange(next, &later)->items;
     }
     at = next->to;
-    for (size_t offset = 0; offset < tree_nodes::leaf::max_bytes; offset += 64) // The cache misses of a node then overlap.
+    for (size_t offset = 0; offset < tree_nodes::leaf::usual_max_bytes; offset += 64) // The cache misses of a node then overlap.
       __builtin_prefetch(reinterpret_cast<const char*>(at) + offset);
   }
   size_t low = 0;

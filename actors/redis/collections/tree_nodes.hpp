@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <array>
 #include <span>
@@ -18,7 +19,9 @@ struct node {
 /// The header is followed by the offset of each item (2 bytes) and by the items. An item is the size of its key (a varint), the
 /// key and the value. An item that is larger than `max_bytes` has a leaf of its own.
 struct leaf : node {
-  static constexpr size_t max_bytes = 992; ///< for offsets and items; a split may leave a little more
+  static constexpr size_t usual_max_bytes = 992;
+  /// For offsets and items. A split may leave a little more.
+  static constexpr auto& max_bytes = shrinkable<"tree: bytes of a leaf", usual_max_bytes, 32>();
 
   uint32_t used = 0;     ///< bytes after the header
   uint32_t capacity = 0; ///< likewise
@@ -72,11 +75,12 @@ struct child {
 child child_of(node* to);
 
 struct branch : node {
-  static constexpr size_t max_children = 22;
+  static constexpr size_t usual_max_children = 22;
+  static constexpr auto& max_children = shrinkable<"tree: children of a branch", usual_max_children, 4>();
 
   uint64_t items = 0;
   uint64_t bytes = 0;
-  std::array<child, max_children + 2> slots; ///< An insertion adds up to two children before the branch is split.
+  std::array<child, usual_max_children + 2> slots; ///< An insertion adds up to two children before the branch is split.
 
   std::span<child> children() { return {slots.data(), count}; }
   std::span<const child> children() const { return {slots.data(), count}; }

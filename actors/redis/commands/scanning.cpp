@@ -1,6 +1,7 @@
 #include "synod/actors/redis/commands/scanning.hpp"
 
 #include "synod/actors/redis/collections/members.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -40,7 +41,8 @@ uint64_t scan_cursor_in(std::string_view argument) {
 
 /// The cursor is the hash of the next member (members.hpp). A reply has all members with the same hash, or none of them.
 void scan_members(const machine& m, arguments args, value_type type, reply result) {
-  constexpr size_t whole_up_to = 128; // Applications are used to getting a small collection in one reply.
+  // Applications are used to getting a small collection in one reply.
+  constexpr auto& whole_up_to = shrinkable<"store: items that one scan returns together", 128, 2, affects::results>();
   auto cursor = scan_cursor_in(args[2]);
   auto& items = m.items(args[1], type);
   scan_options options{items.empty() ? arguments{} : args.subspan(3), false};

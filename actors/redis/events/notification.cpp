@@ -1,6 +1,7 @@
 #include "synod/actors/redis/events/notification.hpp"
 
 #include "synod/actors/redis/collections/packing.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod::key_value {
 
@@ -15,13 +16,13 @@ constexpr char flushed_tag = 'f';
 } // namespace
 
 void emit(notification_sink& to, const published_message& message) {
-  constexpr auto part_bytes = max_notification_bytes - 1;
+  constexpr auto& max_bytes = shrinkable<"store: bytes of a part of a message", max_notification_bytes, 8, affects::results>();
   packer whole{{message_tag}};
   whole.number(static_cast<uint8_t>(message.kind)).text(message.channel).raw(message.content);
   size_t start = 0; // of the next notification. Its tag overwrites the last byte that was sent.
-  for (; whole.bytes.size() - start > max_notification_bytes; start += part_bytes) {
+  for (; whole.bytes.size() - start > max_bytes; start += max_bytes - 1) {
     whole.bytes[start] = part_tag;
-    to.emit(std::string_view{whole.bytes}.substr(start, max_notification_bytes));
+    to.emit(std::string_view{whole.bytes}.substr(start, max_bytes));
   }
   whole.bytes[start] = message_tag;
   to.emit(std::string_view{whole.bytes}.substr(start));

@@ -4,6 +4,7 @@
 #include "synod/actors/redis/gateway/local_commands.hpp"
 #include "synod/actors/redis/gateway/services.hpp"
 #include "synod/actors/redis/protocol/resp.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -35,9 +36,10 @@ public:
 
   static constexpr size_t initial_pending = 8;
   static constexpr size_t max_pending = 1024;
-  static constexpr size_t pending_limit_bytes = 4u << 20;
+  static constexpr auto& pending_limit_bytes = shrinkable<"gateway: pending reply bytes of a client", 4u << 20, 64>();
   static constexpr size_t waiting_limit_bytes = 1u << 20;
-  static constexpr size_t logged_read_limit_bytes = 256u << 10;
+  static constexpr auto& logged_read_limit_bytes =
+    shrinkable<"gateway: bytes of a logged read", 256u << 10, 32, affects::results>();
   static constexpr size_t max_commands_before_login = 32;
 
   struct address {

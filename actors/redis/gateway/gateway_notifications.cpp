@@ -1,5 +1,6 @@
 // How a gateway wakes its waiters and serves its subscribers.
 #include "synod/actors/redis/gateway/gateway.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 namespace synod {
@@ -46,7 +47,8 @@ void gateway::on_notifications(const message<schema::Notifications>& page) {
 /// Delivers messages in steps, because one message may have thousands of recipients.
 void gateway::deliver_messages() {
   constexpr int64_t message_work = 128;
-  auto work_left = static_cast<int64_t>(state_machine::work_per_turn);
+  constexpr auto& max_work = shrinkable<"gateway: work of deliveries per turn", state_machine::work_per_turn, 32>();
+  auto work_left = static_cast<int64_t>(max_work);
   resume_feed_watchers();
   while (auto* next = feed_.front()) {
     if (work_left <= 0 || !subscriptions_.deliver(next->message, next->at, next_recipient_, work_left, [&](auto& to) {

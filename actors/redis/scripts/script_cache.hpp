@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod::key_value {
 
@@ -12,7 +13,7 @@ namespace synod::key_value {
 class script_cache {
 public:
   static constexpr size_t limit_bytes = 64u << 20;
-  static constexpr size_t max_evictable = 1000;
+  static constexpr auto& max_evictable = shrinkable<"scripts: evictable scripts", 1000, 1, affects::results>();
 
   /// Returns the source, which is valid until the cache changes.
   std::optional<std::string_view> find(std::string_view sha) const;

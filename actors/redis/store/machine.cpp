@@ -1,6 +1,7 @@
 #include "synod/actors/redis/store/machine.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <array>
@@ -282,7 +283,7 @@ uint64_t machine::version(std::string_view key) const {
 }
 
 bool machine::background_step() {
-  constexpr size_t allocations_per_step = 8192;
+  constexpr auto& allocations_per_step = shrinkable<"store: allocations freed per step", 8192, 1>();
   return free_garbage(allocations_per_step);
 }
 

@@ -8,6 +8,7 @@
 #include "synod/actors/redis/store/command.hpp"
 #include "synod/actors/redis/store/store.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <random>
 
@@ -28,7 +29,7 @@ public:
   };
 
   /// Each command also removes as many expired keys as it has added deadlines, so that removal keeps up with any load.
-  static constexpr size_t expiries_per_batch = 256;
+  static constexpr auto& expiries_per_batch = shrinkable<"store: expiries per batch", 256, 1, affects::results>();
   static constexpr size_t expiries_per_batch_before_collections = 10000;
 
   /// `seed` affects only the random choices of queries. A command that is decided in a slot makes the same choice on all

@@ -1,6 +1,7 @@
 // Writes snapshots of the key-value state machine, as snapshot_format.hpp describes.
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/redis/store/snapshot_format.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -9,6 +10,8 @@
 namespace synod::key_value {
 
 namespace {
+
+constexpr auto& full_chunk_bytes = shrinkable<"store: bytes of a snapshot's chunk", snapshot_chunk_bytes, 256>();
 
 /// Appends numbers in the encoding of a format.
 struct number_writer {
@@ -204,7 +207,7 @@ public:
   std::string_view next() override {
     if (std::exchange(has_started_, true))
       chunk_.bytes.clear();
-    while (chunk_.bytes.size() < snapshot_chunk_bytes && write_more()) {
+    while (chunk_.bytes.size() < full_chunk_bytes && write_more()) {
     }
     return chunk_.bytes;
   }
@@ -241,7 +244,7 @@ private:
       return true;
     }
     auto next = std::find_if(databases_.begin(), databases_.end(), [](auto& each) { return each.has_shards(); });
-    while (next != databases_.end() && next->has_shards() && !next->has_saved() && chunk_.bytes.size() < snapshot_chunk_bytes)
+    while (next != databases_.end() && next->has_shards() && !next->has_saved() && chunk_.bytes.size() < full_chunk_bytes)
       next->take_shard([&](const entry& stored) { write_or_save(stored, *next); });
     return next != databases_.end();
   }

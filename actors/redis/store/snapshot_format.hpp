@@ -1,6 +1,8 @@
 // The formats of the key-value state machine's snapshots.
 #pragma once
 
+#include "synod/actors/role/simulator_hooks.hpp"
+
 #include <cstdint>
 #include <string_view>
 
@@ -35,6 +37,6 @@ constexpr uint64_t subscribers_space = 17; ///< The entry's version is the gatew
 constexpr uint64_t scripts_space = 18;
 
 /// A part ends as soon as it has this size. The digest depends on it.
-constexpr size_t part_bytes = 32u << 10;
+constexpr auto& part_bytes = shrinkable<"store: bytes of a part of a snapshot's entry", 32u << 10, 64, affects::results>();
 
 } // namespace synod::key_value::formats

@@ -1,6 +1,7 @@
 // The latest notifications of a state machine.
 #pragma once
 
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/position.hpp"
 
@@ -18,8 +19,8 @@ namespace synod {
 /// Bounds: `state_machine::kept_notification_bytes` or `buffer_bytes`, whichever is more. The oldest notifications are dropped.
 class notification_log final : public notification_sink {
 public:
-  static constexpr size_t buffer_bytes = 16u << 20;
-  static constexpr size_t page_bytes = 256u << 10;
+  static constexpr auto& buffer_bytes = shrinkable<"notifications: buffered bytes", 16u << 20, 256, affects::results>();
+  static constexpr auto& page_bytes = shrinkable<"notifications: bytes of a page", 256u << 10, 128>();
 
   /// Sets the slot of the following notifications.
   void begin_batch(uint64_t slot) { next_ = {slot, 1}; }
@@ -60,7 +61,8 @@ public:
   bool restore(std::string_view packed);
 
 private:
-  static constexpr size_t segment_bytes = 16u << 10; // A read scans one segment.
+  // A read scans one segment.
+  static constexpr auto& segment_bytes = shrinkable<"notifications: bytes of a segment", 16u << 10, 64>();
   static constexpr position origin{0, 0, 1};
 
   struct segment {

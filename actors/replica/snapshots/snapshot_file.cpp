@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <array>
@@ -16,8 +17,8 @@ namespace {
 constexpr const char* snapshot_suffix = ".snapshot";
 constexpr size_t slot_digits = 20;
 /// Larger chunks of the state machine are split over several records, which bounds the size of a record.
-constexpr size_t max_chunk_bytes = 1u << 20;
-constexpr unsigned max_sessions_per_record = 1024;
+constexpr auto& max_chunk_bytes = shrinkable<"snapshots: bytes of a record", 1u << 20, 200>();
+constexpr auto& max_sessions_per_record = shrinkable<"snapshots: sessions of a record", 1024, 2>();
 constexpr size_t full_sessions_bytes = 256u << 10;
 
 caf::error damaged(const fs::path& path, size_t offset, const std::string& what) {

@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <map>
 #include <memory>
@@ -34,7 +35,7 @@ public:
   };
 
   static constexpr size_t max_kept = 2;
-  static constexpr uint64_t held_limit_bytes = 64u << 20;
+  static constexpr auto& held_limit_bytes = shrinkable<"snapshots: held bytes", 64u << 20, 256>();
   static constexpr uint64_t work_per_byte = 32;
 
   /// The snapshot files that `restore_latest` found at the start.

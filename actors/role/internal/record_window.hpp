@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/internal/record.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <optional>
 #include <vector>
@@ -27,7 +28,7 @@ public:
   caf::expected<std::optional<record_view>> record(size_t offset);
 
 private:
-  static constexpr size_t buffer_bytes = 1u << 20;
+  static constexpr auto& buffer_bytes = shrinkable<"files: bytes of the read buffer", 1u << 20, 512>();
 
   const disk::file& file_;
   log_token token_;

@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/checks/reference.hpp"
 
 #include "synod/actors/simulation/checks/history.hpp"
+#include "synod/actors/simulation/small_limits.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 #include <xxhash.h>
@@ -64,6 +65,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   // Replicas are compared at the same point: after the conversion to the batch's version.
   if (slot % digest_every == 0 || state_bytes_ < max_small_bytes_)
     digests_[slot] = digest(*machine_, &(state_bytes_ = 0));
+  // With the same small limits as the replicas, the reference would repeat their bugs in the code for large data.
+  const scoped_limits limits{usual_steps()};
   machine_->emit_to(version_.rules >= rules_with_notifications ? this : nullptr);
   machine_->begin_batch(log_time_, slot);
   evaluate_open_reads();

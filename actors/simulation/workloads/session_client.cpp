@@ -220,6 +220,8 @@ void session_client::on_replies(const request& pending, const message<schema::Re
   auto replies = results->getReplies();
   for (unsigned i = 0; i < pending.operations.size(); ++i) {
     auto reply = reply_text(replies[i]);
+    if (reply == result_gone && at(pending.operations[i]).watched)
+      continue; // The outcome is unknown, because a watched key may have changed.
     record_return(pending.operations[i], reply == result_gone ? std::nullopt : std::optional{reply});
   }
   final_write_pending_ &= !pending.last;

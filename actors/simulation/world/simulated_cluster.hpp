@@ -33,6 +33,7 @@ public:
   }
 
   const plan drawn;
+  const scoped_limits limits{drawn.small_limits};
   trace tracer;
   timeline time;
   run_context context;

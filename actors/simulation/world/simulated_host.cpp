@@ -332,7 +332,8 @@ void simulated_host::submit(disk::lane where, lane::job job) {
   if (!alive_)
     return;
   auto& to = lanes_[static_cast<size_t>(where)];
-  auto usual = where == disk::lane::durable ? std::chrono::microseconds{200} : std::chrono::microseconds{2000};
+  auto usual = where == disk::lane::bulk ? context_.drawn.bulk_job_time
+                                         : std::chrono::microseconds{where == disk::lane::durable ? 200 : 2000};
   // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
   auto stalls = stall > duration{0} && to.free_at <= context_.time.now() && disk_times_.chance(200'000);
   to.jobs.push_back(std::move(job));
