@@ -7,5 +7,6 @@ synod_sources(synod_simulation
   model.cpp
   reference.cpp
   restore_checks.cpp
+  snapshot_check.cpp
   user_roles.cpp
 )

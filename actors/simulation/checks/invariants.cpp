@@ -52,6 +52,14 @@ public:
       view.next_slot = view.equal_before = 0;
   }
 
+  void on_query() override { checks_.check_between_batches(node_, machine_id_, "answers a read"); }
+
+  void on_begin_snapshot() override {
+    checks_.check_between_batches(node_, machine_id_, "starts a snapshot");
+    if (auto& view = checks_.replicas_[node_]; view.role && (view.machine_id == machine_id_ || view.restored_id == machine_id_))
+      view.snapshot.on_begin(*view.role);
+  }
+
   uint64_t extra_work(arguments command) override {
     if (auto& slow = checks_.slow; slow && slow->name == command[0]) {
       checks_.timeline_.occupy_current(slow->length);

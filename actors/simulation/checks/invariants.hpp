@@ -6,6 +6,7 @@
 #include "synod/actors/redis/gateway/gateway.hpp"
 #include "synod/actors/replica/replica.hpp"
 #include "synod/actors/simulation/checks/reference.hpp"
+#include "synod/actors/simulation/checks/snapshot_check.hpp"
 #include "synod/actors/simulation/world/timeline.hpp"
 #include "synod/actors/simulation/world/trace.hpp"
 
@@ -36,6 +37,8 @@ struct violation {
 /// - "identities": a wiped or copied data directory never takes part, and a node with its latest directory is never stopped.
 /// - "log time": log time follows the true time.
 /// - "one state": all replicas reach the same state.
+/// - "atomic batches": no read and no snapshot sees a part of a batch.
+/// - "snapshot": each snapshot file restores the state that its replica had when the snapshot started.
 /// - "notifications": a replica sends exactly the notifications between two positions, and keeps as many as it should.
 /// - "singleton": at most one node holds a singleton (user_roles.hpp).
 /// - "bounds": queues stay within their limits.
@@ -56,6 +59,8 @@ public:
   void on_arrival(uint32_t to, const caf::message& content);
   /// Checks the roles of a process after one of its steps.
   void check_roles(uint32_t node);
+  /// Checks the snapshot that the node's replica has completed in this step, if any.
+  void check_snapshot(uint32_t node, disk& files, const snapshot_check::machine_factory& make_machine);
 
   /// Wraps a replica's new state machine, so that everything it performs is compared with the reference.
   std::unique_ptr<state_machine> observe(uint32_t node, std::unique_ptr<state_machine> machine);
@@ -137,6 +142,7 @@ private:
     // A second state machine, into which a fetched snapshot is restored. Replaces `machine` when the replica first uses it.
     uint64_t restored_id = 0;
     const observed_machine* restored = nullptr;
+    snapshot_check snapshot;
   };
 
   /// The value proposed for a slot under one ballot.
@@ -176,6 +182,7 @@ private:
   void switch_to_restored(uint32_t node, slot_number slot);
   void check_truncation(uint32_t node, slot_number first_kept);
   void check_performed_slot(uint32_t node);
+  void check_between_batches(uint32_t node, uint64_t machine_id, const char* action);
   bool is_majority(const configuration& members, uint64_t voters) const;
   size_t durable_needed(const configuration& members) const;
   size_t holders(const configuration& members, slot_number below) const;

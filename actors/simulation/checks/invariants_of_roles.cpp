@@ -212,6 +212,20 @@ void invariants::check_performed_slot(uint32_t node) {
                            name(node), current_slot->commands, current_slot->slot, wanted.commands));
 }
 
+/// Uses the calls to the state machine, so that the check does not depend on `execution::is_in_batch`.
+void invariants::check_between_batches(uint32_t node, uint64_t machine_id, const char* action) {
+  auto& view = replicas_[node];
+  if (view.role && view.machine_id == machine_id && view.next_slot > view.role->slot_out())
+    fail("atomic batches",
+         fmt::format("replica {} {} while it has performed a part of slot {}", name(node), action, view.role->slot_out()));
+}
+
+void invariants::check_snapshot(uint32_t node, disk& files, const snapshot_check::machine_factory& make_machine) {
+  auto& view = replicas_[node];
+  if (auto problem = view.role ? view.snapshot.verify(*view.role, files, make_machine) : std::nullopt)
+    fail("snapshot", fmt::format("replica {} has written a wrong snapshot: {}", name(node), *problem));
+}
+
 void invariants::compare_state(uint32_t node, slot_number slot_out, uint64_t expected) {
   auto& view = replicas_[node];
   auto equal_before = std::exchange(view.equal_before, slot_out);

@@ -41,6 +41,8 @@ public:
     virtual void on_apply(arguments command) = 0;
     /// Called before the state machine restores a snapshot.
     virtual void on_restore() = 0;
+    virtual void on_query() {}
+    virtual void on_begin_snapshot() {}
     /// Returns work that a command or query should count in addition to its own.
     virtual uint64_t extra_work(arguments /*command*/) { return 0; }
   };
@@ -72,6 +74,7 @@ public:
   void emit_to(notification_sink* sink) override { inner_->emit_to(sink); }
   void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
   void query(arguments command, reply result) const override {
+    observer_->on_query();
     added_work_ += observer_->extra_work(command);
     inner_->query(command, result);
   }
@@ -81,7 +84,10 @@ public:
   bool is_full() const override { return inner_->is_full(); }
   std::map<std::string, int64_t> changeable_options() const override { return inner_->changeable_options(); }
   void snapshot(const std::function<void(std::string_view)>& write) const override { inner_->snapshot(write); }
-  std::unique_ptr<snapshot_source> begin_snapshot() override { return inner_->begin_snapshot(); }
+  std::unique_ptr<snapshot_source> begin_snapshot() override {
+    observer_->on_begin_snapshot();
+    return inner_->begin_snapshot();
+  }
   uint32_t snapshot_format() const override { return inner_->snapshot_format(); }
   std::optional<std::string> restore(const std::function<std::string()>& read) override {
     observer_->on_restore();

@@ -103,6 +103,7 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
     for (uint32_t i = 0; i < hosts.size(); ++i)
       if (hosts[i]->runs_on(on) && hosts[i]->alive()) {
         checks->check_roles(i);
+        checks->check_snapshot(i, hosts[i]->process_environment().files(), [&] { return hosts[i]->make_machine(0); });
         if (drawn.options.user_workload)
           check_user_step(context, *hosts[i]);
       }

@@ -126,6 +126,8 @@ public:
   void ask_now(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply);
   /// Requires a running process.
   environment& process_environment() const { return *environment_; }
+  /// Returns an empty state machine of the running release, which no check observes.
+  std::unique_ptr<state_machine> make_machine(uint64_t seed) const;
 
   /// Returns what this node durably knows about the data directory of `other`, or null.
   const peer_identities::entry* evidence_of(const simulated_host& other) const;
@@ -194,7 +196,6 @@ private:
     duration free_at{0};
   };
 
-  std::unique_ptr<state_machine> make_machine(uint64_t seed) const;
   void start_roles();
   caf::error prepare_start();
   uint64_t durable_record();
