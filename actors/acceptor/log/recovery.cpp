@@ -107,7 +107,7 @@ caf::expected<log_recovery::summary> log_recovery::inspect(const visitor& visit)
     return failure;
   if (numbers_.empty())
     return summary{};
-  return summary{numbers_.front(), numbers_[end_.index], sequence_, result_.cut};
+  return summary{numbers_.front(), numbers_[end_.index], sequence_, result_.cut, end_.offset};
 }
 
 /// Opens the last segment and prepares it for appending.

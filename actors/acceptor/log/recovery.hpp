@@ -66,6 +66,7 @@ public:
     uint64_t last_segment = 0; ///< with records
     record_number records = 0;
     std::string cut;
+    size_t end_offset = 0; ///< of the last record, in `last_segment`
   };
   /// Replays the log like `run`, but changes no files.
   caf::expected<summary> inspect(const visitor& visit);

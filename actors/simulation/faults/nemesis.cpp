@@ -324,7 +324,7 @@ void nemesis::await_handover(uint32_t node, uint32_t start, std::shared_ptr<cons
     return; // Another fault has stopped the process.
   if (!*is_done && context_.time.now() < deadline)
     return context_.time.after(milliseconds{2}, [=, this] { await_handover(node, start, is_done, deadline, length); });
-  host.stop(simulated_host::stop_mode::kill);
+  host.stop(simulated_host::stop_mode::clean);
   stopped_ ? start_node(node) : later(length, [this, node] { start_node(node); });
 }
 

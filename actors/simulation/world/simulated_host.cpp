@@ -1,5 +1,6 @@
 #include "synod/actors/simulation/world/simulated_host.hpp"
 
+#include "synod/actors/acceptor/log/recovery.hpp"
 #include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
@@ -177,11 +178,28 @@ void simulated_host::start(std::optional<uint64_t> operations) {
     return;
   disk_.cancel_unplug();
   auto* found = find<acceptor>();
-  cuts_ += found && found->repaired_torn_write();
+  if (found && found->repaired_torn_write()) {
+    ++cuts_;
+    check_repaired_log();
+  }
   if (!runs_copy)
     context_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
   context_.net->on_start(index_);
   spawn_node();
+}
+
+/// Remains of a torn write could continue the log after a further crash. That needs records of equal sizes, which few runs have.
+void simulated_host::check_repaired_log() {
+  log_segments segments{{std::filesystem::path{directory} / "acceptor", start_->config()->name, start_->self().name,
+                         log_segments::smallest_bytes, 0, true}};
+  auto found = log_recovery{environment_->files(), segments, {}}.inspect([](auto&&...) {});
+  if (!found)
+    return context_.checks->fail("storage", text_of(found.error()));
+  auto bytes = disk_.copy().at(segments.path_of(found->last_segment));
+  if (std::any_of(bytes.begin() + static_cast<long>(found->end_offset), bytes.end(),
+                  [](auto byte) { return byte != std::byte{0}; }))
+    context_.checks->fail("storage", fmt::format("node {} has cut a torn write off its log, but bytes remain after offset {}",
+                                                 name(), found->end_offset));
 }
 
 /// Stops at the first error.
@@ -329,9 +347,9 @@ void simulated_host::lose_disk() {
 /// Queues a job, which runs after a random delay and after the earlier jobs of its lane. Jobs of a paused process also run; the
 /// process handles their completions when it resumes.
 void simulated_host::submit(disk::lane where, lane::job job) {
-  if (!alive_)
-    return;
   auto& to = lanes_[static_cast<size_t>(where)];
+  if (!alive_) // The disk is still plugged in, so this is a clean stop.
+    return to.jobs.push_back(std::move(job));
   auto usual = where == disk::lane::bulk ? context_.drawn.bulk_job_time
                                          : std::chrono::microseconds{where == disk::lane::durable ? 200 : 2000};
   // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
@@ -368,6 +386,13 @@ void simulated_host::interrupt_disk_jobs() {
     for (auto i = jobs.begin(); i != jobs.end() && disk_.plugged(); ++i)
       static_cast<void>(i->work()); // The process is dead, so there is no completion.
   }
+  disk_.unplug();
+}
+
+void simulated_host::complete_disk_jobs() {
+  for (auto& lane : lanes_)
+    for (auto& job : std::exchange(lane, {}).jobs)
+      static_cast<void>(job.work()); // The roles have exited, so there is no completion.
   disk_.unplug();
 }
 
@@ -462,10 +487,11 @@ void simulated_host::stop(stop_mode how) {
   if (recorder() && how == stop_mode::quiet)
     recorder()->stop();
   else if (recorder())
-    recorder()->on_stop(name(), how == stop_mode::power ? "loses its power" : "is killed");
+    recorder()->on_stop(name(), how == stop_mode::power ? "loses its power" : how == stop_mode::clean ? "stops" : "is killed");
   alive_ = false;
   leased_rounds_ += leased_since_start();
-  interrupt_disk_jobs();
+  if (how != stop_mode::clean)
+    interrupt_disk_jobs();
   if (how == stop_mode::power)
     disk_.cut_power();
   if (node_)
@@ -477,6 +503,8 @@ void simulated_host::stop(stop_mode how) {
   for (auto& role : roles_)
     time.as(*role.on, [&] { caf::anon_send_exit(role.handle, caf::exit_reason::kill); });
   time.drain({&main_});
+  if (how == stop_mode::clean)
+    complete_disk_jobs();
   roles_.clear();
   actors_ = {};
   main_.process = 0;

@@ -81,6 +81,7 @@ public:
   std::shared_ptr<observed_machine::observer> observer;
 
   enum class stop_mode {
+    clean, ///< the roles close their files, and all disk jobs complete
     kill,  ///< only the process dies; written data survives
     power, ///< the host loses power; unsynced data may be lost
     quiet, ///< the run is over
@@ -210,6 +211,8 @@ private:
   void submit(disk::lane where, lane::job job);
   void finish_one(lane& from);
   void interrupt_disk_jobs();
+  void complete_disk_jobs();
+  void check_repaired_log();
 
   run_context& context_;
   uint32_t index_;
