@@ -290,7 +290,7 @@ plan draw(const run_options& options, const registry& known) {
   plan.large_value_bytes = static_cast<unsigned>(load.of<int>({0, 0, 300, 3000}));
   plan.socket_buffer_bytes = random_stream{options.seed, "sockets"}.of<size_t>({64u << 10, 64u << 10, 1024, 100});
   plan.has_data_types =
-    !options.user_workload && (options.always_has_data_types || random_stream{options.seed, "has data types"}.below(3) == 0);
+    !options.user_workload && (options.always_has_data_types || random_stream{options.seed, "has data types"}.below(2) == 0);
   if (options.user_workload)
     plan.groups = 1; // Any command may touch any key.
   make_limits_small(random_stream{options.seed, "limits"}, plan, config->role_options);

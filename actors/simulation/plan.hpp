@@ -82,7 +82,7 @@ struct run_options {
   uint64_t seed = 1;
   std::optional<unsigned> nodes; ///< number of acceptors; by default 3, 5 or 7
   std::optional<unsigned> clients;
-  bool always_has_data_types = false; ///< otherwise a third of the runs have `data_type_clients`
+  bool always_has_data_types = false; ///< otherwise half of the runs have `data_type_clients`
   fault_set faults = fault_set{}.set();
   bool draws_faults = true; ///< true: a run has about half of `faults`; false: all of them
   /// For tests only: makes `fault::drift` exceed the configured bound. The active leader's lease clock is slower by this factor,

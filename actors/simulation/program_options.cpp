@@ -41,7 +41,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   if (!options.user_workload)
     app.add_flag(
       "--data-types", options.always_has_data_types,
-      "Add clients that use collections, blocking commands and subscriptions to every run (default: to a third of the runs)");
+      "Add clients that use collections, blocking commands and subscriptions to every run (default: to half of the runs)");
   if (!options.user_workload)
     app.add_option("--scenario", story_name, "Run this scenario, or 'all', instead of random clients and faults")
       ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds", "--data-types");

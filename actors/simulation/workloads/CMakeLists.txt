@@ -1,6 +1,7 @@
 synod_sources(synod_simulation
   client_endpoint.cpp
   data_type_clients.cpp
+  data_type_commands.cpp
   orders.cpp
   resp_caller.cpp
   resp_client.cpp

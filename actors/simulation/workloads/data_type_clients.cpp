@@ -1,22 +1,15 @@
 #include "synod/actors/simulation/workloads/data_type_clients.hpp"
 
-#include "synod/actors/redis/scripts/interpreter.hpp"
 #include "synod/actors/redis/store/command.hpp"
+#include "synod/actors/simulation/workloads/data_type_commands.hpp"
 
 #include <spdlog/fmt/ranges.h>
-
-#include <sstream>
 
 namespace synod::simulation {
 
 namespace {
 
 constexpr std::chrono::seconds call_limit{12}; // longer than a gateway's request-timeout and any finite wait together
-
-std::vector<std::string> split_words(const std::string& line) {
-  std::istringstream in{line};
-  return {std::istream_iterator<std::string>{in}, {}};
-}
 
 bool is_refusal(const std::string& reply) {
   return reply.starts_with("TRYAGAIN") || reply.starts_with("DISKFULL") || reply.starts_with("TIMEOUT");
@@ -25,29 +18,6 @@ bool is_refusal(const std::string& reply) {
 /// Also holds for the errors which state that the command was performed, but lack its reply.
 bool is_unknown(const std::optional<std::string>& reply) {
   return !reply || reply->starts_with("UNKNOWN") || reply->find(" was performed, ") != reply->npos;
-}
-
-/// Their results depend on random numbers, log time, addresses, and the point at which the work limit stops them.
-constexpr const char* sample_scripts[] = {
-  "redis.call('rpush', 'queue', ARGV[1]) return redis.call('ltrim', 'queue', -6, -1)",
-  "local t = {} for i = 1, 5 do t[{}] = i end return redis.call('hset', 'hash', 'f' .. select(2, next(t)), tostring(t))",
-  "return redis.call('zadd', 'ranked', math.random() ^ 1.7, 'm' .. redis.call('time')[2] / 1000 % 5)",
-  "return cjson.encode({redis.call('spop', 'set'), redis.call('pttl', 'list'), collectgarbage('count')})",
-  "local s = ('x'):rep(3e5) while true do redis.call('hincrby', 'hash', 'count', 1) string.find(s, 'y', 1, true) end",
-  "redis.call('lpop', 'list') redis.call('incr', 'list') error('failed')"};
-
-std::vector<std::string> draw_script(random_stream& random, const std::string& unique) {
-  const char* source = sample_scripts[random.below(std::size(sample_scripts))];
-  auto choice = random.below(20);
-  if (choice == 0)
-    return {"SCRIPT", "FLUSH"};
-  if (choice == 1)
-    return {"SCRIPT", "LOAD", source};
-  if (choice < 4)
-    return {"CONFIG", "SET", "synod-script-limit", std::to_string(random.between(1, 9) * 1'000'000)};
-  if (choice < 12)
-    return {"EVALSHA", key_value::scripts::sha1_of(source), "0", unique};
-  return {"EVAL", source, "0", unique};
 }
 
 } // namespace
@@ -88,21 +58,26 @@ void data_type_clients::later(std::function<void()> step) {
 
 // -- the decided order --------------------------------------------------------
 
-/// A blocking command contains its marker. Another write follows `EXISTS MARKER` in a transaction.
+/// A blocking command contains its marker. Other writes follow `EXISTS MARKER` in a transaction.
 void data_type_clients::on_performed(arguments performed, const std::string& reply) {
   auto is_attempt = performed[0] == key_value::for_gateways::attempt || performed[0] == key_value::for_gateways::retry;
   if (is_attempt || performed[0] == key_value::for_gateways::select)
     performed = performed.subspan(2);
   if (performed[0] == "PUBLISH")
     messages_.emplace_back(performed[2]);
-  if (auto* marked = std::exchange(current_write_, nullptr))
-    return marked->results.push_back("[0 " + reply + ']');
+  if (commands_left_ > 0) {
+    current_write_->results.back() += ' ' + reply + (--commands_left_ == 0 ? "]" : "");
+    return;
+  }
   for (auto word : performed)
     if (auto found = writes_.find(word); found != writes_.end()) {
-      if (!is_attempt)
+      if (!is_attempt) {
         current_write_ = &found->second;
-      else if (reply != "nil" && reply != "none")
+        current_write_->results.push_back('[' + reply);
+        commands_left_ = current_write_->commands;
+      } else if (reply != "nil" && reply != "none") {
         found->second.results.push_back(reply);
+      }
     }
 }
 
@@ -125,58 +100,16 @@ void data_type_clients::check_end() {
 
 // -- users --------------------------------------------------------------------
 
-data_type_clients::command data_type_clients::draw_read() {
-  return split_words(random_.of<const char*>(
-    {"LRANGE list 0 -1", "LLEN queue", "HGETALL hash", "HSCAN hash 0", "SMEMBERS set", "ZRANGE ranked 0 -1 WITHSCORES",
-     "ZCOUNT due 0 50", "XRANGE stream - +", "XINFO GROUPS stream", "BITCOUNT bits", "SINTER set copy",
-     "XREVRANGE __synod_changes__ + - COUNT 3", "XREAD COUNT 2 BLOCK 400 STREAMS stream 0"}));
-}
-
-/// The collections stay small, because the simulated disks and links are.
-data_type_clients::command data_type_clients::draw_write(const std::string& unique) {
-  if (random_.below(5) == 0)
-    return draw_script(random_, unique);
-  auto line = random_.below(3) == 0
-                ? random_.of<const char*>({"RPUSH queue {0}", "LPUSH queue {0}a {0}b", "ZADD due {1} {0}",
-                                           "XADD stream MAXLEN 4 * f {0}", "PUBLISH news {0}", "PUBLISH news {0}"})
-                : random_.of<const char*>({"PUBLISH news {0}",
-                                           "PUBLISH news {0}",
-                                           "RPUSH list {0} x",
-                                           "LPOP list 3",
-                                           "LTRIM list -5 -1",
-                                           "LREM list 1 x",
-                                           "LTRIM queue -6 -1",
-                                           "HSET hash f{1} {0}",
-                                           "HDEL hash f{1}",
-                                           "HINCRBYFLOAT hash n 0.{1}",
-                                           "HRANDFIELD hash -2",
-                                           "SADD set m{1} m1{1}",
-                                           "SPOP set 2",
-                                           "SUNIONSTORE copy set set",
-                                           "COPY set copy REPLACE",
-                                           "ZINCRBY ranked 0.{1} m{1}",
-                                           "ZPOPMAX ranked",
-                                           "ZREMRANGEBYRANK due 6 -1",
-                                           "PEXPIRE list {1}00",
-                                           "PEXPIRE hash {1}00",
-                                           "SETBIT bits {1} 1",
-                                           "XGROUP CREATE stream g 0 MKSTREAM",
-                                           "XGROUP CREATE stream g 0 MKSTREAM",
-                                           "XAUTOCLAIM stream g u 0 0",
-                                           "XPENDING stream g - + 3",
-                                           "UNLINK stream",
-                                           "CONFIG SET synod-change-feed {1}00",
-                                           "CONFIG SET notify-keyspace-events KEA"});
-  return split_words(fmt::format(fmt::runtime(line), unique, random_.between(1, 9)));
-}
-
 void data_type_clients::use(resp_caller& user) {
   if (random_.below(4) == 0)
-    return read(user, draw_read());
+    return read(user, draw_collection_read(random_));
   auto marker = next_marker();
-  auto sent = draw_write(fmt::format("e{}", markers_));
-  writes_[marker] = {fmt::format("{}: {}", user.name(), fmt::join(sent, " ")), false};
-  user.call(some_gateway(), {{"MULTI"}, {"EXISTS", marker}, sent, {"EXEC"}}, call_limit, [=, this, &user](auto& reply) {
+  auto all = draw_collection_writes(random_, fmt::format("e{}", markers_), database_ != 0); // The other clients use database 0.
+  writes_[marker] = {fmt::format("{}: {}", user.name(), all), false, all.size()};
+  auto sent = all.front();
+  all.insert(all.begin(), {command{"MULTI"}, command{"EXISTS", marker}});
+  all.push_back({"EXEC"});
+  user.call(some_gateway(), all, call_limit, [=, this, &user](auto& reply) {
     check_write(marker, reply);
     if (sent[0] == "PUBLISH" && reply && reply->starts_with('['))
       acknowledged_messages_ =

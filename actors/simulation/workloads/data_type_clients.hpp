@@ -43,6 +43,7 @@ private:
   struct marked_write {
     std::string text;
     bool is_blocking;
+    size_t commands = 1;                // of a transaction, without its marker
     std::vector<std::string> results{}; // in the reference; without the attempts that found nothing
     bool is_withdrawn = false;
   };
@@ -59,8 +60,6 @@ private:
   std::string next_marker() { return fmt::format("0.{:06}", ++markers_); }
 
   void use(resp_caller& user);
-  command draw_read();
-  command draw_write(const std::string& unique);
   void read(resp_caller& user, command sent);
   void work(resp_caller& worker);
   void check_write(const std::string& marker, const std::optional<std::string>& reply);
@@ -74,7 +73,7 @@ private:
   std::string name_ = "data-type-clients";
   std::vector<role> no_roles_;
   random_stream random_{context_.drawn.options.seed, "data types"};
-  unsigned database_ = random_.below(4) == 0 ? 1 : 0;
+  unsigned database_ = random_.below(2) == 0 ? 1 : 0;
   bool is_finishing_ = false;
   std::list<resp_caller> users_;
   std::list<resp_caller> workers_;
@@ -83,6 +82,7 @@ private:
   uint64_t markers_ = 0;
   std::map<std::string, marked_write, std::less<>> writes_; // by marker
   marked_write* current_write_ = nullptr;                   // whose marker the reference has just performed
+  size_t commands_left_ = 0;                                // of that write
   std::set<std::string> delivered_;                         // replies to workers
   std::vector<std::string> messages_;                       // in the decided order
   size_t acknowledged_messages_ = 0;                        // all messages below this index precede an acknowledged one

@@ -1,0 +1,20 @@
+// The random commands of `data_type_clients`.
+#pragma once
+
+#include "synod/actors/simulation/random.hpp"
+
+#include <string>
+#include <vector>
+
+namespace synod::simulation {
+
+std::vector<std::string> split_words(const std::string& line);
+
+/// Returns a read whose reply depends only on the replicated state.
+std::vector<std::string> draw_collection_read(random_stream& random);
+
+/// Returns the commands of a transaction. A script or a PUBLISH comes alone. Elements for workers and messages for subscribers
+/// start with `unique`. With `may_flush`, the transaction may empty the database.
+std::vector<std::vector<std::string>> draw_collection_writes(random_stream& random, const std::string& unique, bool may_flush);
+
+} // namespace synod::simulation
