@@ -1,6 +1,7 @@
 #include "synod/actors/acceptor/acceptor.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
 
@@ -136,6 +137,7 @@ void acceptor::accept(const vote_request& p2a, const message<schema::Pvalue>& pv
   log_->carry({requested, accepted_.first_kept()});
   auto logged = log_->append(record_kind::pvalue, pvalue.content());
   if (requested > ballot_) {
+    mark_rare<"acceptor: accepts a p2a without its p1a">();
     events_.changed("at a higher ballot", "accepted a p2a without its p1a",
                     {{"leader", node_ref{requested.leader}}, {"ballot", requested}, {"previous", ballot_}});
     replies_.raise(requested, logged.number);

@@ -1,5 +1,6 @@
 // Retransmitted p2a's, and ballots that are high enough but get no promise or vote now.
 #include "synod/actors/acceptor/acceptor.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
 
@@ -13,6 +14,7 @@ std::optional<record_number> acceptor::earlier_vote(const vote_request& p2a) con
 /// Writes no log record, so retransmissions do not add load to a slow disk, and work on a full one.
 void acceptor::repeat_vote(const vote_request& p2a, record_number record) {
   leader_ = current_sender();
+  mark_rare<"acceptor: votes for a truncated slot">(is_truncated(p2a.slot));
   if (is_truncated(p2a.slot))
     replies_.accept(leader_, p2a.requested, p2a.slot, p2a.ack_offset, record);
   else
@@ -41,6 +43,7 @@ std::optional<acceptor::obstacle> acceptor::cannot_vote_now(const vote_request& 
 
 void acceptor::withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason) {
   auto requested = ballot_of(request->getBallot());
+  mark_rare<"acceptor: delays a promise for a lease">(reason == obstacle::lease);
   if (reason == obstacle::full_disk)
     events_.ignored("p1a", "the disk is full", {{"ballot", requested}});
   else if (wait_for_lease({requested, request, from}))
@@ -60,6 +63,7 @@ void acceptor::withhold_vote(const vote_request& p2a, obstacle reason) {
       wait_for_lease({p2a.requested, {}, {}});
       break;
     case obstacle::full_disk:
+      mark_rare<"acceptor: has no space for a pvalue">();
       events_.refused("p2a", "the disk is full", {{"slot", p2a.slot}, {"ballot", p2a.requested}});
       leader_ = current_sender();
       replies_.decline(leader_, p2a.ack_offset);

@@ -1,6 +1,7 @@
 #include "synod/actors/acceptor/pending_replies.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -82,6 +83,7 @@ std::optional<std::string_view> pending_replies::hold(chunk_reply pending, recor
     chunks_.erase(earlier);
   auto& held = chunks_.emplace_back(pending_chunk{record, 0, std::move(pending)});
   if (!missing.empty()) {
+    mark_rare<"acceptor: reads pvalues from its log">();
     held.read = next_read_++;
     reads_.push_back({held.read, std::make_shared<std::vector<block_ptr>>()});
     needed_read = read{held.read, std::move(missing), reads_.back().values};

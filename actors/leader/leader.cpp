@@ -3,6 +3,7 @@
 #include "synod/actors/leader/pvalues.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/spdlog.h>
@@ -98,6 +99,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_of
   transfer_.on_proposal(clock().now());
   // With full disks, the reserve is only for changes of members. The replica proposes the displaced requests again later.
   auto is_displaced = !leading->blocking.empty() && has_client_requests(proposal->getValue());
+  mark_rare<"leader: displaces requests while disks are full">(is_displaced);
   start_commander(*leading, slot,
                   is_displaced ? no_op(ballot_, slot, leading->decided.below(), configuration_of(slot)) : proposal);
 }
@@ -123,6 +125,7 @@ void leader::on_adopted(adopted& result) {
   auto end = result.pvalues.empty() ? leading.first_slot : result.pvalues.rbegin()->first + 1;
   for (auto slot = leading.first_slot; slot < end; ++slot) {
     auto pmax = result.pvalues.find(slot);
+    mark_rare<"leader: fills a hole with a no-op">(pmax == result.pvalues.end());
     start_commander(leading, slot,
                     pmax != result.pvalues.end() ? pmax->second
                                                  : no_op(ballot_, slot, leading.first_slot, configuration_of(slot)));
@@ -317,6 +320,7 @@ void leader::on_decide_again(const message<schema::DecideAgain>& request) {
 void leader::on_recovered(active& leading, adopted& result) {
   if (!leading.recovery.in_progress() || leading.recovery_scout.number != result.scout)
     return events_.ignored("adopted", "the scout was abandoned", {{"scout", result.scout}});
+  mark_rare<"leader: decides slots again">();
   events_.changed("deciding slots again", "a quorum reported its pvalues", {{"first_slot", result.first_slot}});
   leading.recovery_scout = {};
   for (auto& [slot, pvalue] : leading.recovery.finish(std::move(result), leading.first_slot, leading.decided))

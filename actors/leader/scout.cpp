@@ -1,6 +1,7 @@
 #include "synod/actors/leader/scout.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -69,6 +70,7 @@ void scout::on_p1b(const message<schema::P1b>& p1b) {
   gather(p1b);
   cursor->second = p1b->getNextSlot();
   if (cursor->second != 0) {
+    mark_rare<"scout: requests a further chunk">();
     if (auto* to = peers_->acceptors.find(cursor->first))
       send_p1a(*to);
     return;
@@ -97,8 +99,10 @@ void scout::gather(const message<schema::P1b>& p1b) {
       continue;
     }
     auto [known, fresh] = result_.pvalues.try_emplace(slot, *pvalue);
-    if (!fresh && ballot_of(known->second->getBallot()) < ballot_of((*pvalue)->getBallot()))
+    if (!fresh && ballot_of(known->second->getBallot()) < ballot_of((*pvalue)->getBallot())) {
+      mark_rare<"scout: replaces a pvalue by one of a higher ballot">();
       known->second = std::move(*pvalue);
+    }
   }
 }
 

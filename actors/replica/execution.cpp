@@ -49,6 +49,7 @@ execution::execution(replicated_state initial) : state_{std::move(initial)}, com
 
 replicated_state execution::install(replicated_state later) {
   commands_ = command_table<>{later.machine->commands()}; // The names belong to the state machine.
+  mark_rare<"replica: installs a snapshot within a batch">(is_in_batch());
   batch_.reset();
   counted_work_ = later.machine->work();
   return std::exchange(state_, std::move(later));
@@ -61,6 +62,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
     begin_batch(decided);
   for (auto requests = decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
     if (!can_perform() || !perform_request(requests[batch_->request], to)) {
+      mark_rare<"replica: a turn ends within a batch">();
       batch_->was_interrupted = true;
       return {};
     }
@@ -176,6 +178,7 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
   auto count = commands.getOperations().getCount();
   auto first = commands.getFirstCid();
   auto is_resumed = batch_->is_in_request;
+  mark_rare<"replica: resumes within a request">(is_resumed);
   if (auto lost = commands.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING && !is_resumed)
     sessions.resume_after_loss(session, first, lost == schema::Operations::Lost::SESSION, state_.log_time);
   auto next = sessions.next_cid(session);
@@ -328,6 +331,7 @@ bool execution::succeeds(arguments command, reply result, Perform perform) const
   } catch (const std::system_error& why) {
     throw std::runtime_error{describe(why.what()) + restore_hint};
   } catch (const std::exception& why) {
+    mark_rare<"replica: a command throws">();
     result.replace_by_error(command_failed_error, taken);
     if (on_failed)
       on_failed(describe(why.what()));

@@ -1,5 +1,6 @@
 #include "synod/actors/replica/held_reads.hpp"
 
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/operations.hpp"
 
 #include <utility>
@@ -45,6 +46,7 @@ void held_reads::add(pending_read read) {
     auto stream = read.first < streams.size() ? streams[read.first] : 0;
     return append(stream, std::move(read));
   }
+  mark_rare<"replica: splits a held query by connection">();
   // Copy each run into a query of its own, so that answering it need not decode the operations before it.
   operation_reader all{read.content->getOperations()};
   operation_writer run;

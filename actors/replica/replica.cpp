@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/spdlog.h>
@@ -255,6 +256,7 @@ void replica::store_decision(const message<schema::Pvalue>& pvalue) {
   auto slot = pvalue->getSlot();
   auto stored_before = decisions_.all().size();
   if (!decisions_.take(pvalue, slot_out())) {
+    mark_rare<"replica: drops a decision that is too far ahead">();
     catch_up_.note_dropped_decision(slot);
     events_.ignored("decision", "it exceeds the limits for stored decisions and will be learned later",
                     {{"slot", slot}, {"slot_out", slot_out()}, {"stored_bytes", decisions_.bytes()}});
@@ -312,6 +314,7 @@ void replica::update_requests(const std::vector<execution::outcome>& outcomes, s
         requests_.on_performed(session, number, clock().now());
         break;
       case kind::too_early:
+        mark_rare<"replica: a request is decided before its predecessor">();
         events_.delayed("request", "it was decided before an earlier request of its session",
                         {{"session", session}, {"cid", number}, {"slot", slot}});
         requests_.on_too_early(session, number, slot);

@@ -1,5 +1,6 @@
 // Part of class replica: obtains missed decisions from the acceptors (Learn) or the leader (DecideAgain).
 #include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
 
@@ -63,8 +64,10 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
 
 /// Without this, each yield would stop the learning until a retry is due.
 void replica::resume_learning() {
-  if (learned_at_ && !waits_for_turn())
+  if (learned_at_ && !waits_for_turn()) {
+    mark_rare<"replica: resumes learning after a turn">();
     perform_learned(catch_up_.next_chosen(slot_out()), *std::exchange(learned_at_, std::nullopt));
+  }
 }
 
 } // namespace synod

@@ -2,6 +2,7 @@
 #include "synod/actors/replica/replica.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -65,6 +66,7 @@ bool replica::judge_state() {
                              slot, differing_replicas());
   if (result != state_comparison::verdict::outvoted || is_quarantined())
     return false;
+  mark_rare<"replica: is quarantined">();
   comparison_.quarantine();
   environment_->log().error(
     "replica: the state before slot {0} differs from that of a majority ({1}); the replica is quarantined "

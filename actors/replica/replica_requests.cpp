@@ -1,5 +1,6 @@
 // Part of class replica: repeated, refused and forwarded requests. `on_request` is in replica.cpp.
 #include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
 
@@ -50,12 +51,15 @@ bool replica::answer_if_performed(const request& request, const caf::strong_acto
     report_request(event_kind::ignored, request, "it was already performed, and flow control allows no reply to this client");
     return is_whole;
   }
+  mark_rare<"replica: answers a repeated request that is performed in part">(!is_whole);
   auto count = is_whole ? commands.getOperations().getCount() : static_cast<unsigned>(sessions.next_cid(session) - first);
   command_sink to{*this, client};
   reply_packer<commands_format> replies{{session, first}, 0, count, to};
   for (unsigned i = 0; i < count; ++i) {
     auto reply = replies.next();
-    if (auto kept = sessions.result(session, first + i))
+    auto kept = sessions.result(session, first + i);
+    mark_rare<"replica: has dropped the result of a repeated request">(!kept);
+    if (kept)
       reply.copy(*kept);
     else
       reply.error("ERR the command was performed, its result is no longer kept");

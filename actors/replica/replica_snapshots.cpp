@@ -1,6 +1,7 @@
 // Part of class replica: taking, serving, fetching and installing snapshots.
 #include "synod/actors/replica/replica.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -25,6 +26,7 @@ void replica::take_snapshot() {
     return; // The snapshots stay as they are, because the operator may find that this replica was the correct one.
   auto now = clock().now();
   snapshots_.expire_pins(now);
+  mark_rare<"replica: a snapshot is due within a batch">(execution_->is_in_batch() && snapshots_.due(slot_out(), now));
   if (snapshots_.due(slot_out(), now) && !execution_->is_in_batch()) {
     snapshots_.begin(std::make_unique<state_snapshot>(execution_->state(), options_.snapshots.origin,
                                                       std::max<uint64_t>(1, environment_->random())));
@@ -34,6 +36,7 @@ void replica::take_snapshot() {
     environment_->log().warn("replica: snapshot aborted: the state changes faster than the disk writes; retrying with "
                              "more memory: held_bytes={}",
                              snapshots_.held_bytes());
+    mark_rare<"replica: aborts a snapshot that holds too much memory">();
     snapshots_.give_up_for_memory(now);
   }
   if (auto work = snapshots_.next_work())
@@ -184,6 +187,7 @@ void replica::install(snapshot_copy::restored fetched) {
   auto now = clock().now();
   snapshots_.add(fetched.info);
   if (fetched.state.slot_out <= slot_out()) {
+    mark_rare<"replica: has passed the snapshot that it has fetched">();
     events_.ignored("fetched snapshot", "its slots were already performed",
                     {{"snapshot", fetched.state.slot_out}, {"slot_out", slot_out()}});
     return dispose(std::move(fetched.state));
@@ -191,6 +195,7 @@ void replica::install(snapshot_copy::restored fetched) {
   events_.changed("continuing from a snapshot", "the fetched file is intact", {{"slot_out", fetched.state.slot_out}});
   environment_->log().info("replica: installed a snapshot of slot {}, skipping {} slots", fetched.state.slot_out,
                            fetched.state.slot_out - slot_out());
+  mark_rare<"replica: installs a snapshot">();
   snapshots_.give_up(now); // A snapshot in progress refers to the old state.
   copy_.installed();
   dispose(execution_->install(std::move(fetched.state)));

@@ -1,5 +1,6 @@
 // Part of class replica: long work, which takes several turns of the event loop.
 #include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
 
@@ -17,8 +18,10 @@ void replica::resume_work() {
   constexpr uint64_t long_work = 8 * state_machine::work_per_turn;
   constexpr uint64_t max_work = 1'000'000'000; // A user's state machine may count too much.
   resumes_at_.reset();
-  if (auto work = execution_->take_excess_work(); work >= long_work)
+  if (auto work = execution_->take_excess_work(); work >= long_work) {
+    mark_rare<"replica: pauses after a long command">();
     return yield(std::chrono::nanoseconds{std::min(work, max_work) / 16});
+  }
   execution_->begin_turn();
   serve_reads();
   serve_all_held();

@@ -131,6 +131,7 @@ private:
     if (!budget_.exceeded())
       return;
     budget_ = reply_budget{reply_limit_bytes};
+    mark_rare<"replica: replaces a reply that is too large">();
     auto oversized = std::move(built_);
     auto before = replies_;
     init(before.size());
@@ -140,6 +141,7 @@ private:
   }
 
   void refuse(const char* why) {
+    mark_rare<"replica: drops replies for a slow client">();
     message_builder refusal{64 + refusal_bytes * used_};
     format_.begin(*refusal, first_);
     refusal->setReplyCount(used_);

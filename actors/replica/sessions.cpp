@@ -1,5 +1,7 @@
 #include "synod/actors/replica/sessions.hpp"
 
+#include "synod/actors/role/simulator_hooks.hpp"
+
 #include <algorithm>
 
 namespace synod {
@@ -38,6 +40,7 @@ void session_table::resume_after_loss(uint64_t id, uint64_t cid, bool opens, int
   if (found == sessions_.end())
     return;
   before_change(id, found->second);
+  mark_rare<"sessions: one continues after a gap in a restored log">();
   found->second.next_cid = std::max(found->second.next_cid, cid);
 }
 
@@ -113,6 +116,7 @@ void session_table::expire(int64_t now) {
   std::erase_if(sessions_, [&](auto& entry) {
     auto ends = now - entry.second.used > lifetime_ms_;
     if (ends) {
+      mark_rare<"sessions: one expires">();
       before_change(entry.first, entry.second);
       forget(entry.second);
     }
@@ -129,8 +133,10 @@ session_table::snapshot_view::snapshot_view(session_table& source)
 
 /// Ids increase, so sessions that were opened after the view have ids from `end_` on.
 void session_table::snapshot_view::before_change(uint64_t id, const session& state) {
-  if (id > cursor_ && id < end_ && changed_ids_.insert(id).second)
+  if (id > cursor_ && id < end_ && changed_ids_.insert(id).second) {
+    mark_rare<"sessions: one changes before a snapshot has written it">();
     changed_.emplace_back(id, state);
+  }
 }
 
 std::optional<std::pair<uint64_t, session_table::session>> session_table::snapshot_view::next() {

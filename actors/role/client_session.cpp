@@ -1,6 +1,7 @@
 #include "synod/actors/role/client_session.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -162,6 +163,7 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
   if (unsent_reads_.empty()) {
     submissions.swap(read_submissions_);
   } else {
+    mark_rare<"client: reads need several queries">();
     submissions.assign(read_submissions_.begin(), read_submissions_.begin() + count);
     read_submissions_.erase(read_submissions_.begin(), read_submissions_.begin() + count);
   }
@@ -239,6 +241,7 @@ void client_session::renumber_queries() {
   refused_reads_.clear();
   query_bytes_ = 0;
   for (auto& [number, query] : std::exchange(queries_, {})) {
+    mark_rare<"client: repeats a query at another replica">();
     builder<schema::Query> again{query.request.size_bytes()};
     again->setNumber(next_query_);
     again->setOperations(query.request->getOperations());
@@ -316,6 +319,7 @@ void client_session::expire_operations(time_point now, recipient& to) {
       ++expired_;
     } else {
       submissions_.erase(submissions_.begin() + static_cast<ptrdiff_t>(expired_));
+      mark_rare<"client: an unsent operation times out">();
       unsent_.drop();
     }
     if (origin.connection == 0)

@@ -7,7 +7,7 @@
 
 namespace synod {
 
-/// What may change if a `shrinkable` limit is small.
+/// The effects of a small value of a `shrinkable` limit.
 enum class affects {
   steps,   ///< only the steps of the work and the layout in memory
   results, ///< also replies or the replicated state, equally on all replicas; runs with a user's workload keep the usual value
@@ -58,7 +58,7 @@ inline const Hook* const listed = all<Hook>().emplace_back(Listed);
 } // namespace simulator_hooks
 
 /// Marks a state that only faults or large data reach, if `holds` is true. The simulator's option `--marks` prints how many runs
-/// have reached each name. In a real node, a mark tests one flag and writes nothing.
+/// have reached each name. A real node only evaluates `holds` and tests one flag, so keep the condition cheap.
 template <simulator_hooks::literal Name>
 void mark_rare(bool holds = true) {
   using namespace simulator_hooks;

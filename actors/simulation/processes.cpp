@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
 #include <cstring>
 #include <memory>
 #include <vector>
@@ -24,6 +25,7 @@ struct report_line {
   bool starting = false; // true: the run starts; false: it has finished
   outcome result;
 };
+static_assert(sizeof(report_line) <= PIPE_BUF);
 
 report_line line_of(uint64_t seed, const run_result& result) {
   report_line line;

@@ -16,7 +16,7 @@
 namespace synod::simulation {
 
 caf::error parse_options(program_options& parsed, int argc, char** argv) {
-  auto& [options, runs, jobs, trace_file, stories, export_file, views, http_port] = parsed;
+  auto& [options, runs, jobs, trace_file, stories, export_file, views, http_port, prints_marks] = parsed;
   std::string faults = "all", story_name;
   unsigned nodes = 0, clients = 0, seconds = 60;
   jobs = std::max(1u, std::thread::hardware_concurrency());
@@ -54,6 +54,8 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
       "Serve a page on which you send commands, inject faults and choose scenarios. With --seed, it shows that run instead")
     ->excludes("--trace", "--export", "--runs");
   app.add_option("--http-port", http_port, "Port of the page")->needs("--view")->capture_default_str();
+  app.add_flag("--marks", prints_marks, "Print how many runs have reached each rare state that the sources mark")
+    ->excludes("--trace", "--export", "--view");
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
   app.set_version_flag("--version", release_version);
   std::string footer = "Faults:\n";
@@ -78,6 +80,8 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     return invalid_input("there is no scenario '" + story_name + "'\nSee " + options.program + " --help.");
   if ((!trace_file.empty() || !export_file.empty()) && (runs > 1 || stories.size() > 1))
     return invalid_input("--trace and --export require --runs=1 and at most one scenario");
+  if (auto count = simulator_hooks::all<simulator_hooks::mark>().size(); prints_marks && count > max_marks)
+    return invalid_input(fmt::format("this program has {} marks, and --marks counts at most {}", count, max_marks));
   if (views && stories.size() > 1)
     return invalid_input("--view takes at most one scenario; the page has a menu of all");
   if (views && stories.empty() && !options.user_workload

@@ -20,6 +20,7 @@ struct program_options {
   std::string export_file = {};              ///< empty: no page is written
   bool views = false;                        ///< serve the page
   uint16_t http_port = 7110;
+  bool prints_marks = false;
 };
 
 /// Reads the command line into `parsed`. Returns errors as `parse_command_line` does.

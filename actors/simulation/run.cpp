@@ -315,12 +315,18 @@ void run_statistics::add(const run_statistics& other) {
   max_wait_ms = std::max(max_wait_ms, other.max_wait_ms);
   undecided += other.undecided;
   leased_rounds += other.leased_rounds;
+  for (size_t i = 0; i < max_marks; ++i)
+    marks[i] += other.marks[i];
 }
 
 run_result run(const run_options& options, const registry& known, tracing traced) {
-  if (options.story)
-    return run_scenario(options, known, traced);
-  return simulation{options, known, traced}.run();
+  simulator_hooks::counts_marks = true;
+  auto result = options.story ? run_scenario(options, known, traced) : simulation{options, known, traced}.run();
+  simulator_hooks::counts_marks = false;
+  auto& marks = simulator_hooks::all<simulator_hooks::mark>();
+  for (size_t i = 0; i < std::min(marks.size(), max_marks); ++i)
+    result.numbers.marks[i] = std::exchange(marks[i]->is_reached, false);
+  return result;
 }
 
 } // namespace synod::simulation

@@ -13,6 +13,8 @@ namespace synod::simulation {
 /// After the faults have stopped, all pending operations must complete within this virtual time.
 constexpr std::chrono::seconds liveness_limit{30};
 
+constexpr size_t max_marks = 512; ///< that a run counts
+
 /// Statistics of one run, or the totals of several.
 struct run_statistics {
   uint64_t runs = 0;
@@ -29,6 +31,8 @@ struct run_statistics {
   uint64_t max_wait_ms = 0;
   uint64_t undecided = 0;     ///< histories whose linearizability search reached its step limit
   uint64_t leased_rounds = 0; ///< read rounds answered under a lease
+  /// The number of runs that have reached each mark, in the order of `simulator_hooks::all`.
+  std::array<uint32_t, max_marks> marks{};
 
   void add(const run_statistics& other);
 };

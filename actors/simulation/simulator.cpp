@@ -16,6 +16,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iostream>
+#include <map>
 
 namespace synod::simulation {
 
@@ -48,6 +49,15 @@ void print_numbers(const run_options& options, const run_statistics& statistics)
   if (statistics.undecided > 0)
     print_to(stdout, "the linearizability search reached its step limit for {} histories; they passed all other checks\n",
              statistics.undecided);
+}
+
+void print_marks(const run_statistics& statistics) {
+  std::map<std::string_view, uint32_t> by_name;
+  for (size_t i = 0; auto* mark : simulator_hooks::all<simulator_hooks::mark>())
+    by_name[mark->name] = statistics.marks[i++];
+  print_to(stdout, "\n  runs  mark\n");
+  for (auto [name, runs] : by_name)
+    print_to(stdout, "{:6}  {}\n", runs, name);
 }
 
 int report(const run_options& options, const failure& failed, const registry& known) {
@@ -125,6 +135,7 @@ int export_one(const run_options& options, const registry& known, const std::str
 int run_scenarios(const program_options& given, const registry& known) {
   auto status = exit_status::clean;
   auto options = given.first_run;
+  run_statistics totals;
   for (auto* story : given.stories) {
     options.story = story;
     print_to(stdout, "{}: {}\n", story->name, story->claim);
@@ -135,7 +146,10 @@ int run_scenarios(const program_options& given, const registry& known) {
     else
       print_to(stdout, "  holds for seeds {} to {}; the longest wait for a reply was {} ms\n", options.seed,
                options.seed + numbers.runs - 1, numbers.max_wait_ms);
+    totals.add(numbers);
   }
+  if (given.prints_marks)
+    print_marks(totals);
   return std::fflush(stdout) == 0 ? status : exit_status::failed;
 }
 
@@ -155,6 +169,8 @@ int simulate(const registry& known, const run_options& defaults, int argc, char*
   if (auto failed = run_all(given.first_run, given.runs, given.jobs, known, numbers))
     return report(given.first_run, *failed, known);
   print_numbers(given.first_run, numbers);
+  if (given.prints_marks)
+    print_marks(numbers);
   return std::fflush(stdout) == 0 ? exit_status::clean : exit_status::failed;
 }
 

@@ -1,6 +1,7 @@
 #include "synod/actors/acceptor/log/log.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -142,6 +143,7 @@ std::optional<disk_work> write_ahead_log::next_segment() {
 
 void write_ahead_log::segment_failed() {
   preparing_ = {};
+  mark_rare<"log: cannot create a segment">();
   lacks_segment_ = awaits_retry_ = true;
 }
 

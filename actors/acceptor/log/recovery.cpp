@@ -1,6 +1,7 @@
 #include "synod/actors/acceptor/log/recovery.hpp"
 
 #include "synod/actors/role/internal/record_window.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -302,6 +303,7 @@ caf::error log_recovery::remove_unused() {
 /// A cleanly closed log has such remains only if the first write of the next process was torn.
 caf::error log_recovery::repair(disk::file& last) {
   if (!not_synced_.empty()) {
+    mark_rare<"log: rewrites records that may be unsynced">();
     auto begin = not_synced_.front().second;
     std::vector<std::byte> records(end_.offset - begin);
     if (auto failure = last.read(begin, records))
@@ -311,6 +313,8 @@ caf::error log_recovery::repair(disk::file& last) {
     if (auto failure = last.sync())
       return failure;
   }
+  mark_rare<"log: repairs a torn write after a clean stop">(closed_ && !result_.cut.empty());
+  mark_rare<"log: repairs a torn write after a crash">(!closed_ && !result_.cut.empty());
   if (closed_ && result_.cut.empty())
     return caf::none;
   if (auto failure = write_zeros(last, end_.offset, last.size()))

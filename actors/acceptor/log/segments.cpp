@@ -1,6 +1,7 @@
 #include "synod/actors/acceptor/log/segments.hpp"
 
 #include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -129,9 +130,11 @@ caf::error log_segments::reuse(disk& files, uint64_t free, uint64_t number, size
   auto is_as_large = (*file)->size() == std::max(bytes, smallest_bytes);
   file->reset();
   if (!is_as_large) {
+    mark_rare<"log: replaces a free segment of another size">();
     auto failure = files.remove(path_of(free));
     return failure ? failure : write_zeros(files, number, bytes);
   }
+  mark_rare<"log: reuses a segment">();
   auto failure = files.rename(path_of(free), path_of(number));
   return failure ? failure : files.sync_directory(options_.directory);
 }

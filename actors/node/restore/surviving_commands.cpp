@@ -1,5 +1,6 @@
 #include "synod/actors/node/restore/surviving_commands.hpp"
 
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/operations.hpp"
 
@@ -93,6 +94,7 @@ void surviving_commands::add_commands(schema::Commands::Reader commands, request
                                                                             : effect::none;
     commands_ += what != effect::none;
     auto cid = commands.getFirstCid() + offset;
+    mark_rare<"restore: skips a command of a session that had ended">(time > to.accepts_until);
     if (time > to.accepts_until || cid >= to.end_cid)
       continue;
     if (all->what() == operation::kind::close)

@@ -1,5 +1,6 @@
 // Part of class tree: inserting, replacing and erasing.
 #include "synod/actors/redis/collections/tree_nodes.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -34,6 +35,7 @@ leaf& own_leaf(node* at, size_t more_bytes, tree_garbage& garbage) {
   auto& old = as_leaf(at);
   if (old.references == 1 && old.used + more_bytes <= old.capacity)
     return old;
+  mark_rare<"tree: copies a shared leaf">(old.references > 1);
   auto spare_bytes = std::min<size_t>(old.used / 8, leaf::max_bytes - std::min<size_t>(leaf::max_bytes, old.used + more_bytes));
   auto* made = copy_of(old, 0, old.count, more_bytes + spare_bytes);
   garbage.add(at);
@@ -44,6 +46,7 @@ leaf& own_leaf(node* at, size_t more_bytes, tree_garbage& garbage) {
 branch& own_branch(node* at, tree_garbage& garbage) {
   if (at->references == 1)
     return as_branch(at);
+  mark_rare<"tree: copies a shared branch">();
   auto* made = new branch{as_branch(at)};
   made->references = 1;
   for (auto& each : made->children())
@@ -65,11 +68,13 @@ bool is_half_full(const node* any) {
 
 node* merge(node* left, node* right, tree_garbage& garbage) {
   if (left->is_leaf) {
+    mark_rare<"tree: merges leaves">();
     auto& merged = own_leaf(left, as_leaf(right).used, garbage);
     merged.append(as_leaf(right), 0, right->count);
     garbage.add(right);
     return &merged;
   }
+  mark_rare<"tree: merges branches">();
   auto &merged = own_branch(left, garbage), &emptied = own_branch(right, garbage);
   merged.replace(merged.count, merged.count, emptied.children());
   delete &emptied;
@@ -97,6 +102,7 @@ replacement split_around(node* at, size_t index, item added, tree_garbage& garba
     return replacement{}.add(alone).add(at);
   if (index == at->count)
     return replacement{}.add(at).add(alone);
+  mark_rare<"tree: splits a leaf around a large item">();
   auto parts = replacement{}.add(copy_of(as_leaf(at), 0, index, 0)).add(alone).add(copy_of(as_leaf(at), index, at->count, 0));
   garbage.add(at);
   return parts;
@@ -104,6 +110,7 @@ replacement split_around(node* at, size_t index, item added, tree_garbage& garba
 
 replacement split_in_half(node* at, size_t index, item added, tree_garbage& garbage) {
   auto& old = as_leaf(at);
+  mark_rare<"tree: splits a leaf in half">();
   size_t cut = 1;
   while (cut + 1 < old.count && old.space_of(0, cut) < old.used / 2)
     ++cut;
@@ -131,6 +138,7 @@ replacement insert_into(node* at, size_t rank, item added, bool is_at_end, tree_
     merge_small(parent, index, index + parts.count, garbage);
   if (parent.count <= branch::max_children)
     return replacement{}.add(&parent);
+  mark_rare<"tree: splits a branch">();
   auto* right = new branch;
   right->replace(0, 0, parent.children().subspan(parent.count / 2));
   parent.replace(parent.count / 2, parent.count, {});
@@ -234,6 +242,7 @@ void tree::erase(size_t first, size_t last, tree_garbage& garbage) {
   if (first < last)
     root_ = tree_nodes::erase_from(root_, first, last, garbage);
   while (root_ && !root_->is_leaf && root_->count == 1) {
+    mark_rare<"tree: loses a level">();
     auto* only = tree_nodes::as_branch(root_).slots[0].to;
     ++only->references;
     tree_nodes::release(std::exchange(root_, only));

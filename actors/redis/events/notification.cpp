@@ -55,6 +55,7 @@ std::optional<published_message> message_decoder::decode(std::string_view conten
   if (tag != message_tag)
     return std::nullopt;
   if (!parts_.empty()) {
+    mark_rare<"gateway: joins the parts of a message">();
     whole_.swap(parts_.append(from.rest));
     from.rest = whole_;
   }

@@ -1,6 +1,7 @@
 #include "synod/actors/redis/gateway/connection.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <strings.h>
 
@@ -118,6 +119,7 @@ bool connection::parse_command() {
 void connection::give_up(const char* error) {
   if (!have_command_ || !waits_for_session_)
     return;
+  mark_rare<"gateway: a command gives up waiting for the session">();
   report_refused("the session was full for longer than request-timeout");
   have_command_ = false;
   arguments args{parser_.arguments()};

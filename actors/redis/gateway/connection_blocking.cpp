@@ -1,6 +1,7 @@
 // Part of class connection: blocking commands. The state machine performs their non-blocking form, which is an *attempt*.
 #include "synod/actors/redis/gateway/connection.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -104,6 +105,7 @@ bool connection::keeps_waiting(pending_reply& awaited, std::string_view error) {
     return false;
   }
   wait_->now = blocking_wait::phase::waiting;
+  mark_rare<"gateway: repeats a refused attempt of a waiter">();
   wait_->next_attempt = services_.now() + retry_pause;
   services_.waiting().end_attempt(client_.id, false);
   return true;

@@ -2,6 +2,7 @@
 
 #include "synod/actors/redis/gateway/local_commands.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -194,6 +195,7 @@ void gateway::limit_unread() {
     auto largest = std::max_element(clients_.begin(), clients_.end(),
                                     [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
     warn("disconnected the client with the most unread replies because unread-limit is exceeded", largest->second.state.remote());
+    mark_rare<"gateway: disconnects the client with the most unread replies">();
     sockets_->close(largest->first);
   }
 }

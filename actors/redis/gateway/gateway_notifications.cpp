@@ -36,6 +36,7 @@ void gateway::on_notifications(const message<schema::Notifications>& page) {
   }
   if (progress != notification_feed::progress::gap)
     return;
+  mark_rare<"gateway: has missed notifications">();
   events_.changed("restarting its notifications", "some were missed", {{"subscribers", subscriptions_.client_count()}});
   next_recipient_ = {};
   for (auto id : subscriptions_.clients()) {
@@ -61,6 +62,7 @@ void gateway::deliver_messages() {
     resume_feed_watchers();
   }
   is_delivering_ = feed_.front() != nullptr;
+  mark_rare<"gateway: delivers messages in several turns">(is_delivering_);
   if (is_delivering_)
     delayed_send(this, std::chrono::microseconds{1}, wake_atom_v); // The sockets and other actors run first.
 }
@@ -79,6 +81,7 @@ void gateway::resume_feed_watchers() {
 bool gateway::await_messages(uint64_t client_id, const position& up_to) {
   if (feed_.has_passed(up_to))
     return true;
+  mark_rare<"gateway: an UNSUBSCRIBE waits for earlier messages">();
   feed_watchers_.emplace(up_to, client_id);
   return false;
 }

@@ -1,6 +1,7 @@
 #include "synod/actors/redis/scripts/script_cache.hpp"
 
 #include "synod/actors/redis/collections/packing.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod::key_value {
 
@@ -28,8 +29,10 @@ bool script_cache::add(std::string_view sha, std::string_view source, bool is_pi
     return true;
   }
   auto is_too_large = [&] { return items_.bytes() + source.size() > limit_bytes; };
-  while (evictable() > 0 && (is_too_large() || (!is_pinned && evictable() >= max_evictable)))
+  while (evictable() > 0 && (is_too_large() || (!is_pinned && evictable() >= max_evictable))) {
+    mark_rare<"scripts: one is evicted">();
     erase(std::string{items_[0].value});
+  }
   if (is_too_large())
     return false;
   put(sha, source, is_pinned);

@@ -75,6 +75,7 @@ size_t machine::remove_expired(size_t max_keys) {
   size_t removed = 0;
   for (std::optional<size_t> key_bytes; removed < max_keys && (key_bytes = data().remove_expired());)
     removed += has_collections() ? 1 + *key_bytes / 1024 : 1;
+  mark_rare<"store: removes as many expired keys as one step may">(removed > 0 && removed >= max_keys);
   budget_.count(removed * 4 * cost::search);
   return std::min(removed, max_keys);
 }
@@ -148,8 +149,10 @@ std::optional<std::string> machine::begin_transaction(const operation& transacti
     }
   };
   for (size_t i = 0; has_collections() && is_full() && i < transaction.commands(); ++i)
-    if (grows(transaction.command(i)))
+    if (grows(transaction.command(i))) {
+      mark_rare<"store: is too full for a transaction">();
       return std::string{"EXECABORT Transaction discarded because of: "} + redis::errors::out_of_memory;
+    }
   budget_.renew(has_collections());
   is_in_transaction_ = true;
   return std::nullopt;

@@ -167,6 +167,7 @@ private:
   void before_change(size_t shard_index, const entry& stored) override {
     if (!shards_ || shard_index < next_shard_ || is_cleared_ || stored.version() > last_version_)
       return;
+    mark_rare<"store: a collection changes before a snapshot has written it">(!stored.is_string());
     budget_->count(stored.value().size() * cost::byte);
     save(stored);
   }
@@ -251,8 +252,10 @@ private:
 
   /// A large entry may change between its parts, so it is written from a copy.
   void write_or_save(const entry& stored, unwritten_entries& database) {
-    if (has_parts_ && value_bytes_of(stored) > formats::part_bytes)
+    if (has_parts_ && value_bytes_of(stored) > formats::part_bytes) {
+      mark_rare<"store: writes an entry in parts">();
       return database.save(stored);
+    }
     while (!write_part(stored, database.space)) {
     }
   }

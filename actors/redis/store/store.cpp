@@ -1,6 +1,7 @@
 #include "synod/actors/redis/store/store.hpp"
 
 #include "synod/actors/redis/collections/packing.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <xxhash.h>
 
@@ -247,8 +248,10 @@ void store::clear(bool is_exact) {
     }
   garbage_.trees.add(std::exchange(deadlines_, {}));
   garbage_.add(std::exchange(shards_, std::make_shared<shards>()));
-  if (watcher_)
+  if (watcher_) {
+    mark_rare<"store: is flushed during a snapshot">();
     watcher_->on_cleared();
+  }
   size_ = bytes_ = 0;
 }
 

@@ -1,6 +1,7 @@
 #include "synod/actors/redis/waiting/subscriptions.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -87,6 +88,7 @@ bool subscriptions::deliver(const key_value::published_message& message, const p
         use({each->first, pattern, is_undecided});
       work_left -= step_work + static_cast<int64_t>(message.channel.size() + message.content.size() + subscribed.first.size());
       if (++each != all.end() && work_left <= 0) {
+        mark_rare<"gateway: a turn ends between the subscribers of a channel">();
         next = {subscribed.first, each->first};
         return false;
       }

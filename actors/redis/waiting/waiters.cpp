@@ -1,6 +1,7 @@
 #include "synod/actors/redis/waiting/waiters.hpp"
 
 #include "synod/actors/redis/events/change_feed.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
 
@@ -49,6 +50,7 @@ void waiters::wake_for(std::string_view packed) {
       wake(*ready);
     has_flushed |= std::holds_alternative<key_value::keys_flushed>(decoded);
   }
+  mark_rare<"gateway: a flush wakes waiters">(has_flushed);
   if (has_flushed)
     wake_all(true);
 }

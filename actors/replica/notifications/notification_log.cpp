@@ -1,5 +1,7 @@
 #include "synod/actors/replica/notifications/notification_log.hpp"
 
+#include "synod/actors/role/simulator_hooks.hpp"
+
 #include <algorithm>
 
 namespace synod {
@@ -37,8 +39,10 @@ void notification_log::keep(size_t bytes) {
     last_dropped_ = dropped.at;
     kept_offset_ += packed_notification::header_bytes + dropped.content.size();
   }
-  while (segments_.size() > 1 && segments_[1].offset <= kept_offset_ && end_offset_ - segments_[1].offset >= buffer_bytes)
+  while (segments_.size() > 1 && segments_[1].offset <= kept_offset_ && end_offset_ - segments_[1].offset >= buffer_bytes) {
+    mark_rare<"notifications: a segment leaves the buffer">();
     segments_.pop_front();
+  }
 }
 
 std::deque<notification_log::segment>::const_iterator notification_log::segment_at(uint64_t offset) const {
@@ -69,6 +73,7 @@ notification_log::page notification_log::read(const position& after, uint64_t sl
   std::string packed{wanted};
   for (; next != segments_.end() && packed.size() + next->packed->size() <= page_bytes; ++next)
     packed += *next->packed;
+  mark_rare<"notifications: a page is full">(next != segments_.end());
   return {outcome::DELIVERED, next == segments_.end() ? end(slot_out) : next->before, std::move(packed)};
 }
 

@@ -1,5 +1,7 @@
 #include "synod/actors/replica/notifications/subscribers.hpp"
 
+#include "synod/actors/role/simulator_hooks.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 namespace synod {
@@ -39,6 +41,7 @@ message<schema::Notifications> subscribers::add(const caf::strong_actor_ptr& cli
     return reply_with(number, after, {subscribe_outcome::REFUSED, after},
                       "the version in use has no notifications; run synod-ctl raise-version");
   auto continues = request.getContinues();
+  mark_rare<"notifications: a subscriber asks within a batch">(from.is_in_batch);
   if (!from.is_in_batch)
     if (auto found = from.log.read(after, from.slot_out, continues); has_news(found) || !continues)
       return reply_with(number, after, found);

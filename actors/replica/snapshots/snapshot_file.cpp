@@ -159,6 +159,7 @@ private:
         borrowed<schema::SnapshotState> part{(*found)->content};
         chunk += view(part->getBytes());
         continues = part->getContinues();
+        mark_rare<"snapshots: a chunk has several records">(continues);
         if (continues || (chunk.empty() && skips_empty_chunks_))
           continue;
         is_chunk_empty_ = chunk.empty();

@@ -1,6 +1,7 @@
 #include "synod/actors/replica/snapshots/snapshots.hpp"
 
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -94,6 +95,7 @@ caf::error snapshots::done(const caf::error& failure, time_point now) {
   if (what == work::abandoned)
     return caf::none;
   if (failure) {
+    mark_rare<"snapshots: a write fails">();
     has_failed_ = true;
     give_up(now);
     return runtime_failure("cannot write a snapshot: " + text_of(failure) + "; retrying later");
@@ -197,6 +199,7 @@ caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesys
     }
     if (info.error() != caf::sec::invalid_argument) // An I/O error does not prove that the file is damaged.
       return info.error();
+    mark_rare<"snapshots: a start skips a damaged file">();
     result.problems.push_back(text_of(info.error()));
     result.found.refused.push_back(path);
     if (is_latest)
