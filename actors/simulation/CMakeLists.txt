@@ -20,7 +20,7 @@ synod_headers(synod_simulation
   simulator.hpp
 )
 add_subdirectory(faults)
-add_subdirectory(scenarios)
 add_subdirectory(workloads)
+synod_folders(scenarios scenarios)
 synod_folders(view COLD view)
 synod_folders(world world checks)

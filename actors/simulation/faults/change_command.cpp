@@ -27,6 +27,8 @@ message<schema::Change> change_of(const std::string& words) {
     request->getSetAddress().setPort(static_cast<uint16_t>(std::stoi(argument)));
   } else if (verb == "raise-version") {
     request->setRaiseVersion();
+  } else if (verb == "move-leader") {
+    request->setMoveLeader();
   } else {
     throw std::invalid_argument{"unknown command: " + words};
   }

@@ -10,11 +10,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Returns a SET in the array form, because an inline command is limited to 64 KiB.
-std::string large_set(size_t value_bytes) {
-  return fmt::format("*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n${}\r\n{}", value_bytes, std::string(value_bytes, 'x'));
-}
-
 // -- elections ------------------------------------------------------------------
 
 void follower_reaches_leader_late(scripted_cluster& cluster) {
@@ -164,7 +159,7 @@ void replica_cannot_write_snapshots(scripted_cluster& cluster) {
   constexpr scripted_cluster::node a = 0, b = 1, witness = 2;
   cluster.host(b).disk().fill(0);
   for (int i = 0; i < 8; ++i)
-    cluster.expect(a, large_set(24 << 10), "OK");
+    cluster.expect(a, set_command("large", 24 << 10), "OK");
   cluster.wait(11s);
   cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "b", "status names the replica");
   cluster.host(b).disk().fill(std::nullopt);
@@ -181,7 +176,7 @@ void replacement_on_full_disks(scripted_cluster& cluster) {
   for (auto node : {a, witness})
     cluster.host(node).disk().fill(1536 << 10);
   for (int i = 0; i < 80; ++i) {
-    cluster.send(a, large_set(24 << 10));
+    cluster.send(a, set_command("large", 24 << 10));
     cluster.wait(500us);
   }
   cluster.wait(6s);
@@ -200,7 +195,7 @@ void replacement_on_full_disks(scripted_cluster& cluster) {
     cluster.check(cluster.now() < end, "writes are accepted within 6 s after the replacement");
   cluster.wait(3s);
   for (int i = 0; i < 200; ++i) // These writes need three times the space of a disk.
-    cluster.expect(i % 2 == 0 ? a : successor, large_set(24 << 10), "OK", 100ms);
+    cluster.expect(i % 2 == 0 ? a : successor, set_command("large", 24 << 10), "OK", 100ms);
   cluster.check(!has_write_used_reserve, "no write of a client uses the reserve");
   cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "-", "status names no replica");
 }
@@ -226,7 +221,7 @@ void clock_jumps(scripted_cluster& cluster) {
 void write_after_large_value(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
   cluster.set_bandwidth(100'000'000);
-  cluster.expect(follower, large_set(8 << 20), "OK", 300ms);
+  cluster.expect(follower, set_command("large", 8 << 20), "OK", 300ms);
   cluster.expect(other, "INCR n", "1", 100ms);
   cluster.check(cluster.elections() == 0, "there is no election");
 }

@@ -7,6 +7,10 @@
 
 namespace synod::simulation {
 
+std::string set_command(const std::string& key, size_t value_bytes) {
+  return fmt::format("*3\r\n$3\r\nSET\r\n${}\r\n{}\r\n${}\r\n{}", key.size(), key, value_bytes, std::string(value_bytes, 'x'));
+}
+
 scripted_cluster::scripted_cluster(simulated_cluster& world) : world_{world} {
   world_.connect({this});
   world_.checks->has_expensive_machines = false; // A story makes claims about times and snapshots.
@@ -172,11 +176,11 @@ void scripted_cluster::freeze(node victim) {
   host(victim).pause(true);
 }
 
-void scripted_cluster::cut(node a, node b) {
+void scripted_cluster::cut(node a, node b, bool holds) {
   end_if_taken_over();
   world_.tracer.record(now(), "the link between {} and {} IS CUT", host(a).name(), host(b).name());
-  world_.net->cut(a, b, false);
-  world_.net->cut(b, a, false);
+  world_.net->cut(a, b, holds);
+  world_.net->cut(b, a, holds);
 }
 
 void scripted_cluster::repair(node a, node b) {

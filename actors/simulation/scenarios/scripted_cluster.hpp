@@ -14,6 +14,9 @@
 
 namespace synod::simulation {
 
+/// Returns a SET in the array form, because an inline command is limited to 64 KiB.
+std::string set_command(const std::string& key, size_t value_bytes);
+
 /// Lets a scenario send Redis commands, inject faults and check claims. Virtual time passes only in functions that wait. A false
 /// claim or a broken invariant ends the script at once.
 class scripted_cluster : private participant, private tcp::client_end {
@@ -82,8 +85,8 @@ public:
   void terminate(node victim);
   void start(node stopped);
   void freeze(node victim);
-  /// These three functions affect both directions.
-  void cut(node a, node b);
+  /// These three functions affect both directions. With `holds`, the messages are not lost, and arrive after the repair.
+  void cut(node a, node b, bool holds = false);
   void repair(node a, node b);
   void reset_connection(node a, node b) { world_.net->reset(a, b); }
   void set_latency(duration one_way);
@@ -109,6 +112,9 @@ public:
 
   /// Runs a command of synod-ctl, and checks that it fails with an error that contains `reason`.
   void ctl_fails(const std::string& words, const std::string& reason);
+
+  /// Requests a snapshot on all replicas, as synod-ctl compare-states does. Returns a slot that precedes the snapshot's slot_out.
+  slot_number request_comparison(node asked);
 
   /// Returns the node's reply to a status request.
   message<schema::NodeStatus> status(node at);

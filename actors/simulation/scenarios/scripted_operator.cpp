@@ -42,6 +42,14 @@ void scripted_cluster::ctl_fails(const std::string& words, const std::string& re
         fmt::format("'{}' fails with '{}' (it has printed '{}')", words, reason, command->text()));
 }
 
+slot_number scripted_cluster::request_comparison(node asked) {
+  auto above = *host(nodes().leader).slot_out();
+  builder<schema::Compare> request;
+  request->setAbove(above);
+  host(asked).ask(caf::make_message(request.finish()), [](const caf::message&) {});
+  return above;
+}
+
 message<schema::NodeStatus> scripted_cluster::status(node at) {
   auto reply = std::make_shared<message<schema::NodeStatus>>();
   host(at).ask(caf::make_message(status_atom_v), [reply](const caf::message& content) {

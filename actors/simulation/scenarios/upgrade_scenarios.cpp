@@ -49,10 +49,7 @@ std::string entry_of(scripted_cluster& cluster, node at, const char* name) {
 
 /// Requests a comparison as synod-ctl compare-states does, and allows 100 ms for it.
 void compare_states(scripted_cluster& cluster, node asked) {
-  auto above = *cluster.host(cluster.nodes().leader).slot_out();
-  builder<schema::Compare> request;
-  request->setAbove(above);
-  cluster.host(asked).ask(caf::make_message(request.finish()), [](const caf::message&) {});
+  auto above = cluster.request_comparison(asked);
   cluster.wait(100ms);
   cluster.check(std::stoull(entry_of(cluster, asked, "digest slot")) > above, "the replica has a new digest");
 }

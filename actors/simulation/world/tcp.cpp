@@ -75,7 +75,7 @@ public:
       keep->calls_.pop_front();
       if (keep->events_ && !keep->dead_)
         next(*keep->events_);
-      if (keep->events_ && !keep->dead_)
+      if (keep->events_ && !keep->dead_ && keep->calls_.empty()) // As in a real node, all ready sockets share a turn.
         keep->events_->on_turn_end();
     });
   }
