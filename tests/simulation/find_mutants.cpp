@@ -1,6 +1,6 @@
-// Runs the simulator with each mutant until a check fails, and prints the seed.
+// Runs the simulator with each mutant until a check fails that is listed for it, and prints the seed.
 // Usage: find-mutants [--seeds mutants.md] [NAME ...]
-//        find-mutants --table                   prints the content of mutants.md
+//        find-mutants --update mutants.md       like --seeds, and records the seeds in that file
 //        find-mutants --run NAME [OPTION ...]   runs synod-sim with that mutant
 #include "scheduler/workload.hpp"
 #include "simulation/mutants.hpp"
@@ -11,6 +11,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -29,16 +30,15 @@ namespace {
 constexpr uint64_t max_runs = 600;
 
 constexpr const char* table_head =
-  R"(Each row is a role with a deliberate bug (see `mutants/`), the simulator's check that detects it, and the number of runs needed
-with seeds 1, 2, 3, ... The test `mutants` fails if a mutant survives 600 runs. `reads-earlier-round` runs with only the faults
-that expose it: delay, duplicate and reorder. Mutants that name a scenario in `mutants/` run that scenario, and the others
-run with random faults.
+  R"(Each row is a role with a deliberate bug (see `mutants/`), the simulator's checks that should detect it, and a seed with which one
+of them does. The failure of any other check does not count. The test `mutants` fails if a mutant survives 600 runs.
+A mutant runs with random faults, unless it names its faults or a scenario in `mutants/`.
 
-The last column changes with the roles and the simulator. The test tries the recorded seed first, so it is much faster with a
-current table. To regenerate the table:
-`build/release/bin/find-mutants --table > tests/simulation/mutants.md`.
+The seeds change with the roles and the simulator. The test tries the recorded seed first, so it is much faster with a
+current table. To update the table:
+`build/release/bin/find-mutants --update tests/simulation/mutants.md`.
 
-| mutant | what is wrong | found by | runs |
+| mutant | what is wrong | found by | seed |
 |---|---|---|---|
 )";
 
@@ -51,8 +51,12 @@ uint64_t recorded_seed(const std::string& table, const mutant& variant) {
   return 1;
 }
 
-/// Tries the seeds from 1 to `max_runs`, with `first_seed` and 1 swapped. Prints one row. Returns whether a check has failed.
-bool find(const mutant& variant, bool as_table, uint64_t first_seed) {
+bool is_listed(const mutant& variant, const std::string& check) {
+  return fmt::format(", {},", variant.found_by).find(", " + check + ',') != std::string::npos;
+}
+
+/// Tries the seeds from 1 to `max_runs`, with `first_seed` and 1 swapped. Returns the seed that has found the mutant, or 0.
+uint64_t find(const mutant& variant, uint64_t first_seed) {
   auto known = registry_with(variant);
   simulation::run_options options;
   auto workload = jobs::workload();
@@ -71,15 +75,36 @@ bool find(const mutant& variant, bool as_table, uint64_t first_seed) {
     auto result = simulation::run(options, known);
     if (!result.broken)
       continue;
-    if (as_table)
-      fmt::print("| `{}` | {} | {} | {} |\n", variant.name, variant.what, result.broken->invariant, options.seed);
-    else
-      fmt::print("{}: {} with seed {}: {}\n", variant.name, result.broken->invariant, options.seed,
-                 result.broken->text.substr(0, result.broken->text.find('\n')));
-    return true;
+    auto& [check, text] = *result.broken;
+    fmt::print("{}: {}{} with seed {}: {}\n", variant.name, is_listed(variant, check) ? "" : "not counted: ", check, options.seed,
+               text.substr(0, std::min<size_t>(text.find('\n'), 200)));
+    std::fflush(stdout);
+    if (is_listed(variant, check))
+      return options.seed;
   }
-  fmt::print("{}: NOT FOUND within {} runs: {}\n", variant.name, max_runs, variant.what);
-  return false;
+  return 0;
+}
+
+/// Searches in one process for each mutant, because a mutant may crash. Returns the results of `find`.
+std::vector<uint64_t> find_all(const std::vector<mutant>& chosen, const std::string& table) {
+  auto* seeds = static_cast<uint64_t*>(
+    ::mmap(nullptr, chosen.size() * sizeof(uint64_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
+  for (size_t i = 0; i < chosen.size(); ++i) {
+    if (i >= std::thread::hardware_concurrency())
+      ::wait(nullptr);
+    auto process = seeds == MAP_FAILED ? -1 : ::fork();
+    if (process < 0) {
+      std::perror("error: cannot start a process");
+      std::exit(1);
+    }
+    if (process == 0) {
+      seeds[i] = find(chosen[i], recorded_seed(table, chosen[i]));
+      ::_exit(0);
+    }
+  }
+  while (::wait(nullptr) > 0) {
+  }
+  return {seeds, seeds + chosen.size()};
 }
 
 int unknown(std::string_view name) {
@@ -107,44 +132,28 @@ int main(int argc, char** argv) {
     return variant ? simulation::run_simulator(registry_with(*variant), argc - 2, argv + 2) : unknown(names[1]);
   }
   std::string table; // A recorded seed usually finds its mutant again, which saves hundreds of runs.
-  if (names.size() > 1 && names[0] == "--seeds") {
+  auto updates = names.size() == 2 && names[0] == "--update";
+  if (updates || (names.size() > 1 && names[0] == "--seeds")) {
     table = names[1];
     names.erase(names.begin(), names.begin() + 2);
   }
-  auto as_table = std::erase(names, "--table") > 0;
-  for (auto name : names)
+  auto chosen = names.empty() ? mutants() : std::vector<mutant>{};
+  for (auto name : names) {
     if (!mutant_of(name))
       return unknown(name);
-  if (as_table)
-    fmt::print("{}", table_head);
-  const auto jobs = as_table ? 1u : std::max(1u, std::thread::hardware_concurrency());
-  auto free = jobs;
-  auto all_found = true;
-  auto wait_for_one = [&] {
-    int status = 0;
-    if (::wait(&status) > 0)
-      all_found &= WIFEXITED(status) && WEXITSTATUS(status) == 0;
-    ++free;
-  };
-  for (auto& mutant : mutants()) {
-    if (!names.empty() && std::find(names.begin(), names.end(), mutant.name) == names.end())
-      continue;
-    if (free == 0)
-      wait_for_one();
-    --free;
-    std::fflush(stdout); // Otherwise the child would print the buffered output again.
-    auto process = ::fork();
-    if (process < 0) {
-      std::perror("fork");
-      return 1;
-    }
-    if (process == 0) {
-      auto found = find(mutant, as_table, recorded_seed(table, mutant));
-      std::fflush(stdout);
-      ::_exit(found ? 0 : 1);
-    }
+    chosen.push_back(*mutant_of(name));
   }
-  while (free < jobs)
-    wait_for_one();
-  return all_found ? 0 : 1;
+  auto seeds = find_all(chosen, table);
+  std::string rows;
+  for (size_t i = 0; i < chosen.size(); ++i) {
+    rows += fmt::format("| `{}` | {} | {} | {} |\n", chosen[i].name, chosen[i].what, chosen[i].found_by, seeds[i]);
+    if (seeds[i] == 0)
+      fmt::print("{}: NOT FOUND by {}: the mutant has crashed, or survived {} runs\n", chosen[i].name, chosen[i].found_by,
+                 max_runs);
+  }
+  if (updates && !(std::ofstream{table} << table_head << rows << std::flush)) {
+    std::perror(("error: cannot write " + table).c_str());
+    return 1;
+  }
+  return std::count(seeds.begin(), seeds.end(), 0) == 0 ? 0 : 1;
 }

@@ -12,7 +12,7 @@ const std::vector<mutant>& mutants() {
   static const std::vector<mutant> all = [] {
     std::vector<mutant> found;
     for (auto& shown : simulation::mutant_roles())
-      found.push_back({shown.name, shown.bug, shown.role});
+      found.push_back({shown.name, shown.bug, shown.breaks, shown.role});
     for (auto part : {wrong_acceptors(), wrong_leaders(), wrong_replicas(), wrong_gateways(), wrong_nodes(), wrong_restores(),
                       wrong_library()})
       found.insert(found.end(), part.begin(), part.end());

@@ -15,6 +15,7 @@ namespace synod::test {
 struct mutant {
   const char* name;
   const char* what;                                         ///< describes the bug
+  const char* found_by;                                     ///< the checks that should fail, as in "A1, A3"
   std::function<role_definition()> role;                    ///< replaces the built-in role of the same name
   const char* faults = nullptr;                             ///< the faults needed to expose the bug quickly; null: drawn as usual
   void (*tamper)(caf::message&) = nullptr;                  ///< instead of `role`: changes what node actors send to each other

@@ -55,9 +55,9 @@ role_definition ignorant_leader() {
 }
 
 constexpr mutant_role all_mutant_roles[] = {
-  {"forgets-ballot", "an acceptor forgets its ballot on restart", forgetful_acceptor, "replica-catches-up"},
-  {"ignores-adopted", "a leader ignores the pvalues it adopted", ignorant_leader, "chosen-value-stays-chosen"},
-  {"commander-minority", "a commander decides with one vote too few", hasty_leader, "first-write"},
+  {"forgets-ballot", "an acceptor forgets its ballot on restart", "A1", forgetful_acceptor, "replica-catches-up"},
+  {"ignores-adopted", "a leader ignores the pvalues it adopted", "C2", ignorant_leader, "chosen-value-stays-chosen"},
+  {"commander-minority", "a commander decides with one vote too few", "R1", hasty_leader, "first-write"},
 };
 
 } // namespace

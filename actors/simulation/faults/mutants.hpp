@@ -10,6 +10,7 @@ namespace synod::simulation {
 struct mutant_role {
   const char* name;
   const char* bug;
+  const char* breaks;        ///< the invariant
   role_definition (*role)(); ///< replaces the built-in role of the same name
   const char* scenario;      ///< breaks an invariant with this role
 };

@@ -65,14 +65,15 @@ struct takes_refused_for_performed {
   std::map<uint64_t, uint64_t> first_waiting_; // session to cid; 0: no reply has come yet
 };
 
-/// Answers each query with the replies to the previous query.
+/// Answers each read of a string with the reply to the previous one. The gateway's own reads stay correct, so that it keeps
+/// serving.
 struct answers_with_earlier_reads {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* replies = part<message<schema::QueryReplies>>(content);
-    if (!replies || (*replies)->getRefused())
+    if (!replies || (*replies)->getReplyCount() != 1 || !(*replies)->getReplies()[0].isBulk())
       return content;
     auto before = std::exchange(earlier_, *replies);
-    if (!before || before->getReplies().size() != (*replies)->getReplies().size())
+    if (!before)
       return content;
     builder<schema::QueryReplies> stale{before.size_bytes()};
     stale->setNumber((*replies)->getNumber());
@@ -131,13 +132,17 @@ struct misses_notifications {
 
 std::vector<mutant> wrong_gateways() {
   return {
-    {"mixes-replies", "a gateway swaps the replies of two commands", gateway_variant<mixes_replies_up>},
-    {"refused-as-performed", "a gateway treats commands up to a refused one as performed",
+    {"mixes-replies", "a gateway swaps the replies of two commands", "linearizability, exactly-once",
+     gateway_variant<mixes_replies_up>},
+    {"refused-as-performed", "a gateway treats commands up to a refused one as performed", "exactly-once",
      gateway_variant<takes_refused_for_performed>},
-    {"stale-reads", "a gateway answers reads with earlier answers", gateway_variant<answers_with_earlier_reads>},
-    {"pops-again", "a gateway drops the element of a blocking command, and pops another one", gateway_variant<pops_again>},
-    {"never-wakes", "a gateway ignores the notifications for its waiters", gateway_variant<misses_notifications<'r', 1>>},
-    {"skips-messages", "a gateway skips messages without disconnecting their subscribers",
+    {"stale-reads", "a gateway answers reads with earlier answers", "linearizability",
+     gateway_variant<answers_with_earlier_reads>},
+    {"pops-again", "a gateway drops the element of a blocking command, and pops another one", "data types",
+     gateway_variant<pops_again>},
+    {"never-wakes", "a gateway ignores the notifications for its waiters", "liveness",
+     gateway_variant<misses_notifications<'r', 1>>},
+    {"skips-messages", "a gateway skips messages without disconnecting their subscribers", "subscription",
      gateway_variant<misses_notifications<'m', 7>>},
   };
 }

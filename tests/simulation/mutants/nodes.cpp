@@ -52,19 +52,27 @@ void stop_unannounced(caf::message& content) {
 
 std::vector<mutant> wrong_nodes() {
   return {
-    {"admits-clones", "a node admits a member whatever address it announces", {}, nullptr, ignore_addresses},
+    {"admits-clones", "a node admits a member whatever address it announces", "identities", {}, nullptr, ignore_addresses},
     {"keeps-evidence-private",
      "a node does not pass on the starts and records that it has seen",
+     "identities",
      {},
      nullptr,
      keep_evidence_private,
      "older-copy-is-refused"},
     {"replaces-too-early",
      "replace-node and remove-node succeed before the remaining replicas have snapshots",
+     "members",
      {},
      nullptr,
      claim_snapshot},
-    {"stops-unannounced", "a node does not announce its stop to its peers", {}, nullptr, stop_unannounced, "rolling-restart"},
+    {"stops-unannounced",
+     "a node does not announce its stop to its peers",
+     "scenario",
+     {},
+     nullptr,
+     stop_unannounced,
+     "rolling-restart"},
   };
 }
 

@@ -109,9 +109,10 @@ role_definition fails_here() {
   role.spawn = [](const role_context& context) {
     auto options = replica_options(context);
     if (context.self.config->nodes.front().id == context.self.node)
-      options.fresh_state = [fresh = options.fresh_state] {
+      options.fresh_state = [fresh = options.fresh_state, is_first = std::make_shared<bool>(true)] {
         auto state = fresh();
-        state.machine = std::make_unique<throws_here>(std::move(state.machine));
+        if (std::exchange(*is_first, false)) // The checks would not recognize a wrapped machine from a fetched snapshot.
+          state.machine = std::make_unique<throws_here>(std::move(state.machine));
         return state;
       };
     return spawn_replica(context, options);
@@ -163,6 +164,25 @@ public:
     auto outcomes = execution::perform(decided, to);
     begin_turn();
     return outcomes;
+  }
+};
+
+/// Detaches the snapshot in progress from the store, so that changed entries are not saved for it.
+struct saves_nothing_for_snapshots : execution {
+  saves_nothing_for_snapshots(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
+
+  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
+    store_of(*state().machine).database(0).watch(nullptr);
+    return execution::perform(decided, to);
+  }
+};
+
+struct snapshots_within_batches {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto& performed = const_cast<execution&>(self.performed());
+    if (auto& taken = const_cast<snapshots&>(self.snapshots()); performed.is_in_batch() && !taken.taking())
+      taken.begin(std::make_unique<state_snapshot>(performed.state(), self.limits().snapshots.origin, 1));
+    return content;
   }
 };
 
@@ -447,11 +467,13 @@ role_definition holds_too_long() {
 
 std::vector<mutant> wrong_library() {
   std::vector<mutant> all{
-    {"performs-stale-commands", "a replica performs a command with a stale fencing token", execution_variant<ignores_fences>},
-    {"forgets-singletons", "a replica forgets the singletons on restart", execution_variant<forgets_singletons>},
-    {"forgets-notifications", "a replica forgets the kept notifications on restart", execution_variant<forgets_notifications>},
-    {"skips-notifications", "a replica skips a slot for a subscriber", filtered<skips_notifications>},
-    {"tenure-too-long", "a singleton's holder continues beyond its ttl", holds_too_long},
+    {"performs-stale-commands", "a replica performs a command with a stale fencing token", "R3",
+     execution_variant<ignores_fences>},
+    {"forgets-singletons", "a replica forgets the singletons on restart", "R3", execution_variant<forgets_singletons>},
+    {"forgets-notifications", "a replica forgets the kept notifications on restart", "one state",
+     execution_variant<forgets_notifications>},
+    {"skips-notifications", "a replica skips a slot for a subscriber", "workload", filtered<skips_notifications>},
+    {"tenure-too-long", "a singleton's holder continues beyond its ttl", "singleton", holds_too_long},
   };
   for (auto& each : all)
     each.runs_scheduler = true;
@@ -461,42 +483,49 @@ std::vector<mutant> wrong_library() {
 std::vector<mutant> wrong_replicas() {
   constexpr size_t all = SIZE_MAX;
   return {
-    {"applies-across-hole", "a replica skips a gap in the decisions", filtered<of_decisions<skips_the_hole>>},
-    {"performs-another", "a replica performs a value that was not decided", filtered<of_decisions<empties_some>>},
-    {"performs-twice", "a replica does not filter duplicates",
+    {"applies-across-hole", "a replica skips a gap in the decisions", "R2, R3", filtered<of_decisions<skips_the_hole>>},
+    {"performs-another", "a replica performs a value that was not decided", "R3", filtered<of_decisions<empties_some>>},
+    {"performs-twice", "a replica does not filter duplicates", "R3",
      execution_variant<performs_out_of_turn<session_table::turn::performed>>},
-    {"performs-too-early", "a replica performs a command before its session's turn",
+    {"performs-too-early", "a replica performs a command before its session's turn", "R3",
      execution_variant<performs_out_of_turn<session_table::turn::too_early>>},
-    {"forgets-sessions", "a replica forgets its sessions on restart", execution_variant<forgets_its_sessions>},
-    {"replaces-no-session", "a replica keeps a replaced session open", filtered<replaces_no_session>},
-    {"snapshot-without-sessions", "a snapshot has no sessions", replica_that<restores_no_sessions>},
-    {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", replica_that<restores_a_slot_too_far>},
-    {"fails-alone", "a state machine throws at only one replica", fails_here},
-    {"performs-later-commands", "a replica performs every command that its release knows",
+    {"forgets-sessions", "a replica forgets its sessions on restart", "R3", execution_variant<forgets_its_sessions>},
+    {"replaces-no-session", "a replica keeps a replaced session open", "session-order", filtered<replaces_no_session>},
+    {"snapshot-without-sessions", "a snapshot has no sessions", "R3", replica_that<restores_no_sessions>},
+    {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", "R3",
+     replica_that<restores_a_slot_too_far>},
+    {"snapshot-within-batch", "a replica starts a snapshot within a batch", "atomic batches", filtered<snapshots_within_batches>},
+    {"snapshot-without-copies", "a snapshot lacks the entries that change while it is written", "snapshot",
+     execution_variant<saves_nothing_for_snapshots>, nullptr, nullptr, "collections-change-during-snapshot"},
+    {"fails-alone", "a state machine throws at only one replica", "R3", fails_here, "none"},
+    {"performs-later-commands", "a replica performs every command that its release knows", "R3",
      execution_variant<performs_later_commands>},
-    {"forgets-version", "a replica forgets the version in use on restart", execution_variant<forgets_the_version>, nullptr,
-     nullptr, "all-nodes-go-back"},
-    {"store-limit-from-file", "a replica takes the store's limit from a changed cluster file", takes_limit_from_file, nullptr,
-     nullptr, "store-limit-is-replicated"},
-    {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot",
+    {"forgets-version", "a replica forgets the version in use on restart", "scenario", execution_variant<forgets_the_version>,
+     nullptr, nullptr, "all-nodes-go-back"},
+    {"store-limit-from-file", "a replica takes the store's limit from a changed cluster file", "scenario", takes_limit_from_file,
+     nullptr, nullptr, "store-limit-is-replicated"},
+    {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot", "scenario",
      execution_variant<forgets_the_store_limit>, nullptr, nullptr, "store-limit-is-replicated"},
-    {"forgets-scripts", "a replica loses the script cache when it starts from a snapshot", execution_variant<forgets_scripts>},
-    {"never-yields", "a replica lets no other role run between long commands", execution_variant<never_yields>, nullptr, nullptr,
-     "pipeline-of-long-scripts"},
-    {"compares-across-formats", "a replica compares digests of different snapshot formats", filtered<ignores_formats>},
-    {"configuration-at-once", "a configuration applies from the slot in which it is decided", applies_at_once},
-    {"reads-alone", "a replica answers reads without asking acceptors", needs_fewer<all, 0>},
-    {"reads-at-once", "a replica answers reads without waiting for the highest slot",
+    {"forgets-scripts", "a replica loses the script cache when it starts from a snapshot", "one state",
+     execution_variant<forgets_scripts>},
+    {"never-yields", "a replica lets no other role run between long commands", "scenario", execution_variant<never_yields>,
+     nullptr, nullptr, "pipeline-of-long-scripts"},
+    {"compares-across-formats", "a replica compares digests of different snapshot formats", "one state",
+     filtered<ignores_formats>},
+    {"configuration-at-once", "a configuration applies from the slot in which it is decided", "members", applies_at_once},
+    {"reads-alone", "a replica answers reads without asking acceptors", "linearizability", needs_fewer<all, 0>},
+    {"reads-at-once", "a replica answers reads without waiting for the highest slot", "linearizability",
      filtered<of_highest_slots<forgets_the_slot>>},
-    {"leased-reads-at-once", "a replica answers leased reads without waiting for the leader's proposals",
+    {"leased-reads-at-once", "a replica answers leased reads without waiting for the leader's proposals", "linearizability",
      filtered<ignores_leased_slots>},
-    {"reads-earlier-round", "a replica counts answers to an earlier round of reads", filtered<of_highest_slots<takes_any_round>>,
-     "delay,duplicate,reorder"},
-    {"learns-from-minority", "a replica learns a value with one vote too few", needs_fewer<0, 1>},
-    {"believes-one-clock", "a replica trusts a clock that is an hour ahead", filtered<an_hour_ahead>},
-    {"ignores-acks", "a replica ignores acknowledgements", filtered<drops_acks>, nullptr, nullptr, "clients-read-nothing"},
-    {"drops-forwards", "a replica drops requests that other replicas forward", filtered<drops_forwards>},
-    {"local-expiry", "keys expire by the replica's own clock", execution_variant<expires_by_the_local_clock>},
+    {"reads-earlier-round", "a replica counts answers to an earlier round of reads", "linearizability",
+     filtered<of_highest_slots<takes_any_round>>, "delay,duplicate,reorder"},
+    {"learns-from-minority", "a replica learns a value with one vote too few", "R1", needs_fewer<0, 1>},
+    {"believes-one-clock", "a replica trusts a clock that is an hour ahead", "log time", filtered<an_hour_ahead>},
+    {"ignores-acks", "a replica ignores acknowledgements", "scenario", filtered<drops_acks>, nullptr, nullptr,
+     "clients-read-nothing"},
+    {"drops-forwards", "a replica drops requests that other replicas forward", "liveness", filtered<drops_forwards>},
+    {"local-expiry", "keys expire by the replica's own clock", "R3", execution_variant<expires_by_the_local_clock>},
   };
 }
 

@@ -63,13 +63,15 @@ std::vector<mutant> wrong_restores() {
   return {
     {.name = "restore-misses-hidden-opening",
      .what = "a restore skips the commands of a session whose opening is hidden by a value that was never chosen",
+     .found_by = "scenario",
      .role = {},
      .scenario = "restore-opening-is-hidden",
      .tamper_with_restore = restore_with<believes_hiding_values>},
     {.name = "restore-revives-sessions",
      .what = "a restore performs the commands of a session that was replaced",
+     .found_by = "scenario",
      .role = {},
-     .faults = "lost-majority,volume-snapshots,cut,delay,reorder,duel",
+     .scenario = "restore-skips-replaced-session",
      .tamper_with_restore = restore_with<ignores_replacements>},
   };
 }
