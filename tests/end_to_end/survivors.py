@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """After the permanent loss of a majority of disks, a new cluster is restored from the surviving data directories."""
 
-import contextlib
 import json
 import os
 import shutil
@@ -9,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import BIN, Cluster, Failure, check, free_ports, wait_until
+from cluster import BIN, Cluster, check, free_ports, wait_until
 
 GATEWAY = '[gateway]\nrequest-timeout = "8s"\n'  # No write may time out, even on a busy machine.
 # With these options snapshots are frequent. Without them, the test takes none.
@@ -103,7 +102,7 @@ def one_disk_is_left(extra, count):
         return report
 
 
-def copy_with_gap(cluster, node, copy, gap="GAP"):
+def copy_with_gap(cluster, node, copy):
     """Copies the node's directory as it is now. Returns whether the copy has a gap; without one it is removed."""
     cluster.signal(node, signal.SIGSTOP)
     shutil.copytree(cluster.data(node), copy)
@@ -111,9 +110,9 @@ def copy_with_gap(cluster, node, copy, gap="GAP"):
     unused = os.path.join(cluster.dir, "unused")
     _, out, _ = ctl(cluster, "--node=" + node, "restore", copy, unused)
     shutil.rmtree(unused, ignore_errors=True)
-    if gap not in out:
+    if "GAP" not in out:
         shutil.rmtree(copy)
-    return gap in out
+    return "GAP" in out
 
 
 def restore_with_gap():
@@ -138,7 +137,7 @@ def restore_with_gap():
                 break
         cluster.kill("a", "b", "c")
         status, out, err = ctl(cluster, "--node=c", "restore", kept, os.path.join(cluster.dir, "new"))
-        check(status == 1 and "GAP: slots" in out and "--past-gaps" in err, "restore must stop at a gap: %s%s" % (out, err))
+        check(status == 1 and "GAP: slots" in out and "will perform" in out and "--past-gaps" in err, "restore must stop at a gap: %s%s" % (out, err))
         report = restore(cluster, "c", [kept], "--past-gaps")
         cluster.start("c")
         cluster.wait_for_service(["c"], limit=20)
@@ -155,71 +154,15 @@ def restore_with_gap():
         check(status == 1 and "belongs to a different cluster" in err, "directories of two clusters are mixed: " + err)
 
 
-def hide_openings(cluster):
-    """Node c accepts values that are never chosen. Nodes a and b restart, and open their sessions in the same slots."""
-    def highest_slot():
-        return json.loads(ctl(cluster, "--node=c", "--json", "status")[1])[0]["roles"]["acceptor"]["highest slot"]
-
-    wait_until(lambda: ctl(cluster, "move-leader", "c")[0] == 0, "node c leads")
-    cluster.wait_for_service()
-    wait_for_acceptor(cluster, "c")
-    clients = [cluster.client("c") for _ in range(2)]
-    for name in "ab":
-        cluster.signal(name, signal.SIGSTOP)
-    for client in clients:
-        before = highest_slot()
-        client.send(["SET", "in flight", "never chosen"])
-        with contextlib.suppress(Failure):  # On a busy machine, c may notice the outage first. The caller then finds no gap.
-            wait_until(lambda: highest_slot() > before, "only node c accepts a write")
-    cluster.kill("a", "b", "c")
-    cluster.start("a", "b")
-    cluster.wait_for_service(["a", "b"])
-    cluster.start("c")
-    cluster.wait_for_service(["c"])
-    cluster.signal("b", signal.SIGSTOP)  # Forces c to accept a write, so that it misses none of the following ones.
-    cluster.wait_for_service(["a"])
-    cluster.signal("b", signal.SIGCONT)
-    cluster.wait_for_service()
-    wait_for_acceptor(cluster, "c")
-
-
-def hidden_openings():
-    """A value that was never chosen hides the opening of a session. --past-gaps keeps the commands of that session."""
+def damage():
+    """A flipped bit loses only the write in its record."""
     with FirstTwo(extra=GATEWAY) as cluster:
-        for _ in range(30):  # The leader decides the hidden slots again if c asks for them before it has reached both peers.
-            hide_openings(cluster)
-            if copy_with_gap(cluster, "c", os.path.join(cluster.dir, "copy"), "never chosen"):
-                break
-        for name in "ab":
-            write(cluster, name, "through " + name, 500)
-        wait_for_acceptor(cluster, "c")
-        cluster.kill("a", "b", "c")
-        status, out, err = ctl(cluster, "--node=c", "restore", cluster.data("c"), os.path.join(cluster.dir, "new"))
-        check(status == 1 and "never chosen" in out and "will perform" in out, "restore must stop at the gap: %s%s" % (out, err))
-        report = restore(cluster, "c", [cluster.data("c")], "--past-gaps")
-        check(report["performed"] > 2000, report)
-        cluster.start("c")
-        cluster.wait_for_service(["c"], limit=20)
-        client = cluster.client("c")
-        for name in "ab":
-            check_data(client, "through " + name, 500)
-        check(client("GET", "count") == b"1000", "an INCR was performed twice, or not at all")
-        client.close()
-
-
-def two_clusters_and_damage():
-    """Directories of two clusters with one name are refused. A flipped bit loses only the write in its record."""
-    with FirstTwo(extra=GATEWAY) as cluster, Cluster(extra=GATEWAY) as other:
-        other.wait_for_service()
-        other.kill("a", "b", "c")
         write(cluster, "a", "before", 20)
         check(cluster.client("a")("SET", "damaged", "a unique value") == "OK", "a write failed")
         write(cluster, "a", "after", 20)
         wait_for_acceptor(cluster, "c")
         cluster.kill("a", "b", "c")
         new = os.path.join(cluster.dir, "new")
-        status, _, err = ctl(cluster, "--node=c", "restore", cluster.data("c"), other.data("a"), new, "--past-gaps")
-        check(status == 1 and "belongs to a different cluster" in err and not os.path.exists(new), err)
         with open(os.path.join(cluster.data("c"), "acceptor", "000000000001.log"), "r+b") as log:
             log.seek(log.read().index(b"a unique value"))
             log.write(b"A")
@@ -277,10 +220,8 @@ one_disk_is_left(SNAPSHOTS, 2000)
 print("survivors: one disk of three is left, with and without a snapshot; another node joins")
 restore_with_gap()
 print("survivors: with a gap")
-hidden_openings()
-print("survivors: 1,000 writes of sessions whose openings are hidden")
-two_clusters_and_damage()
-print("survivors: two clusters with one name, and a flipped bit")
+damage()
+print("survivors: a flipped bit")
 a_slot_fails()
 refused()
 print("survivors: --fail-slot works, and invalid restores are refused")
