@@ -8,7 +8,7 @@ import shutil
 
 from cluster import check, wait_until
 from members import change, ctl, refused
-from upgrades import orders_cluster, totals
+from orders import orders_cluster, totals
 
 
 def cluster_with(amounts, extra=""):

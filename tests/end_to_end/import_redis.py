@@ -13,7 +13,7 @@ import sys
 import threading
 
 from cluster import BIN, CONFIG, EVERY_ROLE, LONG_TIMEOUT, Client, Cluster, check, free_ports, make_certificate, wait_until, write_private
-from differential import REDIS_SERVER, RedisServer
+from redis_server import REDIS_SERVER, RedisServer
 from secure_cluster import PASSWORD, SecureCluster, run
 
 CTL = os.path.abspath(os.path.join(BIN, "synod-ctl"))

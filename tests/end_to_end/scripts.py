@@ -12,7 +12,7 @@ import shutil
 import socket
 
 from cluster import LONG_TIMEOUT, Client, Cluster, check, ctl, wait_until
-from differential import Reader, RedisServer, has_redis_7
+from redis_server import Reader, RedisServer, has_redis_7
 
 COMPARED = r"""
 return {1, 2.9, -2.9, 'a', true, false, {ok = 'fine'}, {err = 'MY error'}, {{}, {1, nil, 3}}, KEYS, ARGV, #ARGV, pairs}

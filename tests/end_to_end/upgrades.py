@@ -3,16 +3,9 @@
 
 import os
 
-from cluster import Cluster, ReplyError, check, wait_until
+from cluster import ReplyError, check, wait_until
 from members import change, ctl, join, refused
-
-
-def orders_cluster(releases, extra=""):
-    """`releases` has the release of each of the nodes a, b and c."""
-    cluster = Cluster(program="orders-node", state_machine="orders", extra=extra)
-    for name, release in zip("abc", releases):
-        cluster.environment[name] = {"ORDERS_RELEASE": release}
-    return cluster
+from orders import orders_cluster, totals
 
 
 def install(cluster, release, *names):
@@ -27,10 +20,6 @@ def install(cluster, release, *names):
 
 def reply(cluster, name, *command):
     return cluster.client(name).pipeline([command])[0]
-
-
-def totals(cluster):
-    return [cluster.client(name).retry("TOTAL") for name in "abc"]
 
 
 def check_refused(cluster, name):
