@@ -13,7 +13,7 @@ set(end_to_end identity rejoin backup survivors old_copies lost_cache network me
   links secret_change logins certificates floods service failovers placement clocks differential data_types import_redis scripts unauthenticated snapshots large_replies inspection upgrades
   different_states alerts load_balancer sentinel http_port store_limit records dev_page embedded_counter)
 foreach(test ${end_to_end})
-  add_test(NAME end-to-end-${test} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
+  add_test(NAME end-to-end-${test} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py)
 endforeach()
 list(TRANSFORM end_to_end PREPEND end-to-end-)
 set_tests_properties(end-to-end-soak ${end_to_end} PROPERTIES

@@ -29,7 +29,7 @@ def all_commands_are_documented_and_compared(cluster):
     listed = {name.split()[0] for name in re.findall(r"`([^`]+)`", re.sub(r"\(.*?\)", "", table))}
     check(names == listed, "COMMAND and the documentation differ in %s" % sorted(names ^ listed))
     missing = names - redis_commands.command_names() - {"ACL", "LATENCY", "ROLE", "SENTINEL", "SLOWLOG"}  # These describe the server.
-    missing -= {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "SCRIPT"}  # scripts.py compares these.
+    missing -= {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "SCRIPT"}  # scripts_test.py compares these.
     check(not missing, "the differential test lacks %s" % sorted(missing))
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Sends the same random commands to Synod and to Debian's redis-server, and compares the replies byte for byte.
 
-differential.py [--seed=N] [--count=M] [--seconds=S] [--nodes=1..3]
+differential_test.py [--seed=N] [--count=M] [--seconds=S] [--nodes=1..3]
 If replies differ, prints a minimized sequence with both replies and exits with status 1.
 The seed determines the sequences. The default is three fixed seeds and a random one.
 """

@@ -27,8 +27,8 @@ covered = {
     (BACKUP, "Daily backups"),  # tests/package/check-service
     (BACKUP, "Restoring with the package"),  # tests/package/check-service
     (MEMBERS, "With the package"),  # tests/package/check-service
-    ("config/operations/import.md", "Importing from Redis"),  # tests/end_to_end/import_redis.py
-    ("config/operations/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis.py
+    ("config/operations/import.md", "Importing from Redis"),  # tests/end_to_end/import_redis_test.py
+    ("config/operations/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis_test.py
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
     (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed

@@ -1,4 +1,4 @@
-// Scripts give equal results everywhere. tests/end_to_end/scripts.py compares their replies with those of Redis.
+// Scripts give equal results everywhere. tests/end_to_end/scripts_test.py compares their replies with those of Redis.
 #include "scripts_fixture.hpp"
 
 #include <doctest/doctest.h>
